@@ -28,13 +28,10 @@ package enum NodeRestore {
         let directory = try DataDirectory(configuration.dataDirectory)
         let lock = try directory.lock()
         defer { close(lock) }
-        guard directory.isBeingRestored || !directory.hasLog && !FileSystem.exists(directory.identity) else {
-            throw BackupError("\(directory.path) is not empty: it holds a node. Nothing was changed")
-        }
         let database = RestoredDatabase(
             connectionString: configuration.postgres,
             owner: LedgerStoreIdentity(clusterID: configuration.clusterID, nodeID: configuration.nodeID))
-        try database.checkIsFree(orOwn: directory.isBeingRestored)
+        try checkAreFree(directory, database)
 
         progress("Reading the backup of cluster \(archive.clusterID)")
         let snapshotPath = directory.snapshots + "/ledger-restored.snapshot"
@@ -44,6 +41,8 @@ package enum NodeRestore {
             try check(configuration.capacities, against: full.capacities)
         }
 
+        // The download may have taken hours, and a node may have started here meanwhile.
+        try checkAreFree(directory, database)
         try directory.beginRestore()
         var (report, state, term) = try Restore.run(plan, into: database, sealingKey: sealingKey, progress: progress)
         // No cluster writes an entry each microsecond. So the clock is beyond every position that the old cluster has given
@@ -53,6 +52,13 @@ package enum NodeRestore {
         try write(state, term: term, configuration, to: directory)
         try directory.endRestore()
         return report
+    }
+
+    private static func checkAreFree(_ directory: DataDirectory, _ database: RestoredDatabase) throws {
+        guard directory.isBeingRestored || !directory.hasLog && !FileSystem.exists(directory.identity) else {
+            throw BackupError("\(directory.path) is not empty: it holds a node. Nothing was changed")
+        }
+        try database.checkIsFree(orOwn: directory.isBeingRestored)
     }
 
     private static func check(_ own: LedgerConfiguration, against old: LedgerConfiguration) throws {
