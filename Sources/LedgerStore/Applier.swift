@@ -58,12 +58,12 @@ final class Applier {
     ) {
         configuration = PostgresConfiguration(
             connectionString: options.connectionString, applicationName: "redoubt apply \(identity.nodeID)",
-            responseTimeoutMilliseconds: options.applyTimeoutMilliseconds,
+            responseTimeoutMilliseconds: options.applyTimeoutMilliseconds, waitsWhileServerWorks: true,
             sessionSettings: [
                 // The cluster's log is the durable truth: what the server loses in a crash is applied again.
-                "synchronous_commit": "off", "lock_timeout": "0", "idle_in_transaction_session_timeout": "0",
-                "idle_session_timeout": "0", "default_transaction_isolation": "read committed",
-                "default_transaction_read_only": "off",
+                "synchronous_commit": "off",
+                // Frees the lock of a dead machine too if an answer was under way, when the server sends no keepalives.
+                "tcp_user_timeout": "11s",
             ])
         self.identity = identity
         self.options = options

@@ -29,13 +29,25 @@ struct ApplySession {
         configuration: PostgresConfiguration, interrupter: PostgresInterrupter, identity: LedgerStoreIdentity,
         logger: Logger
     ) throws {
-        connection = try PostgresConnection(configuration, interrupter: interrupter)
+        do throws(PostgresError) {
+            connection = try PostgresConnection(configuration, interrupter: interrupter)
+        } catch {
+            guard error.kind == .invalidConfiguration else { throw error }
+            throw LedgerStoreError.unsuitableDatabase(reason: error.message)
+        }
         guard connection.serverVersion >= Self.minimumServerVersion else {
             throw LedgerStoreError.unsupportedServer(
                 version: connection.serverVersion, minimum: Self.minimumServerVersion)
         }
+        let hasLedger = try connection.query("SELECT to_regclass('ledger') IS NOT NULL").bool(0, 0)
+        if let encoding = connection.encoding, !["UTF8", "SQL_ASCII"].contains(encoding) {
+            let reason = "its encoding \(encoding) can't hold every name: create the database with ENCODING 'UTF8'"
+            // What version 0.1 has stored there must open.
+            guard hasLedger else { throw LedgerStoreError.unsuitableDatabase(reason: reason) }
+            logger.error("replace this node's database", metadata: ["reason": "\(reason)"])
+        }
         // Before the lock, which a foreign owner that is alive would hold for ever.
-        if try connection.query("SELECT to_regclass('ledger') IS NOT NULL").bool(0, 0) {
+        if hasLedger {
             let row = try connection.query("SELECT cluster_id, node_id FROM ledger")
             if row.rowCount > 0 { try Self.checkOwner(row, identity) }
         }
@@ -76,12 +88,14 @@ struct ApplySession {
 ///
 /// The position where the server writes its log is noted after a commit; once the server has flushed past it, that
 /// commit is safe. Noted and compared within one session: a crash of the server ends the session, and what was noted
-/// before says nothing about the log it writes afterwards.
+/// before says nothing about the log it writes afterwards. Where the server does not give these positions, as on Amazon
+/// Aurora, a commit that waits for the disk proves the same.
 struct FlushTracker {
     /// What can't be lost any more.
     private(set) var flushed: LogIndex = .zero
     private var noted: (index: LogIndex, position: Int64, at: ContinuousClock.Instant)?
     private var lastPoll: ContinuousClock.Instant?
+    private var hasPositions = true
     private let pollInterval: Duration
     /// The background writer flushes all commits within three times its delay (200 ms by default); but the position
     /// noted may lie a little past the commit, and nothing may follow for a while.
@@ -96,11 +110,12 @@ struct FlushTracker {
     mutating func sessionBegan(at applied: LogIndex) -> Bool {
         noted = nil
         lastPoll = nil
+        hasPositions = true
         defer { flushed = min(flushed, applied) }
         return applied < flushed
     }
 
-    /// The content was replaced by a commit that waited for the server's disk.
+    /// The content was replaced or confirmed by a commit that waited for the server's disk.
     mutating func replaced(at applied: LogIndex) {
         noted = nil
         flushed = applied
@@ -111,11 +126,11 @@ struct FlushTracker {
         let now = ContinuousClock.now
         guard isBehind(applied), lastPoll.map({ now - $0 >= pollInterval }) ?? true else { return false }
         lastPoll = now
-        let row = try connection.query(
-            """
-            SELECT (pg_current_wal_flush_lsn() - '0/0')::int8, (pg_current_wal_insert_lsn() - '0/0')::int8
-            """)
-        let (flushPosition, insertPosition) = (try row.int8(0, 0), try row.int8(0, 1))
+        guard let (flushPosition, insertPosition) = try positions(connection) else {
+            try Self.flushNow(connection)
+            replaced(at: applied)
+            return true
+        }
         var advanced = false
         if let noted, flushPosition >= noted.position {
             precondition(noted.index > flushed, "what is flushed only rises")
@@ -129,6 +144,19 @@ struct FlushTracker {
         }
         if noted == nil, isBehind(applied) { noted = (applied, insertPosition, now) }
         return advanced
+    }
+
+    private mutating func positions(_ connection: PostgresConnection) throws(PostgresError) -> (Int64, Int64)? {
+        guard hasPositions else { return nil }
+        do {
+            let row = try connection.query(
+                "SELECT (pg_current_wal_flush_lsn() - '0/0')::int8, (pg_current_wal_insert_lsn() - '0/0')::int8")
+            return (try row.int8(0, 0), try row.int8(0, 1))
+        } catch {
+            if error.isTemporary { throw error }
+            hasPositions = false
+            return nil
+        }
     }
 
     /// A commit that waits for the server's own disk, and for no standby.

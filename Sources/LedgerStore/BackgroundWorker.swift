@@ -66,13 +66,9 @@ final class BackgroundWorker: Sendable {
         let configuration = PostgresConfiguration(
             connectionString: options.connectionString, applicationName: "redoubt migrate \(identity.nodeID)",
             sessionSettings: [
-                "synchronous_commit": "off", "lock_timeout": "0", "idle_in_transaction_session_timeout": "0",
-                "idle_session_timeout": "0", "default_transaction_isolation": "read committed",
-                "default_transaction_read_only": "off", "max_parallel_maintenance_workers": "0",
+                "synchronous_commit": "off", "tcp_user_timeout": "11s", "max_parallel_maintenance_workers": "0",
                 // Payments are read by their times, however few there are.
                 "enable_seqscan": "off", "plan_cache_mode": "force_custom_plan",
-                // A step whose node was killed ends soon.
-                "client_connection_check_interval": "1s",
             ])
         let signal = Monitor(Signal())
         self.signal = signal

@@ -94,8 +94,7 @@ final class DigestWorker: Sendable {
     init(identity: LedgerStoreIdentity, options: LedgerStoreOptions, logger: Logger) {
         configuration = PostgresConfiguration(
             connectionString: options.connectionString, applicationName: "redoubt digest \(identity.nodeID)",
-            responseTimeoutMilliseconds: options.applyTimeoutMilliseconds,
-            sessionSettings: ["idle_in_transaction_session_timeout": "0"])
+            responseTimeoutMilliseconds: options.applyTimeoutMilliseconds, waitsWhileServerWorks: true)
         self.logger = logger
         state = Observed(State(), waiterLimit: options.waiterLimit)
     }

@@ -304,9 +304,6 @@ package enum LedgerSchema {
     /// one transaction: readers find no table that is half-made, and no ledger without its row. Harmless to repeat, and
     /// takes as long as it takes. Returns the version that the database has.
     static func migrate(_ connection: PostgresConnection, for owner: LedgerStoreIdentity) throws -> Int {
-        let patience = connection.responseTimeoutMilliseconds
-        connection.responseTimeoutMilliseconds = 0
-        defer { connection.responseTimeoutMilliseconds = patience }
         let reached = try connection.transaction { () throws(PostgresError) in
             try connection.execute(
                 """

@@ -175,7 +175,7 @@ public enum LedgerSnapshotError: Error, Equatable, Sendable, CustomStringConvert
     case databaseBehind(applied: LogIndex, checkpoint: LogIndex)
     /// The table of transactions does not have as many rows as were applied: somebody else wrote to it.
     case rowsMiscounted(counted: Int, recorded: Int)
-    /// It took longer than it may.
+    /// Another session kept the tables locked.
     case timedOut(milliseconds: Int)
     /// The database refused, or was lost while it was read.
     case database(PostgresError)
@@ -193,7 +193,7 @@ public enum LedgerSnapshotError: Error, Equatable, Sendable, CustomStringConvert
             "the database is at entry \(applied), before the checkpoint at \(checkpoint)"
         case .rowsMiscounted(let counted, let recorded):
             "the database has \(counted) transactions, \(recorded) were applied: someone else wrote to it"
-        case .timedOut(let milliseconds): "the snapshot was not made within \(milliseconds) ms"
+        case .timedOut(let milliseconds): "the tables were locked for more than \(milliseconds) ms"
         case .database(let error): error.description
         case .interrupted(let reason): "given up: \(reason)"
         }

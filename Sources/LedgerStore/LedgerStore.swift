@@ -43,8 +43,8 @@ public final class LedgerStore: Sendable {
                 "default_transaction_read_only": "on",
                 // Every query has an index to go by. A plan made while the tables were small must not outlive that.
                 "enable_seqscan": "off", "plan_cache_mode": "force_custom_plan",
-                // No query is long enough for a compiler or for more processes.
-                "jit": "off", "max_parallel_workers_per_gather": "0",
+                // No query is long enough for more processes.
+                "max_parallel_workers_per_gather": "0",
             ])
         try reading.validate()
         connectionString = options.connectionString

@@ -35,7 +35,7 @@ public struct LedgerStoreOptions: Sendable {
     /// Between attempts to reach the database; doubled up to the maximum, with jitter.
     public var reconnectMinMilliseconds = 50
     public var reconnectMaxMilliseconds = 2_000
-    /// A server that takes longer over one answer to the applier is given up, and connected to again.
+    /// A server that takes longer for one answer, and is not at work on it, is given up and connected to again.
     public var applyTimeoutMilliseconds = 60_000
     /// Between looks at what the server has flushed, while that is behind.
     public var flushPollMilliseconds = 250
@@ -44,10 +44,8 @@ public struct LedgerStoreOptions: Sendable {
     public var firstSnapshotPath: String?
     /// The cluster whose snapshots are installed, if it is another one: for a restore.
     public var snapshotClusterID: String?
-    /// One export of a snapshot may take so long in all; it holds back the database's clean-up meanwhile.
-    public var exportTimeoutMilliseconds = 4 * 3_600_000
-    /// The server may take so long to commit an installed snapshot: it may have whole tables to make durable.
-    public var installCommitTimeoutMilliseconds = 1_800_000
+    /// An export waits so long for locked tables. After that it takes as long as the data needs.
+    public var exportLockTimeoutMilliseconds = 600_000
     /// Callers that may wait at the same time for an index to be applied, or for a digest.
     public var waiterLimit = 10_000
 
@@ -85,6 +83,8 @@ public enum LedgerStoreError: Error, Equatable, Sendable, CustomStringConvertibl
     case newerSchema(found: Int, known: Int)
     /// The server is older than what is supported. Fatal.
     case unsupportedServer(version: Int, minimum: Int)
+    /// The database, or the way to it, can't serve a node. Fatal.
+    case unsuitableDatabase(reason: String)
     /// An entry can't be applied. Fatal: it is never skipped.
     case applyFailed(index: LogIndex, reason: String)
     /// The log does not give an entry that is committed. Fatal.
@@ -117,6 +117,7 @@ public enum LedgerStoreError: Error, Equatable, Sendable, CustomStringConvertibl
             "the database has schema version \(found), this program knows versions up to \(known)"
         case .unsupportedServer(let version, let minimum):
             "PostgreSQL \(version / 10_000).\(version % 10_000) is not supported, \(minimum / 10_000) or later is"
+        case .unsuitableDatabase(let reason): "this PostgreSQL can't be used: \(reason)"
         case .applyFailed(let index, let reason): "entry \(index) can't be applied: \(reason)"
         case .logUnreadable(let from, let reason): "the log can't be read from entry \(from): \(reason)"
         case .snapshotNotInstalled(let reason): "the snapshot to begin with was not installed: \(reason)"

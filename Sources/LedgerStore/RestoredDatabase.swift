@@ -57,11 +57,8 @@ package struct RestoredDatabase: Sendable {
     private func connect() throws -> PostgresConnection {
         let configuration = PostgresConfiguration(
             connectionString: connectionString, applicationName: "redoubt restore",
-            responseTimeoutMilliseconds: 1_800_000, sessionSettings: ["synchronous_commit": "local"])
-        // libpq's own message may quote the password, and failures of tests are replicated.
-        guard (try? configuration.validate()) != nil else {
-            throw PostgresError(.invalidConfiguration, "the connection string is no URI or list of settings of libpq")
-        }
+            responseTimeoutMilliseconds: 60_000, waitsWhileServerWorks: true,
+            sessionSettings: ["synchronous_commit": "local"])
         return try PostgresConnection(configuration)
     }
 }

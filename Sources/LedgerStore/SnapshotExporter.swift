@@ -52,7 +52,7 @@ final class SnapshotExporter: Sendable {
 
     private let configuration: PostgresConfiguration
     private let identity: LedgerStoreIdentity
-    private let timeoutMilliseconds: Int
+    private let lockTimeoutMilliseconds: Int
     private let pace: Pace
     private let logger: Logger
     private let state = Mutex(State())
@@ -61,14 +61,13 @@ final class SnapshotExporter: Sendable {
     init(identity: LedgerStoreIdentity, options: LedgerStoreOptions, logger: Logger) {
         self.identity = identity
         self.logger = logger
-        timeoutMilliseconds = options.exportTimeoutMilliseconds
+        lockTimeoutMilliseconds = options.exportLockTimeoutMilliseconds
         pace = options.pace
         configuration = PostgresConfiguration(
             connectionString: options.connectionString, applicationName: "redoubt snapshot \(identity.nodeID)",
-            responseTimeoutMilliseconds: options.applyTimeoutMilliseconds,
-            statementTimeoutMilliseconds: options.exportTimeoutMilliseconds,
+            responseTimeoutMilliseconds: options.applyTimeoutMilliseconds, waitsWhileServerWorks: true,
             sessionSettings: [
-                "default_transaction_read_only": "on", "idle_in_transaction_session_timeout": "0",
+                "default_transaction_read_only": "on", "lock_timeout": "\(lockTimeoutMilliseconds)",
                 // From the beginning of the table: rows keep the order in which they were applied.
                 "synchronize_seqscans": "off",
             ])
@@ -94,7 +93,7 @@ final class SnapshotExporter: Sendable {
         let id = UInt64.random(in: 1...(.max))
         return try await run("backup", id: id) { [self] connection, interrupter in
             // A sort would run at full speed, whatever the pace.
-            try connection.execute("SET enable_sort = off; SET jit = off; SET max_parallel_workers_per_gather = 0")
+            try connection.execute("SET enable_sort = off; SET max_parallel_workers_per_gather = 0")
             let checkpoint = try makeCheckpoint(try connection.query("SELECT applied_index FROM ledger").index(0, 0))
             let snapshot = try write("backup", checkpoint, id, connection, interrupter) { bytes in
                 try output(bytes)
@@ -143,8 +142,8 @@ final class SnapshotExporter: Sendable {
         var error = error
         if let cause = error as? PostgresError {
             error =
-                cause.sqlState == .queryCanceled
-                ? LedgerSnapshotError.timedOut(milliseconds: timeoutMilliseconds) : .database(cause)
+                cause.sqlState == .lockNotAvailable
+                ? LedgerSnapshotError.timedOut(milliseconds: lockTimeoutMilliseconds) : .database(cause)
         }
         logger.warning("no snapshot", metadata: ["path": "\(path)", "error": "\(error)"])
         return error
@@ -183,7 +182,6 @@ final class SnapshotExporter: Sendable {
         _ path: String, _ checkpoint: LedgerCheckpoint, _ id: UInt64, _ connection: PostgresConnection,
         _ interrupter: PostgresInterrupter, output: @escaping ([UInt8]) throws -> Void
     ) throws -> LedgerSnapshot {
-        let started = ContinuousClock.now
         let (header, recorded) = try header(path, checkpoint, id, connection)
         let writer = try SnapshotWriter(output: output)
         try writer.append(header.encode(), to: .header)
@@ -192,13 +190,7 @@ final class SnapshotExporter: Sendable {
             try writer.append(piece, to: .checkpoint)
         }
         var counts: [LedgerTable: Int] = [:]
-        for table in LedgerTable.allCases {
-            counts[table] = try copy(table, connection, to: writer, interrupter) {
-                guard ContinuousClock.now - started < .milliseconds(timeoutMilliseconds) else {
-                    throw LedgerSnapshotError.timedOut(milliseconds: timeoutMilliseconds)
-                }
-            }
-        }
+        for table in LedgerTable.allCases { counts[table] = try copy(table, connection, to: writer, interrupter) }
         // What is wrong here must not spread.
         guard counts[.transactions] == recorded else {
             throw LedgerSnapshotError.rowsMiscounted(counted: counts[.transactions]!, recorded: recorded)
@@ -242,7 +234,7 @@ final class SnapshotExporter: Sendable {
 
     private func copy(
         _ table: LedgerTable, _ connection: PostgresConnection, to writer: SnapshotWriter,
-        _ interrupter: PostgresInterrupter, checkTime: () throws -> Void
+        _ interrupter: PostgresInterrupter
     ) throws -> Int {
         var failure: (any Error)?
         do {
@@ -251,7 +243,6 @@ final class SnapshotExporter: Sendable {
             ) { bytes in
                 guard failure == nil else { return }
                 do {
-                    try checkTime()
                     try writer.append(bytes, to: table.section)
                 } catch {
                     failure = error

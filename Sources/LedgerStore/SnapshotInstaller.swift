@@ -181,10 +181,6 @@ final class SnapshotInstaller {
             if (error as? PostgresError)?.isConnectionLost != true { try connection.rollBack() }
             throw error
         }
-        // Depending on its settings, the server makes whole tables durable now.
-        let patience = connection.responseTimeoutMilliseconds
-        connection.responseTimeoutMilliseconds = max(patience, options.installCommitTimeoutMilliseconds)
-        defer { connection.responseTimeoutMilliseconds = patience }
         try connection.commit()
         return schema
     }

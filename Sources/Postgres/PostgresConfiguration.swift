@@ -6,25 +6,28 @@ public struct PostgresConfiguration: Sendable {
     public var connectionString: String
     /// Shown in `pg_stat_activity`, unless the connection string sets another name.
     public var applicationName: String
-    /// The time limit of a connection attempt, including the handshake, over all hosts of the connection string.
-    public var connectTimeoutMilliseconds: Int
+    /// The time limit of a connection attempt, including the handshake, for each address of each host. The connection
+    /// string's `connect_timeout` overrides it.
+    public var connectTimeoutSeconds = 5
     /// The connection is closed if the server takes longer for one answer. Zero means no limit.
     public var responseTimeoutMilliseconds: Int
+    /// The response timeout starts again if a second session finds this one at work. For statements whose duration grows
+    /// with the data.
+    public var waitsWhileServerWorks: Bool
     /// The server cancels a statement that takes longer. Zero means no limit.
     public var statementTimeoutMilliseconds: Int
     /// Run-time parameters that each session sets, regardless of the server's configuration.
     public var sessionSettings: [String: String]
 
     public init(
-        connectionString: String, applicationName: String, connectTimeoutMilliseconds: Int = 5_000,
-        responseTimeoutMilliseconds: Int = 0, statementTimeoutMilliseconds: Int = 0,
+        connectionString: String, applicationName: String, responseTimeoutMilliseconds: Int = 0,
+        waitsWhileServerWorks: Bool = false, statementTimeoutMilliseconds: Int = 0,
         sessionSettings: [String: String] = [:]
     ) {
-        precondition(connectTimeoutMilliseconds > 0, "a connection attempt needs time")
         precondition(responseTimeoutMilliseconds >= 0 && statementTimeoutMilliseconds >= 0, "a timeout is not negative")
         self.connectionString = connectionString
         self.applicationName = applicationName
-        self.connectTimeoutMilliseconds = connectTimeoutMilliseconds
+        self.waitsWhileServerWorks = waitsWhileServerWorks
         self.responseTimeoutMilliseconds = responseTimeoutMilliseconds
         self.statementTimeoutMilliseconds = statementTimeoutMilliseconds
         self.sessionSettings = sessionSettings
@@ -36,7 +39,9 @@ public struct PostgresConfiguration: Sendable {
         guard let options = PQconninfoParse(connectionString, &message) else {
             let text = message.map { String(cString: $0) } ?? "out of memory"
             PQfreemem(message)
-            throw PostgresError(.invalidConfiguration, "the connection string is not valid: \(text.trimmed)")
+            // libpq quotes parts of the string, which may be the password.
+            let reason = text.trimmed.replacing(/"[^"]{2}.*"/.dotMatchesNewlines(), with: "\"...\"")
+            throw PostgresError(.invalidConfiguration, "the connection string is not valid: \(reason)")
         }
         PQconninfoFree(options)
     }
@@ -47,25 +52,32 @@ public struct PostgresConfiguration: Sendable {
         [
             ("application_name", applicationName),
             ("keepalives", "1"), ("keepalives_idle", "10"), ("keepalives_interval", "5"), ("keepalives_count", "3"),
-            ("tcp_user_timeout", "30000"),
+            ("tcp_user_timeout", "30000"), ("connect_timeout", "\(connectTimeoutSeconds)"),
+            // Of several hosts, standbys are passed over.
+            ("target_session_attrs", "primary"),
             ("dbname", connectionString),
             ("client_encoding", "UTF8"),
         ]
     }
 
-    /// A script that sets up a session.
-    var sessionScript: String {
-        var settings = sessionSettings
-        settings["statement_timeout"] = "\(statementTimeoutMilliseconds)"
-        settings["client_min_messages"] = "warning"
-        settings["search_path"] = settings["search_path"] ?? "public"
+    /// Replaces what the server, the database or the role may have set.
+    private static let commonSettings = [
+        "lock_timeout": "0", "idle_in_transaction_session_timeout": "0", "idle_session_timeout": "0",
+        "default_transaction_isolation": "read committed", "default_transaction_read_only": "off",
+        "client_min_messages": "warning", "search_path": "public",
         // To compile a plan takes longer than to run it here.
-        settings["jit"] = settings["jit"] ?? "off"
-        return settings.sorted { $0.key < $1.key }
-            .map {
-                "SET \($0.key) = '\($0.value.split(separator: "'", omittingEmptySubsequences: false).joined(separator: "''"))'"
-            }
-            .joined(separator: ";")
+        "jit": "off",
+        // The server ends the session of a dead machine, and frees its locks, after 11 s instead of two hours.
+        "tcp_keepalives_idle": "5", "tcp_keepalives_interval": "2", "tcp_keepalives_count": "3",
+    ]
+
+    /// A script that sets up a session.
+    func sessionScript(serverVersion: Int) -> String {
+        // Time limits first, because they apply to this script too.
+        var settings = [(key: "statement_timeout", value: "\(statementTimeoutMilliseconds)")]
+        if serverVersion >= 170_000 { settings.append(("transaction_timeout", "0")) }
+        settings += Self.commonSettings.merging(sessionSettings) { $1 }.sorted { $0.key < $1.key }
+        return settings.map { "SET \($0.key) = '\($0.value.replacing("'", with: "''"))'" }.joined(separator: ";")
     }
 }
 
@@ -89,7 +101,7 @@ public struct PostgresError: Error, Equatable, Sendable, CustomStringConvertible
         case connectionLost
         /// A result does not have the expected type or shape.
         case unexpectedResult
-        /// The connection string is invalid.
+        /// The connection string is invalid, or leads to a transaction pooler.
         case invalidConfiguration
         /// The queue of a thread or pool is full.
         case queueFull
@@ -121,11 +133,13 @@ public struct PostgresError: Error, Equatable, Sendable, CustomStringConvertible
     }
 
     /// The same statement may succeed later: the server lacked a resource (class 53), resolved a conflict (class 40),
-    /// was told to stop (class 57), or had an error outside PostgreSQL (class 58).
+    /// was told to stop (class 57), had an error outside PostgreSQL (class 58), or is read-only, as managed servers are
+    /// during a failover or with a full disk.
     public var isTemporary: Bool {
         if isConnectionLost { return true }
         guard let sqlState else { return false }
-        return ["40", "53", "57", "58"].contains(sqlState.errorClass) || sqlState == .lockNotAvailable
+        return ["40", "53", "57", "58"].contains(sqlState.errorClass)
+            || [.lockNotAvailable, .readOnlyTransaction].contains(sqlState)
     }
 
     public var description: String {
@@ -148,6 +162,7 @@ public struct SQLState: Hashable, Sendable, CustomStringConvertible {
     public var errorClass: Substring { rawValue.prefix(2) }
 
     public static let uniqueViolation = SQLState("23505")
+    public static let readOnlyTransaction = SQLState("25006")
     public static let queryCanceled = SQLState("57014")
     public static let adminShutdown = SQLState("57P01")
     public static let crashShutdown = SQLState("57P02")

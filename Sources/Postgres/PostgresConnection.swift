@@ -1,14 +1,17 @@
 import Basics
 import CLibpq
 import Glibc
-import Synchronization
 
 /// A session with a server over libpq. Every call blocks. Confined to the thread that created it.
 public final class PostgresConnection {
     let handle: OpaquePointer
+    /// The process that serves this session. Behind a proxy it is not the one that the handshake names.
+    public private(set) var backendProcessID: Int32 = 0
+    private let configuration: PostgresConfiguration
     private let interrupter: PostgresInterrupter
-    /// The connection is closed if the server takes longer for one answer. Zero means no limit.
-    public var responseTimeoutMilliseconds: Int
+    private let socket: Int32
+    /// Until then the server has no more time for an answer than for the handshake.
+    private var isSetUp = false
     /// The names of prepared statements by their text. Their number is limited; further statements are planned each
     /// time.
     private var prepared: [String: String] = [:]
@@ -17,31 +20,50 @@ public final class PostgresConnection {
     var copyEncoder: BinaryCopyEncoder?
 
     /// Connects and sets up the session. `interrupter` can end the attempt and later the connection.
-    public init(
+    public convenience init(
         _ configuration: PostgresConfiguration, interrupter: PostgresInterrupter = PostgresInterrupter()
     ) throws(PostgresError) {
         try configuration.validate()
-        guard let handle = Self.start(configuration.keywords) else {
-            throw PostgresError(.connectFailed, "out of memory", isConnectionLost: true)
+        try self.init(bare: configuration, interrupter)
+        backendProcessID = try askForProcessID()
+        // Before any setting, which would stay behind for the pooler's other clients.
+        if backendProcessID != PQbackendPID(handle), (try? sharesItsProcess()) == true {
+            throw PostgresError(
+                .invalidConfiguration,
+                "the address is that of a transaction pooler: connect to the server directly, or use session pooling")
         }
-        self.handle = handle
+        try execute(configuration.sessionScript(serverVersion: serverVersion))
+        // Ends a statement whose client is gone. Servers on Windows refuse it.
+        do throws(PostgresError) {
+            try execute("SET client_connection_check_interval = '1s'")
+        } catch {
+            if error.isConnectionLost { throw error }
+        }
+        isSetUp = true
+    }
+
+    private init(bare configuration: PostgresConfiguration, _ interrupter: PostgresInterrupter) throws(PostgresError) {
+        handle = try ConnectionAttempt.run(configuration.keywords, interrupter)
+        self.configuration = configuration
         self.interrupter = interrupter
-        responseTimeoutMilliseconds = configuration.responseTimeoutMilliseconds
+        // A copy, because libpq closes its own when the connection fails, and the number may then be used again.
+        socket = fcntl(PQsocket(handle), F_DUPFD_CLOEXEC, 0)
+        interrupter.watch(socket)
         // Notices would go to stderr. Everything important is reported as an error.
         PQsetNoticeProcessor(handle, { _, _ in }, nil)
-        try finishConnecting(deadline: Deadline(milliseconds: configuration.connectTimeoutMilliseconds))
         guard PQsetnonblocking(handle, 1) == 0 else { throw currentError() }
-        try execute(configuration.sessionScript)
     }
 
     deinit {
-        interrupter.forget()
+        interrupter.forget(socket)
+        close(socket)
         PQfinish(handle)
     }
 
     /// The server's version, such as 150004.
     public var serverVersion: Int { Int(PQserverVersion(handle)) }
-    public var backendProcessID: Int32 { PQbackendPID(handle) }
+    /// The database's encoding, such as `UTF8`.
+    public var encoding: String? { PQparameterStatus(handle, "server_encoding").map { String(cString: $0) } }
     public var isInTransaction: Bool { PQtransactionStatus(handle) != PQTRANS_IDLE }
 
     /// Whether the connection is open, as far as it is known without a query.
@@ -206,11 +228,16 @@ public final class PostgresConnection {
         }
     }
 
+    private var responseTimeoutMilliseconds: Int {
+        isSetUp ? configuration.responseTimeoutMilliseconds : configuration.connectTimeoutSeconds * 1_000
+    }
+
     private func responseDeadline() -> Deadline { Deadline(milliseconds: responseTimeoutMilliseconds) }
 
     @discardableResult
     private func wait(for events: Int16, deadline: Deadline) throws(PostgresError) -> Int16 {
         var descriptor = pollfd(fd: PQsocket(handle), events: events, revents: 0)
+        var deadline = deadline
         while true {
             let ready = poll(&descriptor, 1, deadline.remainingMilliseconds)
             if ready > 0 { return descriptor.revents }
@@ -219,47 +246,44 @@ public final class PostgresConnection {
                 throw PostgresError(
                     .connectionLost, "poll failed: \(String(cString: strerror(errno)))", isConnectionLost: true)
             }
+            // The answer may have arrived while the second session looked.
+            if isSetUp, configuration.waitsWhileServerWorks, isAtWork() || poll(&descriptor, 1, 0) > 0 {
+                deadline = responseDeadline()
+                continue
+            }
             throw PostgresError(
                 .connectionLost, "the server did not answer within \(responseTimeoutMilliseconds) ms",
                 isConnectionLost: true)
         }
     }
 
-    // MARK: Connecting
+    // MARK: A second session
 
-    private static func start(_ keywords: [(String, String)]) -> OpaquePointer? {
-        let keys = keywords.map { strdup($0.0) }
-        let values = keywords.map { strdup($0.1) }
-        defer { for pointer in keys + values { free(pointer) } }
-        let constKeys = keys.map { UnsafePointer($0) } + [nil]
-        let constValues = values.map { UnsafePointer($0) } + [nil]
-        return PQconnectStartParams(constKeys, constValues, 1)
+    /// Whether the server's process does anything but wait for this client.
+    private func isAtWork() -> Bool {
+        let began = ContinuousClock.now
+        let found = try? PostgresConnection(bare: configuration, interrupter).unprepared(
+            """
+            SELECT 1 FROM pg_stat_activity WHERE pid = \(backendProcessID) AND wait_event_type IS DISTINCT FROM 'Client'
+            """
+        ).rowCount
+        // A server that refuses at once lives, and may be at its limit of connections.
+        return found.map { $0 > 0 } ?? (.now - began < .seconds(1))
     }
 
-    private func finishConnecting(deadline: Deadline) throws(PostgresError) {
-        var status = PQstatus(handle) == CONNECTION_BAD ? PGRES_POLLING_FAILED : PGRES_POLLING_WRITING
-        while true {
-            guard !interrupter.isInterrupted else {
-                throw PostgresError(.connectFailed, "interrupted", isConnectionLost: true)
-            }
-            let events: Int
-            switch status {
-            case PGRES_POLLING_OK:
-                interrupter.watch(PQsocket(handle))
-                return
-            case PGRES_POLLING_READING: events = Int(POLLIN)
-            case PGRES_POLLING_WRITING: events = Int(POLLOUT)
-            default: throw connectError(String(cString: PQerrorMessage(handle)).trimmed)
-            }
-            guard deadline.remainingMilliseconds > 0 else { throw connectError("no connection in time") }
-            // Polls in short turns to notice an interruption, because libpq may change the socket meanwhile.
-            var descriptor = pollfd(fd: PQsocket(handle), events: Int16(events), revents: 0)
-            if poll(&descriptor, 1, min(100, deadline.remainingMilliseconds)) > 0 { status = PQconnectPoll(handle) }
-        }
+    /// A transaction pooler gives two clients the same process, or one client different ones.
+    private func sharesItsProcess() throws(PostgresError) -> Bool {
+        if try askForProcessID() != backendProcessID { return true }
+        return try PostgresConnection(bare: configuration, interrupter).askForProcessID() == backendProcessID
     }
 
-    private func connectError(_ message: String) -> PostgresError {
-        PostgresError(.connectFailed, message, isConnectionLost: true)
+    private func askForProcessID() throws(PostgresError) -> Int32 {
+        try unprepared("SELECT pg_backend_pid()").int4(0, 0)
+    }
+
+    private func unprepared(_ sql: String) throws(PostgresError) -> PostgresResult {
+        guard send(sql, name: nil, []) == 1 else { throw currentError() }
+        return PostgresResult(try lastResult())
     }
 
     // MARK: Errors
@@ -311,37 +335,4 @@ struct Deadline {
         guard nanoseconds > now else { return 0 }
         return Int32(clamping: (nanoseconds - now + 999_999) / 1_000_000)
     }
-}
-
-/// Closes a connection from another thread. A blocked call on it fails at once with `connectionLost`.
-public final class PostgresInterrupter: Sendable {
-    private struct State {
-        var socket: Int32 = -1
-        var isInterrupted = false
-    }
-
-    private let state = Mutex(State())
-
-    public init() {}
-
-    /// Final: no connection can be made with this interrupter afterwards.
-    public func interrupt() {
-        state.withLock { state in
-            state.isInterrupted = true
-            // The lock ensures that the descriptor has not been closed and reused.
-            if state.socket >= 0 { _ = shutdown(state.socket, Int32(SHUT_RDWR)) }
-        }
-    }
-
-    var isInterrupted: Bool { state.withLock { $0.isInterrupted } }
-
-    func watch(_ socket: Int32) {
-        state.withLock { state in
-            state.socket = socket
-            if state.isInterrupted, socket >= 0 { _ = shutdown(socket, Int32(SHUT_RDWR)) }
-        }
-    }
-
-    /// To be called before the descriptor is closed.
-    func forget() { state.withLock { $0.socket = -1 } }
 }

@@ -144,7 +144,6 @@ public final class PostgresPool: Sendable {
         var lastLoss: PostgresError?
         for _ in 0..<2 {
             if kept?.isUsable != true {
-                // The old connection must be closed first, because both use the same interrupter.
                 kept = nil
                 do throws(PostgresError) {
                     kept = try PostgresConnection(configuration, interrupter: interrupter)

@@ -55,8 +55,8 @@ import Testing
         #expect(directory.names == ["a.snapshot"])
     }
 
-    @Test func `has a bound in time`() async throws {
-        let (store, _blocker) = try await blockedStore { $0.exportTimeoutMilliseconds = 100 }
+    @Test func `gives up on tables that stay locked`() async throws {
+        let (store, _blocker) = try await blockedStore { $0.exportLockTimeoutMilliseconds = 100 }
         defer { store.close() }
         await #expect(throws: LedgerSnapshotError.timedOut(milliseconds: 100)) {
             try await store.exportSnapshot(
@@ -64,6 +64,18 @@ import Testing
         }
         #expect(directory.names.isEmpty)
         #expect(_blocker.isInTransaction)
+    }
+
+    @Test func `takes as long as its data needs`() async throws {
+        let store = try openStore(try SharedPostgres.get().makeDatabase(), log) {
+            $0.exportLockTimeoutMilliseconds = 100
+            $0.pace = Pace(bytesPerSecond: 4 << 20)
+        }
+        defer { store.close() }
+        log.append(TestCommands.command(100_000..<120_000, afterSeconds: 100_000))
+        try await store.applyAll(log)
+        let checkpoint = TestSnapshots.checkpoint(at: LogIndex(3))
+        #expect(try await store.exportSnapshot(to: directory.file(), checkpoint: checkpoint, id: 1).byteCount > 3 << 20)
     }
 
     @Test func `does not hold up the closing of the store`() async throws {

@@ -1,8 +1,9 @@
 import Foundation
 
-/// The newest PostgreSQL server on this machine.
+/// The newest PostgreSQL server on this machine, or the one that the environment names.
 enum PostgresBinaries {
     static let directory: String = {
+        if let named = ProcessInfo.processInfo.environment["REDOUBT_POSTGRES_PROGRAMS"] { return named }
         let versions = (try? FileManager.default.contentsOfDirectory(atPath: "/usr/lib/postgresql")) ?? []
         let newest = versions.compactMap(Int.init).sorted().reversed()
             .map { "/usr/lib/postgresql/\($0)/bin" }

@@ -145,6 +145,19 @@ import Testing
         #expect(error.kind == .connectionLost && error.isConnectionLost)
     }
 
+    @Test func `waits for a server that is at work, but not for one that never got the statement`() throws {
+        let connection = try connect {
+            $0.responseTimeoutMilliseconds = 300
+            $0.waitsWhileServerWorks = true
+        }
+        try connection.execute("SELECT pg_sleep(1.5)")
+        usleep(200_000)
+        kill(connection.backendProcessID, SIGSTOP)
+        defer { kill(connection.backendProcessID, SIGCONT) }
+        let error = try #require(throws: PostgresError.self) { try connection.execute("SELECT 1") }
+        #expect(error.isConnectionLost)
+    }
+
     @Test func `ends at once when it is interrupted from another thread`() throws {
         let interrupter = PostgresInterrupter()
         let configuration = PostgresConfiguration(
@@ -165,6 +178,9 @@ import Testing
             }
         }
         #expect(try failure("colour=blue").kind == .invalidConfiguration)
+        for wrong in ["postgresql://me:hunter%zz@db/x", "postgresql://me:hunter@[db/x", "password=my hunter"] {
+            #expect(try !failure(wrong).message.contains("hunter"))
+        }
         let absent = try failure("host=/tmp/no-such-directory")
         #expect(absent.kind == .connectFailed && absent.isConnectionLost)
     }
