@@ -73,7 +73,7 @@ extension Sequencer {
         case .stream(let author, let change):
             waiting.removeFirst()
             logger.notice(
-                "a stream is moved by hand", metadata: ["partition": "\(change.partition)", "author": "\(author)"])
+                "a partition's offset is set", metadata: ["partition": "\(change.partition)", "author": "\(author)"])
             let taken = state.takeStreamChange(change, author: author, nowMicroseconds: now)
             conclude(taken, [(next.reply, .stream(taken.outcome))], term: term)
         case .upgrade(let author, let version):

@@ -281,9 +281,11 @@ extension LedgerGroup {
     fileprivate static let minimumByteCount = 5
     private static let hasKey: UInt8 = 1
     private static let hasSource: UInt8 = 2
+    private static let hasSourceWithLastRecord: UInt8 = 6
 
     fileprivate func encode(into writer: inout ByteWriter, _ form: RecordForm) {
-        writer.write(source != nil ? Self.hasSource : key != nil ? Self.hasKey : 0)
+        let sourceFlags = source?.lastRecord == nil ? Self.hasSource : Self.hasSourceWithLastRecord
+        writer.write(source != nil ? sourceFlags : key != nil ? Self.hasKey : 0)
         if let source {
             source.encode(into: &writer)
             writer.writeArray(deadLetters)
@@ -299,12 +301,13 @@ extension LedgerGroup {
 
     fileprivate init(from reader: inout ByteReader, _ form: RecordForm) throws(MalformedBytes) {
         let start = reader.offset
-        switch try reader.read(UInt8.self) {
+        let flags = try reader.read(UInt8.self)
+        switch flags {
         case 0:
             (key, source, deadLetters) = (nil, nil, [])
-        case Self.hasSource:
+        case Self.hasSource, Self.hasSourceWithLastRecord:
             key = nil
-            source = try StreamRange(from: &reader)
+            source = try StreamRange(from: &reader, hasLastRecord: flags != Self.hasSource)
             deadLetters = try reader.readArray()
         case Self.hasKey:
             (source, deadLetters) = (nil, [])

@@ -50,6 +50,7 @@ extension LedgerState {
             budgets.encode(into: &writer)
             activity?.encode(into: &writer)
             outbox.encodeBackups(into: &writer)
+            streams.encodeLastRecords(into: &writer)
         }
         return writer.bytes
     }
@@ -111,6 +112,7 @@ extension LedgerState {
             budgets = try AlertBudgets(from: &reader)
             activity = try Activity(from: &reader)
             try outbox.decodeBackups(from: &reader)
+            try streams.decodeLastRecords(from: &reader)
         }
         try reader.expectEnd()
     }

@@ -135,11 +135,12 @@ extension ProposedGroup: ByteCodable {
     private static let hasKey: UInt8 = 1
     private static let knownFlag: UInt8 = 2
     private static let streamFlag: UInt8 = 4
+    private static let lastRecordFlag: UInt8 = 8
 
     public func encode(into writer: inout ByteWriter) {
-        writer.write(
-            (key == nil ? 0 : Self.hasKey) | (mayBeKnown ? Self.knownFlag : 0)
-                | (stream == nil ? 0 : Self.streamFlag))
+        var flags = (key == nil ? 0 : Self.hasKey) | (mayBeKnown ? Self.knownFlag : 0)
+        if let stream { flags |= Self.streamFlag | (stream.range.lastRecord == nil ? 0 : Self.lastRecordFlag) }
+        writer.write(flags)
         if let key { writer.write(key.digest) }
         writer.write(keyFingerprint)
         writer.writeArray(records)
@@ -149,14 +150,15 @@ extension ProposedGroup: ByteCodable {
     public init(from reader: inout ByteReader) throws(MalformedBytes) {
         let start = reader.offset
         let flags = try reader.read(UInt8.self)
-        guard flags < 8, flags & Self.streamFlag == 0 || flags & Self.hasKey == 0 else {
+        let isStream = flags & Self.streamFlag != 0
+        guard flags < 16, flags & (isStream ? Self.hasKey : Self.lastRecordFlag) == 0 else {
             throw MalformedBytes(offset: start, reason: "unknown flags")
         }
         key = flags & Self.hasKey == 0 ? nil : IdempotencyKey(digest: try reader.read())
         mayBeKnown = flags & Self.knownFlag != 0
         keyFingerprint = try reader.read()
         records = try reader.readArray()
-        stream = flags & Self.streamFlag == 0 ? nil : try StreamOrigin(from: &reader)
+        stream = isStream ? try StreamOrigin(from: &reader, hasLastRecord: flags & Self.lastRecordFlag != 0) : nil
         guard stream.map({ $0.offsets.count == records.count }) ?? !records.isEmpty else {
             throw MalformedBytes(offset: start, reason: "a group without records, or not an offset for each")
         }

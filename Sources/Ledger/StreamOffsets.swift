@@ -6,6 +6,8 @@ public struct StreamPosition: Sendable, Equatable {
     public let clusterID: String
     /// Everything before it has been taken.
     public let nextOffset: Int64
+    /// The last record that was taken. Nil before version 0.2, and after an operator has set the offset.
+    public fileprivate(set) var lastRecord: RecordMark?
 
     public init(clusterID: String, nextOffset: Int64) {
         precondition(StreamRange.isValid(clusterID: clusterID) && nextOffset >= 0, "no place in a stream")
@@ -73,7 +75,9 @@ public struct StreamOffsets: Sendable, Equatable {
     /// Moves behind a stretch that nothing speaks against.
     mutating func advance(_ range: StreamRange) -> Undo {
         precondition(refusal(of: range) == nil, "a stretch of \(range.partition) out of place")
-        return set(range.partition, StreamPosition(clusterID: range.clusterID, nextOffset: range.nextOffset))
+        var position = StreamPosition(clusterID: range.clusterID, nextOffset: range.nextOffset)
+        position.lastRecord = range.lastRecord ?? positions[range.partition]?.lastRecord
+        return set(range.partition, position)
     }
 
     /// Makes an operator's change; the undo is nil if nothing has changed.
@@ -115,6 +119,15 @@ extension StreamOffsets {
             positions[partition] = try StreamPosition(from: &reader)
         }
         guard positions.count == count else { throw MalformedBytes(offset: reader.offset, reason: "a partition twice") }
+    }
+
+    /// The part of the state that version 0.2 added.
+    func encodeLastRecords(into writer: inout ByteWriter) {
+        for (_, position) in all { writer.writeOptional(position.lastRecord) }
+    }
+
+    mutating func decodeLastRecords(from reader: inout ByteReader) throws(MalformedBytes) {
+        for (partition, _) in all { positions[partition]!.lastRecord = try reader.readOptional() }
     }
 }
 

@@ -1,4 +1,4 @@
-import Basics
+public import Basics
 
 /// One partition of a topic, as a source of records.
 public struct StreamPartition: Hashable, Comparable, Sendable, CustomStringConvertible {
@@ -46,11 +46,14 @@ public struct StreamRange: Sendable, Equatable {
     /// Of the first and the last record, whatever became of them. `expectedOffset` <= `firstOffset` <= `lastOffset`.
     public let firstOffset: Int64
     public let lastOffset: Int64
+    /// Nil before version 0.2, and if the range holds only transaction markers.
+    public let lastRecord: RecordMark?
 
     public static let maximumClusterIDBytes = 128
 
     public init(
-        partition: StreamPartition, clusterID: String, expectedOffset: Int64, firstOffset: Int64, lastOffset: Int64
+        partition: StreamPartition, clusterID: String, expectedOffset: Int64, firstOffset: Int64, lastOffset: Int64,
+        lastRecord: RecordMark? = nil
     ) {
         precondition(
             Self.isValid(clusterID: clusterID)
@@ -61,6 +64,7 @@ public struct StreamRange: Sendable, Equatable {
         self.expectedOffset = expectedOffset
         self.firstOffset = firstOffset
         self.lastOffset = lastOffset
+        self.lastRecord = lastRecord
     }
 
     /// Where the next stretch must go on.
@@ -141,14 +145,16 @@ extension StreamRange {
         writer.write(expectedOffset)
         writer.write(firstOffset)
         writer.write(lastOffset)
+        lastRecord?.encode(into: &writer)
     }
 
-    init(from reader: inout ByteReader) throws(MalformedBytes) {
+    init(from reader: inout ByteReader, hasLastRecord: Bool) throws(MalformedBytes) {
         partition = try StreamPartition(from: &reader)
         clusterID = try reader.readString(where: Self.isValid(clusterID:))
         expectedOffset = try reader.read()
         firstOffset = try reader.read()
         lastOffset = try reader.read()
+        lastRecord = hasLastRecord ? try RecordMark(from: &reader) : nil
         guard Self.areValid(expected: expectedOffset, first: firstOffset, last: lastOffset) else {
             throw MalformedBytes(
                 offset: reader.offset, reason: "offsets \(firstOffset) to \(lastOffset) after \(expectedOffset)")
@@ -163,8 +169,8 @@ extension StreamOrigin {
         writer.writeArray(deadLetters)
     }
 
-    init(from reader: inout ByteReader) throws(MalformedBytes) {
-        range = try StreamRange(from: &reader)
+    init(from reader: inout ByteReader, hasLastRecord: Bool) throws(MalformedBytes) {
+        range = try StreamRange(from: &reader, hasLastRecord: hasLastRecord)
         offsets = try reader.readArray()
         deadLetters = try reader.readArray()
         guard Self.areValid(offsets, in: range), Self.areValid(deadLetters.map(\.offset), in: range) else {

@@ -25,6 +25,38 @@ import Testing
         #expect(state.transactionCount == 4)
     }
 
+    @Test mutating func theLastRecordIsKeptUntilAnOperatorSetsTheOffset() throws {
+        var follower = LedgerState(configuration: state.configuration)
+        func commit(_ command: Command?) throws {
+            state.confirm(at: state.applied.next)
+            try follower.fold(try Command.decode(#require(command).encode()), at: state.applied, sealer: ledger.sealer)
+            follower = try LedgerState(decoding: follower.encode()[...], configuration: state.configuration)
+        }
+        try commit(state.takeUpgrade(to: .v0_2, author: "", nowMicroseconds: 0).command)
+        let mark = RecordMark(offset: 0, timestamp: 77)
+        // A record, then a transaction marker.
+        for (offset, last) in [(Int64(0), mark), (1, nil)] {
+            let range = StreamRange(
+                partition: ledger.partition(), clusterID: "kafka", expectedOffset: offset, firstOffset: offset,
+                lastOffset: offset, lastRecord: last)
+            var writer = ByteWriter(reservingCapacity: 0)
+            ProposedGroup(
+                stream: StreamOrigin(range: range, offsets: [], deadLetters: []), records: [], mayBeKnown: false
+            )
+            .encode(into: &writer)
+            let forwarded = try writer.bytes.withUnsafeBytes { bytes in
+                var reader = ByteReader(bytes)
+                return try ProposedGroup(from: &reader)
+            }
+            try commit(try ledger.take([forwarded], &state).command)
+            #expect(follower.streams[ledger.partition()]?.lastRecord == mark)
+        }
+        let same = StreamChange(
+            partition: ledger.partition(), position: StreamPosition(clusterID: "kafka", nextOffset: 2))
+        try commit(state.takeStreamChange(same, author: "", nowMicroseconds: 0).command)
+        #expect(follower.streams[ledger.partition()] == same.position)
+    }
+
     @Test mutating func aStretchThatDoesNotFitChangesNothing() throws {
         _ = try take(ledger.stretch(ids: [1, 2], at: 0...1))
         state.confirm(at: LogIndex(1))

@@ -85,13 +85,20 @@ extension Coordinator {
         }
     }
 
+    public func streams(
+        consistency: ReadConsistency, deadlineMilliseconds: Int?
+    ) async throws(BackendError) -> StreamOffsets {
+        try await folded(
+            consistency, deadline: deadlineMilliseconds.map { .now + .milliseconds($0) } ?? requestDeadline)
+        return try await read { state, _ in state.streams }
+    }
+
     /// The next offset that the ledger takes from each partition, sorted by topic and partition.
     public func streamOffsets(
         consistency: ReadConsistency, deadlineMilliseconds: Int? = nil
     ) async throws(BackendError) -> [StreamOffset] {
-        try await folded(
-            consistency, deadline: deadlineMilliseconds.map { .now + .milliseconds($0) } ?? requestDeadline)
-        return try await read { state, _ in state.streams }.all.map { partition, position in
+        try await streams(consistency: consistency, deadlineMilliseconds: deadlineMilliseconds).all.map {
+            partition, position in
             StreamOffset(
                 topic: partition.topic, partition: partition.number, clusterID: position.clusterID,
                 nextOffset: position.nextOffset)
@@ -105,12 +112,15 @@ extension Coordinator {
     ) async throws(BackendError) -> StreamChangeReceipt {
         let (index, answer) = try await carry(.stream(author: Self.bounded(author: author), change))
         guard case .stream(let outcome) = answer else { throw .internal("no outcome for a stream's change") }
-        let (previous, changed): (StreamPosition?, Bool)
+        let previous: StreamPosition?
         switch outcome {
-        case .changed(let position): (previous, changed) = (position, true)
-        case .unchanged: (previous, changed) = (change.position, false)
+        case .changed(let position): previous = position
+        case .unchanged: previous = change.position
         case .refused(let refusal): throw .conflict(code: .tooManyStreams, detail: "\(refusal)")
         }
+        // Confirming an offset also drops the last record, which is no change to the operator.
+        let changed =
+            previous.map { StreamPosition(clusterID: $0.clusterID, nextOffset: $0.nextOffset) } != change.position
         return StreamChangeReceipt(
             topic: change.partition.topic, partition: change.partition.number,
             previous: previous.map { .init(clusterID: $0.clusterID, nextOffset: $0.nextOffset) }, changed: changed,
