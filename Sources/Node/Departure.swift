@@ -1,3 +1,5 @@
+import Basics
+import Glibc
 package import Logging
 import ServiceLifecycle
 import Synchronization
@@ -11,6 +13,8 @@ package final class Departure: Service {
     private let limit: Duration
     private let logger: Logger
     private let begun = Atomic<Bool>(false)
+    /// The process ends so long after the drain time, whatever it waits for.
+    private static let stopTime = Duration.seconds(17)
 
     /// - Parameters:
     ///   - drain: how long the node serves at least after it was asked to stop.
@@ -32,7 +36,17 @@ package final class Departure: Service {
 
     package func run() async throws {
         guard (try? await gracefulShutdown()) != nil else { return }
+        endProcess(at: .now + drain + Self.stopTime)
         await perform()
+    }
+
+    /// Nothing that was acknowledged depends on an orderly end.
+    private func endProcess(at deadline: ContinuousClock.Instant) {
+        _ = DedicatedThread(name: "stop-time") { [logger] in
+            while ContinuousClock.now < deadline { usleep(100_000) }
+            logger.warning("this node did not stop in time, and ends without waiting any longer")
+            _exit(EXIT_SUCCESS)
+        }
     }
 
     /// Returns when another node leads, or after the limit, but not before the node has drained.
