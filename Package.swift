@@ -255,6 +255,7 @@ let package = Package(
             "KafkaIngest",
             [
                 "API", "Kafka", "Coordinator", "LedgerStore", "Ledger", "Raft", "Detection", "Security", "Basics",
+                "CRdkafka",
                 logging,
             ]),
         .tests(

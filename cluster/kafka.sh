@@ -105,8 +105,11 @@ kafka_section() {
 write_kafka_section() {
     local file new
     file=$(node_directory "$1")/node.yaml
-    # The old section ends where the next one begins.
-    new=$(awk '/^[^ #]/ { inside = /^kafka:/ } !inside' "$file" && kafka_section) || fail "$file cannot be read"
+    # A section ends where the next one begins. That of extra.yaml follows in a document of its own, and adds to it.
+    new=$(awk '/^[^ #]/ { inside = /^(kafka:|--- # kafka)/ } !inside' "$file" && kafka_section) || fail "$file cannot be read"
+    if grep -qs '^kafka:' "$BASE/extra.yaml"; then
+        new+=$'\n--- # kafka\n'$(awk '/^[^ #]/ { inside = /^kafka:/ } inside' "$BASE/extra.yaml")
+    fi
     [[ $new != "$(<"$file")" ]] || return 1
     printf '%s\n' "$new" | write_private "$file"
 }
@@ -151,6 +154,7 @@ set_up_kafka() {
 
 make_kafka_topics() {
     local topic partitions=$KAFKA_PARTITIONS
+    if grep -qs '^kafka:' "$BASE/extra.yaml"; then local -x REDOUBT_KAFKA_CONFIG=$BASE/extra.yaml; fi
     for topic in "$KAFKA_TOPIC" "$KAFKA_ALERTS_TOPIC" "$KAFKA_DEAD_LETTER_TOPIC"; do
         "$BINARY" kafka topic "$topic" --brokers "$KAFKA_BROKERS" --create --partitions "$partitions" --json \
             >/dev/null || fail "the topic $topic is neither there nor can it be made; are the brokers $KAFKA_BROKERS?"

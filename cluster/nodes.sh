@@ -244,6 +244,7 @@ write_environment() {
         if read_kafka; then
             printf 'export REDOUBT_KAFKA=%q\n' "$KAFKA_BROKERS"
             printf 'export REDOUBT_KAFKA_TOPIC=%q\n' "$KAFKA_TOPIC"
+            printf 'export REDOUBT_KAFKA_CONFIG=%q\n' "$(node_directory "${NODES[0]}")/node.yaml"
         fi
     } | write_private "$BASE/env"
 }

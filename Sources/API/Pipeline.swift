@@ -94,7 +94,7 @@ public struct KafkaReaderStatus: Codable, Equatable, Sendable {
         case paused
         /// The ledger can't take more at the moment. Reading continues when it can.
         case waiting
-        /// A partition has stopped and needs an operator.
+        /// A partition has stopped, or the topic is missing.
         case alarm
         case stopped
     }
@@ -158,6 +158,10 @@ public struct KafkaReaderStatus: Codable, Equatable, Sendable {
     public var queuedRecords, queuedBytes: Int
     /// The last error; nil after a later success.
     public var trouble: String?
+    /// The topic is missing or was created again. It counts once, however many partitions have stopped for it.
+    public var alarm: StreamAlarm?
+    /// Settings that work, but not as they should; nil if there are none.
+    public var warnings: [String]?
     public var counters: Counters
     public var partitions: [Partition]
     /// The sum over all partitions; nil if one is not known.
@@ -195,6 +199,8 @@ public struct StreamAlarm: Codable, Equatable, Sendable, CustomStringConvertible
         /// The ledger's offset belongs to another Kafka cluster.
         case otherCluster = "other_cluster"
         case topicMissing = "topic_missing"
+        /// The partition has another record where the ledger's last one was: the topic was recreated or lost its end.
+        case topicReplaced = "topic_replaced"
         case notAuthorized = "not_authorized"
         /// The ledger can't store offsets of more partitions.
         case tooManyPartitions = "too_many_partitions"
@@ -217,7 +223,7 @@ public struct StreamAlarm: Codable, Equatable, Sendable, CustomStringConvertible
         since = RFC3339.text(sinceMicroseconds)
         needsOperator =
             switch kind {
-            case .offsetExpired, .offsetBeyondEnd, .offsetOutOfRange, .otherCluster, .topicMissing: true
+            case .offsetExpired, .offsetBeyondEnd, .offsetOutOfRange, .otherCluster, .topicMissing, .topicReplaced: true
             case .notAuthorized, .tooManyPartitions, .refused, .failed: false
             }
     }

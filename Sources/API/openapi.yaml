@@ -3144,6 +3144,8 @@ components:
         cluster_id: { type: string, description: Absent before the brokers said so. }
         lag: { type: integer, description: Records that the ledger has not taken; absent while it is not known. }
         paused: { type: boolean }
+        alarm: { $ref: "#/components/schemas/StreamAlarm", description: The topic is missing or was created again. }
+        warnings: { type: array, items: { type: string }, description: "Settings that work, but not as they should." }
         held_records: { type: integer, description: "Read and decoded, waiting for the ledger." }
         held_bytes: { type: integer }
         queued_records: { type: integer, description: Read and not decoded. }
@@ -3182,6 +3184,7 @@ components:
             - offset_out_of_range
             - other_cluster
             - topic_missing
+            - topic_replaced
             - not_authorized
             - too_many_partitions
             - refused

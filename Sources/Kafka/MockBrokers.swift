@@ -15,6 +15,7 @@ public final class MockBrokers: @unchecked Sendable {
         case produce = 0
         case fetch = 1
         case metadata = 3
+        case joinGroup = 11
         case heartbeat = 12
     }
 
@@ -59,6 +60,11 @@ public final class MockBrokers: @unchecked Sendable {
 
     public func comeUp(_ broker: Int? = nil) throws {
         try check(rd_kafka_mock_broker_set_up(cluster, Int32(broker ?? -1)))
+    }
+
+    /// - Parameter broker: nil: the partition has no leader.
+    public func setLeader(of partition: KafkaPartition, to broker: Int?) throws {
+        try check(rd_kafka_mock_partition_set_leader(cluster, partition.topic, partition.number, Int32(broker ?? -1)))
     }
 
     /// Delays each answer.

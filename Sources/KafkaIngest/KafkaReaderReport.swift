@@ -13,19 +13,24 @@ extension StreamWorker {
                 KafkaReaderStatus.Partition(partition, lane, snapshot.alarms[partition]?.alarm, statistics[partition])
             }
         let queued = consumer?.held ?? (records: 0, bytes: 0)
-        return KafkaReaderStatus(
+        var status = KafkaReaderStatus(
             state: Self.state(snapshot, partitions), topic: configuration.topic, group: configuration.group,
             clusterID: snapshot.clusterID, paused: snapshot.isPaused, heldRecords: snapshot.heldRecords,
             heldBytes: snapshot.heldBytes, queuedRecords: queued.records, queuedBytes: queued.bytes,
             trouble: snapshot.trouble ?? consumer?.lastError.map { "\($0)" }, counters: snapshot.counters,
             partitions: partitions)
+        status.alarm = snapshot.topicAlarm
+        var warnings = snapshot.topicWarnings.values.sorted()
+        if let used = snapshot.sessionTimeoutMilliseconds { warnings.append(sessionTimeoutWarning(used)) }
+        if !warnings.isEmpty { status.warnings = warnings }
+        return status
     }
 
     private static func state(
         _ snapshot: StreamWorkerState, _ partitions: [KafkaReaderStatus.Partition]
     ) -> KafkaReaderStatus.State {
         if snapshot.isStopped { return .stopped }
-        if partitions.contains(where: { $0.state == .stopped }) { return .alarm }
+        if snapshot.missingTopic != nil || partitions.contains(where: { $0.state == .stopped }) { return .alarm }
         if snapshot.isPaused { return .paused }
         if partitions.isEmpty || partitions.contains(where: { $0.state == .opening }) { return .starting }
         return partitions.contains { $0.state == .waiting } ? .waiting : .running
@@ -49,11 +54,7 @@ extension KafkaReaderStatus.Partition {
         self.alarm = lane.isStopped ? alarm : nil
         guard let window, let statistics, let end = statistics.lastStableOffset ?? statistics.highWatermark
         else { return }
-        // After the last record there may be transaction markers, which are never handed over.
-        let isAtEnd =
-            window.batches == 0 && statistics.fetchedRecords == 0 && window.position >= statistics.position ?? 0
-            && statistics.fetchPosition ?? -1 >= end
-        lag = isAtEnd ? 0 : max(0, end - window.committed)
+        lag = max(0, end - window.committed)
     }
 }
 
@@ -88,6 +89,14 @@ public final class StreamMetrics: Sendable {
         ("redoubt_stream_queued_records", "Records that were read and wait to be decoded.", { $0.queuedRecords }),
         ("redoubt_stream_queued_bytes", "Bytes of the records that wait to be decoded.", { $0.queuedBytes }),
         ("redoubt_stream_paused", "1 if an operator has paused reading, else 0.", { $0.paused ? 1 : 0 }),
+        (
+            "redoubt_stream_topic_alarm", "1 if the topic is missing or was created again, else 0.",
+            { $0.alarm == nil ? 0 : 1 }
+        ),
+        (
+            "redoubt_stream_opening_partitions", "Assigned partitions that are not read yet.",
+            { $0.partitions.count { $0.state == .opening } }
+        ),
     ]
     private static let counterRows: [Row<KafkaReaderStatus.Counters>] = [
         ("redoubt_stream_batches_total", "Batches that the ledger has taken from this node.", { $0.batches }),

@@ -47,10 +47,11 @@ public struct RecordDecoder: Sendable {
                 deadLetters.append(deadLetter(received, of: batch.partition, error))
             }
         }
+        let hasMark = clusterVersion() >= .v0_2 && records.count + deadLetters.count > 0
         return StreamBatch(
             partition: batch.partition, clusterID: clusterID, expectedOffset: expectedOffset, firstOffset: firstOffset,
             lastOffset: batch.lastOffset, records: records, offsets: offsets, deadLetters: deadLetters,
-            mayBeKnown: mayBeKnown)
+            mayBeKnown: mayBeKnown, lastRecord: hasMark ? batch.records.last?.mark : nil)
     }
 
     private func deadLetter(

@@ -1,3 +1,4 @@
+public import Basics
 public import Kafka
 public import Ledger
 
@@ -18,10 +19,13 @@ public struct StreamBatch: Sendable, Equatable {
     public var deadLetters: [DeadLetter]
     /// Some ids may exist already, because senders chose them.
     public var mayBeKnown: Bool
+    /// Nil if there is none, or the cluster's version can't store it.
+    public var lastRecord: RecordMark?
 
     public init(
         partition: KafkaPartition, clusterID: String, expectedOffset: Int64, firstOffset: Int64, lastOffset: Int64,
-        records: [ProposedRecord], offsets: [Int64], deadLetters: [DeadLetter], mayBeKnown: Bool
+        records: [ProposedRecord], offsets: [Int64], deadLetters: [DeadLetter], mayBeKnown: Bool,
+        lastRecord: RecordMark? = nil
     ) {
         self.partition = partition
         self.clusterID = clusterID
@@ -32,6 +36,7 @@ public struct StreamBatch: Sendable, Equatable {
         self.offsets = offsets
         self.deadLetters = deadLetters
         self.mayBeKnown = mayBeKnown
+        self.lastRecord = lastRecord
     }
 
     /// The ledger's next offset once it has taken the batch.
@@ -41,7 +46,7 @@ public struct StreamBatch: Sendable, Equatable {
     public var group: ProposedGroup {
         let range = StreamRange(
             partition: StreamPartition(partition), clusterID: clusterID, expectedOffset: expectedOffset,
-            firstOffset: firstOffset, lastOffset: lastOffset)
+            firstOffset: firstOffset, lastOffset: lastOffset, lastRecord: lastRecord)
         return ProposedGroup(
             stream: StreamOrigin(range: range, offsets: offsets, deadLetters: deadLetters), records: records,
             mayBeKnown: mayBeKnown)
@@ -67,10 +72,13 @@ public struct LedgerOffset: Sendable, Equatable {
     public var clusterID: String
     /// The next record has this offset or a later one.
     public var next: Int64
+    /// Nil if the ledger does not know it.
+    public var lastRecord: RecordMark?
 
-    public init(clusterID: String, next: Int64) {
+    public init(clusterID: String, next: Int64, lastRecord: RecordMark? = nil) {
         self.clusterID = clusterID
         self.next = next
+        self.lastRecord = lastRecord
     }
 }
 
@@ -103,4 +111,7 @@ public protocol StreamSink: Sendable {
 
     /// The ledger's offsets, by a linearizable read. Retention may have deleted older offsets.
     func nextOffsets() async throws -> [KafkaPartition: LedgerOffset]
+
+    /// Stores where a partition starts that the ledger does not know.
+    func begin(_ partition: KafkaPartition, at offset: LedgerOffset) async throws
 }

@@ -34,8 +34,10 @@ public struct StreamConfiguration: Sendable, Equatable {
     /// Reading pauses while this much waits for the ledger.
     public var heldRecords = 20_000
     public var heldBytes = 32 << 20
-    /// Time between two checks of stopped partitions.
+    /// Time between two checks of the topic and of stopped partitions.
     public var recheckMilliseconds = 5_000
+    /// How long brokers may deny the topic or a partition before that is an alarm. Those that have just started do.
+    public var unknownPatienceMilliseconds = 10_000
 
     public init(connection: KafkaConnection, topic: String) {
         self.connection = connection

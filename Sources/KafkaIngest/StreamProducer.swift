@@ -1,4 +1,5 @@
 public import API
+import Basics
 public import Coordinator
 public import Kafka
 import Ledger
@@ -15,7 +16,7 @@ public final class StreamProducer: Sendable {
     public typealias Direct = @Sendable (Submission) async throws(BackendError) -> SubmissionReceipt
 
     private struct State {
-        var availability: BrokerAvailability
+        var router: PartitionRouter
         var acknowledged = 0
         var refused = 0
         var rerouted = 0
@@ -28,9 +29,10 @@ public final class StreamProducer: Sendable {
     private let direct: Direct
     private let generator = TransactionIDGenerator()
     private let waits = DeliveryWaits()
-    private let state: Mutex<State>
-    private let began = ContinuousClock.now
+    private let state: Monitor<State>
     private let ticker: Task<Void, Never>
+    private let watcher: Task<Void, Never>
+    private let hasStart: @Sendable () -> Bool
 
     private static let tickMilliseconds = 20
     private static let retryAfterSeconds = 2
@@ -38,17 +40,29 @@ public final class StreamProducer: Sendable {
     private static let longRetryAfterSeconds = 30
 
     /// Works without a reachable broker. Throws `invalidConfiguration` with the name of the field.
+    /// - Parameter hasStart: whether new records of the topic will be read. Until then requests go to the log.
     public init(
         _ configuration: StreamConfiguration, sealer: Sealer, blindIndex: BlindIndex, direct: @escaping Direct,
-        logger: Logger
+        hasStart: @escaping @Sendable () -> Bool = { true }, logger: Logger
     ) throws(KafkaError) {
         try configuration.validate()
         self.configuration = configuration
         self.sealer = sealer
         self.blindIndex = blindIndex
         self.direct = direct
+        self.hasStart = hasStart
+        let lookUp = try KafkaLookUp(configuration.connection, logger: logger)
         producer = try KafkaProducer(configuration.producer, logger: logger)
-        state = Mutex(State(availability: BrokerAvailability(patienceMilliseconds: configuration.patienceMilliseconds)))
+        state = Monitor(State(router: PartitionRouter(patienceMilliseconds: configuration.patienceMilliseconds)))
+        watcher = Task { [state] in
+            while !Task.isCancelled {
+                if let topic = try? await lookUp.topic(configuration.topic, timeoutMilliseconds: 2_000) {
+                    state.withLock { $0.router.setLeaders(topic.partitions.map { $0.leader != nil }) }
+                }
+                try? await Task.sleep(for: .seconds(1))
+            }
+            await lookUp.close()
+        }
         ticker = Task { [waits] in
             while !Task.isCancelled {
                 try? await Task.sleep(for: .milliseconds(Self.tickMilliseconds))
@@ -57,33 +71,41 @@ public final class StreamProducer: Sendable {
         }
     }
 
-    deinit { ticker.cancel() }
+    deinit {
+        ticker.cancel()
+        watcher.cancel()
+    }
 
     /// Returns once the brokers, or the log, have all payments. For the brokers the receipt's index is 0, because the
     /// payments are not in the log yet.
     /// - Throws: `overloaded` or `unavailable` if nothing was taken; `deadlineExceeded` if that is unknown.
     public func submit(_ submission: Submission) async throws(BackendError) -> SubmissionReceipt {
-        if submission.idempotencyKey != nil || submission.wantsDecisions { return try await direct(submission) }
-        guard state.withLock({ $0.availability.admit(now) }) else {
+        if submission.idempotencyKey != nil || submission.wantsDecisions || !hasStart() {
+            return try await direct(submission)
+        }
+        let named = name(submission)
+        // The log gets the same ids if the brokers fail, so duplicates are detected.
+        var records = zip(named.transactions, submission.transactions).map { named, original in
+            Envelope.record(
+                of: original, id: named.id!, topic: configuration.topic, sealer: sealer, blindIndex: blindIndex)
+        }
+        guard state.withLock({ $0.router.route(&records, now) }) else {
             return try await withoutBrokers(
                 submission,
                 .unavailable(
                     reason: "the Kafka brokers acknowledge nothing", retryAfterSeconds: Self.retryAfterSeconds))
         }
-        let named = name(submission)
-        // The log gets the same ids if the brokers fail, so duplicates are detected.
-        let records = zip(named.transactions, submission.transactions).map { named, original in
-            Envelope.record(
-                of: original, id: named.id!, topic: configuration.topic, sealer: sealer, blindIndex: blindIndex)
-        }
         let outcome = await waits.wait(until: .now + patience(of: submission)) { settled in
-            producer.send(records) { [self] settlement in
-                note(settlement)
+            producer.send(records, each: note) { [self, records] settlement in
+                if case .failure(let refusal) = settlement {
+                    for record in records { note(record, .failure(refusal)) }
+                }
                 settled(settlement)
             }
         }
-        guard let error = Self.error(outcome) else { return Self.receipt(named) }
-        return try await withoutBrokers(named, error)
+        if let error = Self.error(outcome) { return try await withoutBrokers(named, error) }
+        state.withLock { $0.acknowledged += 1 }
+        return Self.receipt(named)
     }
 
     public var report: KafkaProducerStatus {
@@ -92,7 +114,7 @@ public final class StreamProducer: Sendable {
         return state.withLock { state in
             KafkaProducerStatus(
                 bufferedRecords: load.records, bufferedBytes: load.bytes, shedding: load.isShedding,
-                available: state.availability.isAvailable(now), acknowledged: state.acknowledged,
+                available: state.router.isAvailable(now), acknowledged: state.acknowledged,
                 refused: state.refused, rerouted: state.rerouted, replacements: load.replacements,
                 trouble: producer.lastError.map { "\($0)" })
         }
@@ -102,9 +124,11 @@ public final class StreamProducer: Sendable {
     /// - Returns: how many records were not acknowledged.
     @discardableResult
     public func close(flushMilliseconds: Int) async -> Int {
+        watcher.cancel()
         let left = await producer.close(flushMilliseconds: flushMilliseconds)
         ticker.cancel()
         waits.expire(.now)
+        await watcher.value
         return left
     }
 
@@ -113,7 +137,7 @@ public final class StreamProducer: Sendable {
 
     // MARK: Outcomes
 
-    private var now: Int64 { Int64((ContinuousClock.now - began) / .milliseconds(1)) }
+    private var now: Int64 { monotonicMilliseconds() }
 
     /// If the log is the alternative, it needs some of the time.
     private func patience(of submission: Submission) -> Duration {
@@ -124,21 +148,14 @@ public final class StreamProducer: Sendable {
         }
     }
 
-    private func note(_ settlement: DeliveryWaits.Settlement) {
+    @Sendable private func note(_ record: KafkaRecord, _ result: Result<KafkaDelivery, KafkaError>) {
         let now = now
         state.withLock { state in
-            switch settlement {
-            case .failure: state.availability.withdrawn()
-            case .success(let results):
-                let errors = results.compactMap { result -> KafkaError? in
-                    if case .failure(let error) = result { error } else { nil }
-                }
-                if errors.isEmpty { state.acknowledged += 1 }
-                if errors.count < results.count {
-                    state.availability.acknowledged(now)
-                } else {
-                    state.availability.failed(isTemporary: errors.contains { $0.isTemporary })
-                }
+            switch result {
+            case .success: state.router.acknowledged(record.partition, now)
+            // Without a persistence the producer did not accept it.
+            case .failure(let error):
+                state.router.failed(record.partition, isOfBrokers: error.isTemporary && error.persistence != nil, now)
             }
         }
     }
@@ -178,7 +195,8 @@ public final class StreamProducer: Sendable {
         case .tooLarge, .invalidConfiguration: .internal("\(error)")
         case .unknownTopic, .unknownPartition, .notAuthenticated, .notAuthorized, .fenced, .fatal:
             .unavailable(reason: "\(error)", retryAfterSeconds: longRetryAfterSeconds)
-        case .unreachable, .timedOut, .offsetExpired, .offsetBeyondEnd, .offsetOutOfRange, .notAssigned, .other:
+        case .unreachable, .timedOut, .offsetExpired, .offsetBeyondEnd, .offsetOutOfRange, .topicReplaced,
+            .sessionTimeoutRefused, .notAssigned, .other:
             .unavailable(reason: "\(error)", retryAfterSeconds: retryAfterSeconds)
         }
     }
@@ -255,51 +273,4 @@ final class DeliveryWaits: Sendable {
     private func take(_ ticket: UInt64) -> CheckedContinuation<Outcome, Never>? {
         state.withLock { $0.waits.removeValue(forKey: ticket)?.continuation }
     }
-}
-
-/// Decides whether the brokers are available. Without I/O and clock.
-///
-/// They are unavailable if records wait and nothing was acknowledged for a while, or if the last records failed for
-/// that reason. Requests are then refused at once, except for an occasional probe.
-package struct BrokerAvailability {
-    private let patienceMilliseconds: Int64
-    private var waiting = 0
-    /// The last acknowledgement, or the first request after an idle time.
-    private var progressMilliseconds: Int64 = 0
-    private var hasFailed = false
-    private var nextProbeMilliseconds: Int64 = 0
-
-    private static let probeMilliseconds: Int64 = 1_000
-
-    package init(patienceMilliseconds: Int) { self.patienceMilliseconds = Int64(patienceMilliseconds) }
-
-    package func isAvailable(_ now: Int64) -> Bool {
-        !hasFailed && (waiting == 0 || now - progressMilliseconds < patienceMilliseconds)
-    }
-
-    /// Whether a request may go to the brokers. If so, it counts as waiting.
-    package mutating func admit(_ now: Int64) -> Bool {
-        guard isAvailable(now) || isProbeDue(now) else { return false }
-        nextProbeMilliseconds = now + Self.probeMilliseconds
-        if waiting == 0 { progressMilliseconds = now }
-        waiting += 1
-        return true
-    }
-
-    package mutating func acknowledged(_ now: Int64) {
-        waiting -= 1
-        progressMilliseconds = now
-        hasFailed = false
-    }
-
-    /// `isTemporary`: the request itself was not the reason.
-    package mutating func failed(isTemporary: Bool) {
-        waiting -= 1
-        if isTemporary { hasFailed = true }
-    }
-
-    /// The request was not passed to the brokers.
-    package mutating func withdrawn() { waiting -= 1 }
-
-    private func isProbeDue(_ now: Int64) -> Bool { waiting == 0 && now >= nextProbeMilliseconds }
 }

@@ -2,14 +2,13 @@ import API
 import Basics
 import Foundation
 public import Kafka
-import Ledger
 import Logging
 import Synchronization
 
 /// Assignment, opening, seeking and stopping of partitions.
 extension StreamWorker {
     private static let firstPauseMilliseconds = 50
-    private static let pauseLimitMilliseconds = 2_000
+    private static let pauseLimitMilliseconds = 1_000
 
     // MARK: Opening
 
@@ -33,36 +32,45 @@ extension StreamWorker {
     func open(_ generations: [KafkaPartition: UInt64]) async {
         var left = generations
         var pause = Self.firstPauseMilliseconds
-        let began = ContinuousClock.now
+        var unknownSince: [KafkaPartition: ContinuousClock.Instant] = [:]
         while true {
             left = state.withLock { state in
                 state.isStopped ? [:] : left.filter { state.lanes[$0.key]?.generation == $0.value }
             }
             if left.isEmpty { return }
             do {
+                do { try await storeStart() } catch { note("\(error)") }
                 let offsets = try await sink.nextOffsets()
-                guard let clusterID = try await lookUp.clusterID() else {
-                    throw KafkaError(.timedOut, "the brokers did not report the id of their cluster")
-                }
-                guard StreamRange.isValid(clusterID: clusterID) else {
-                    throw KafkaError(.other, "the id of the brokers' cluster is \(clusterID.utf8.count) bytes long")
-                }
+                let clusterID = try await clusterID()
+                let found = try await lookUp.watermarks(
+                    of: left.keys.map(\.number), in: configuration.topic, timeoutMilliseconds: Self.lookUpMilliseconds)
                 for (partition, generation) in left.sorted(by: { $0.key < $1.key }) {
-                    do throws(KafkaError) {
-                        let watermarks = try await lookUp.watermarks(of: partition)
-                        begin(partition, generation, stored: offsets[partition], clusterID, watermarks)
-                        left[partition] = nil
-                    } catch {
-                        guard Self.isFinal(error, after: ContinuousClock.now - began) else {
+                    var stored = offsets[partition]
+                    switch found[partition.number]! {
+                    case .success(let watermarks):
+                        if stored == nil, configuration.start == .latest {
+                            guard hasStart else { continue }
+                            stored = try await storeStart(
+                                of: partition, LedgerOffset(clusterID: clusterID, next: watermarks.low))
+                        }
+                        begin(partition, generation, stored: stored, clusterID, watermarks)
+                    case .failure(let error):
+                        let kind = StreamAlarm.Kind(error.kind)
+                        unknownSince[partition] = kind == .topicMissing ? unknownSince[partition] ?? .now : nil
+                        guard kind == .notAuthorized || isMissing(since: unknownSince[partition]) else {
                             note("\(error)")
                             continue
                         }
-                        let kind = StreamAlarm.Kind(error.kind)
-                        raise(kind, error.message, partition, generation, at: offsets[partition])
-                        left[partition] = nil
+                        raise(kind, error.message, partition, generation, at: stored)
                     }
+                    left[partition] = nil
                 }
                 if left.isEmpty { return note(nil) }
+            } catch let error as KafkaError where error.kind == .notAuthorized {
+                for (partition, generation) in left {
+                    raise(.notAuthorized, error.message, partition, generation, at: nil)
+                }
+                return
             } catch {
                 note("\(error)")
             }
@@ -71,30 +79,20 @@ extension StreamWorker {
         }
     }
 
-    /// Some brokers learn late about a new partition.
-    private static func isFinal(_ error: KafkaError, after time: Duration) -> Bool {
-        switch error.kind {
-        case .notAuthorized: true
-        case .unknownTopic, .unknownPartition: time > unknownPatience
-        default: false
-        }
-    }
-
     private func begin(
         _ partition: KafkaPartition, _ generation: UInt64, stored: LedgerOffset?, _ clusterID: String,
         _ watermarks: KafkaWatermarks
     ) {
-        let isAlarmed = state.withLock { $0.alarms[partition].map { !$0.isAnswered(by: stored) } ?? false }
-        if isAlarmed { return change { $0.markStopped(partition, generation) } }
+        let unanswered = state.withLock { $0.alarms[partition].flatMap { $0.isAnswered(by: stored) ? nil : $0.alarm } }
+        if let unanswered { return raise(unanswered, partition, generation, at: stored) }
         let opening = PartitionOpening(
-            of: partition, stored: stored, clusterID: clusterID, watermarks: watermarks, start: configuration.start)
+            of: partition, stored: stored, clusterID: clusterID, watermarks: watermarks)
         switch opening {
         case .alarm(let kind, let message):
             raise(kind, message, partition, generation, at: stored)
         case .begin(let offset, let isKnown):
             change { state in
                 guard let lane = state.lanes[partition], lane.generation == generation else { return }
-                state.clusterID = clusterID
                 state.alarms[partition] = nil
                 state.lanes[partition]!.isKnown = isKnown
                 state.lanes[partition]!.phase = .reading(
@@ -108,17 +106,21 @@ extension StreamWorker {
     // MARK: Moving
 
     func seek(_ partition: KafkaPartition, _ generation: UInt64, to offset: Int64) async {
-        var isStill = true
-        while isStill {
-            let consumer = state.withLock { state -> KafkaConsumer? in
-                guard let lane = state.lanes[partition], lane.generation == generation,
-                    lane.window?.phase == .seeking(offset)
-                else { return nil }
-                return state.consumer
+        func isWanted() -> Bool {
+            state.withLock { state in
+                let lane = state.lanes[partition]
+                return lane?.generation == generation && lane?.window?.phase == .seeking(offset)
             }
-            guard let consumer else { return }
+        }
+        while isWanted(), let consumer = state.withLock({ $0.consumer }) {
+            guard let offsets = try? await sink.nextOffsets() else {
+                try? await Task.sleep(for: .milliseconds(Self.firstPauseMilliseconds))
+                continue
+            }
+            let lastRecord = offsets[partition].flatMap { $0.next == offset ? $0.lastRecord : nil }
+            guard isWanted() else { return }
             do throws(KafkaError) {
-                try await consumer.seek(partition, to: offset)
+                try await consumer.seek(partition, to: offset, after: lastRecord)
                 // It may be paused because it had stopped.
                 consumer.resume(partition)
                 change { state in
@@ -132,11 +134,8 @@ extension StreamWorker {
             } catch {
                 switch error.kind {
                 case .overloaded: try? await Task.sleep(for: .milliseconds(Self.firstPauseMilliseconds))
-                // The partition is being revoked.
-                case .notAssigned, .closed: isStill = false
-                default:
-                    isStill = false
-                    raise(StreamAlarm.Kind(error.kind), error.message, partition, generation, at: nil)
+                // The partition is being revoked, or the consumer has reported that it stopped.
+                default: return
                 }
             }
         }
@@ -146,20 +145,38 @@ extension StreamWorker {
 
     func stopped(_ partition: KafkaPartition, _ error: KafkaError) {
         guard let generation = state.withLock({ $0.lanes[partition]?.generation }) else { return }
-        raise(StreamAlarm.Kind(error.kind), error.message, partition, generation, at: nil)
+        let kind = StreamAlarm.Kind(error.kind)
+        guard kind == .topicMissing else { return raise(kind, error.message, partition, generation, at: nil) }
+        // One broker's word is no alarm. Opening asks again.
+        var next = generation
+        change { next = $0.makeLane(partition) }
+        Task { [next] in
+            while !state.withLock({ $0.isStopped }) {
+                let offsets = try? await sink.nextOffsets()
+                if let offsets { doubt(offsets.filter { $0.key == partition }) }
+                try? await Task.sleep(for: .milliseconds(Self.pauseLimitMilliseconds))
+                if offsets != nil { return await open([partition: next]) }
+            }
+        }
     }
 
     func raise(
         _ kind: StreamAlarm.Kind, _ message: String, _ partition: KafkaPartition, _ generation: UInt64,
         at stored: LedgerOffset?
     ) {
-        let alarm = StreamAlarm(kind, message, sinceMicroseconds: wallClockMicroseconds())
-        var hasStopped = false
-        change { hasStopped = $0.stop(partition, generation, alarm, at: stored) }
-        guard hasStopped else { return }
+        raise(StreamAlarm(kind, message, sinceMicroseconds: wallClockMicroseconds()), partition, generation, at: stored)
+    }
+
+    private func raise(
+        _ alarm: StreamAlarm, _ partition: KafkaPartition, _ generation: UInt64, at stored: LedgerOffset?
+    ) {
+        var isNew: Bool?
+        change { isNew = $0.stop(partition, generation, alarm, at: stored) }
+        guard let isNew else { return }
         state.withLock { $0.consumer }?.pause(partition)
-        logger.error(
-            "a partition stopped", metadata: ["partition": "\(partition)", "alarm": "\(alarm)"])
+        logger.log(
+            level: isNew ? .error : .info, "a partition stopped",
+            metadata: ["partition": "\(partition)", "alarm": "\(alarm)"])
     }
 
     private func note(_ trouble: String?) { state.withLock { $0.trouble = trouble } }
@@ -175,7 +192,9 @@ extension StreamWorker {
     func recheck() async {
         while !Task.isCancelled {
             try? await Task.sleep(for: .milliseconds(configuration.recheckMilliseconds))
-            let stopped = state.withLock { $0.lanes.filter(\.value.isStopped).mapValues(\.generation) }
+            let stopped = state.withLock {
+                $0.missingTopic == nil ? $0.lanes.filter(\.value.isStopped).mapValues(\.generation) : [:]
+            }
             guard !stopped.isEmpty, let offsets = try? await sink.nextOffsets() else { continue }
             let again = state.withLock { state in
                 var again: [KafkaPartition: UInt64] = [:]
@@ -185,7 +204,7 @@ extension StreamWorker {
                 }
                 return again
             }
-            if !again.isEmpty { await open(again) }
+            if !again.isEmpty { Task { await open(again) } }
         }
     }
 }

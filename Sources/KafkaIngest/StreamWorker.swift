@@ -21,10 +21,12 @@ public final class StreamWorker: Sendable {
     private let decoder: RecordDecoder
     private let tasks = Mutex<[Task<Void, Never>]>([])
 
-    /// How long brokers may not know a partition that they have assigned.
-    static let unknownPatience = Duration.seconds(30)
+    /// For one question to the brokers. It is asked again.
+    static let lookUpMilliseconds = 2_000
+    /// The shortest that brokers allow by default, and the default of Java clients.
+    private static let usualSessionTimeouts = [6_000, 45_000]
     private static let replacementPauseLimitMilliseconds = 30_000
-    private static let closeMilliseconds = 5_000
+    private static let closeMilliseconds = 3_000
 
     /// Works without a reachable broker. Throws `invalidConfiguration` with the name of the field.
     /// - Parameters:
@@ -50,7 +52,7 @@ public final class StreamWorker: Sendable {
     public func start() {
         tasks.withLock { tasks in
             precondition(tasks.isEmpty, "a worker is started once")
-            tasks = [Task { await run() }, Task { await recheck() }]
+            tasks = [Task { await run() }, Task { await recheck() }, Task { await watchTopics() }]
         }
     }
 
@@ -64,9 +66,11 @@ public final class StreamWorker: Sendable {
         reader?.resume()
         let tasks = tasks.withLock { $0 }
         for task in tasks { task.cancel() }
+        async let closed: Void = lookUp.close()
         await consumer?.close(timeoutMilliseconds: Self.closeMilliseconds)
-        for task in tasks { await task.value }
-        await lookUp.close()
+        // The others may wait for a ledger without a leader, and hold nothing.
+        await tasks.first?.value
+        await closed
     }
 
     /// Stops reading on this node until `resume`, but keeps the partitions. Records that were read still go to the
@@ -109,6 +113,7 @@ public final class StreamWorker: Sendable {
                     return state.isStopped
                 }
                 if isStopped { return }
+                if (error as? KafkaError)?.kind == .sessionTimeoutRefused, raiseSessionTimeout() { continue }
                 logger.error("Kafka: the consumer failed and is replaced", metadata: ["error": "\(error)"])
             }
             quickDeaths = ContinuousClock.now - began < .seconds(60) ? quickDeaths + 1 : 0
@@ -118,7 +123,25 @@ public final class StreamWorker: Sendable {
         }
     }
 
+    /// The brokers don't say what they allow. False if there is nothing left to try.
+    private func raiseSessionTimeout() -> Bool {
+        let refused = state.withLock { $0.sessionTimeoutMilliseconds } ?? configuration.sessionTimeoutMilliseconds
+        guard let next = Self.usualSessionTimeouts.first(where: { $0 > refused }) else { return false }
+        state.withLock { $0.sessionTimeoutMilliseconds = next }
+        logger.warning("Kafka: \(sessionTimeoutWarning(next))")
+        return true
+    }
+
+    func sessionTimeoutWarning(_ used: Int) -> String {
+        "the brokers refuse kafka.session_timeout_milliseconds: \(configuration.sessionTimeoutMilliseconds), which is "
+            + "below their group.min.session.timeout.ms; this node uses \(used)"
+    }
+
     private func readWithOneConsumer() async throws {
+        var configuration = configuration
+        if let raised = state.withLock({ $0.sessionTimeoutMilliseconds }) {
+            configuration.sessionTimeoutMilliseconds = raised
+        }
         let consumer = try KafkaConsumer(
             configuration.consumer(memberID: memberID), delegate: ConsumerEvents(self), logger: logger)
         let mayRead = state.withLock { state in

@@ -27,6 +27,21 @@ struct StreamWorkerState {
     var counters = KafkaReaderStatus.Counters()
     /// Why the last consumer failed or partitions cannot be opened; nil when all is well.
     var trouble: String?
+    /// With `start: latest`: the ledger has the offsets at which the topic starts.
+    var hasStart = false
+    /// While the brokers deny the topic.
+    var missingTopic: StreamAlarm?
+    /// By topic.
+    var topicWarnings: [String: String] = [:]
+    /// Replaces the configured one, which the brokers refused.
+    var sessionTimeoutMilliseconds: Int?
+
+    /// One alarm for all that a deleted or recreated topic does to its partitions.
+    var topicAlarm: StreamAlarm? {
+        missingTopic
+            ?? alarms.filter { lanes[$0.key]?.isStopped == true && $0.value.alarm.kind.concernsTopic }
+            .map(\.value.alarm).min { $0.since < $1.since }
+    }
 
     var heldRecords: Int { lanes.values.reduce(0) { $0 + ($1.window?.heldRecords ?? 0) } }
     var heldBytes: Int { lanes.values.reduce(0) { $0 + ($1.window?.heldBytes ?? 0) } }
@@ -69,27 +84,22 @@ struct StreamWorkerState {
         }
     }
 
-    /// Stops reading the partition until the alarm is answered. False if it had stopped already or the lane has been
-    /// replaced.
+    /// Stops reading the partition until the alarm is answered. Nil if it had stopped already or the lane has been
+    /// replaced, else whether the alarm is new.
     mutating func stop(
         _ partition: KafkaPartition, _ generation: UInt64, _ alarm: StreamAlarm, at stored: LedgerOffset?
-    ) -> Bool {
-        guard let lane = lanes[partition], lane.generation == generation, !lane.isStopped else { return false }
+    ) -> Bool? {
+        guard let lane = lanes[partition], lane.generation == generation, !lane.isStopped else { return nil }
+        let isNew = !alarm.kind.concernsTopic || topicAlarm == nil
         var offsets = (stored?.next ?? 0)...(stored?.next ?? 0)
         if let window = lane.window {
             offsets = min(window.committed, window.position)...max(window.committed, window.position)
         }
         alarms[partition] = UnansweredAlarm(
             alarm: alarm, clusterID: stored?.clusterID ?? (lane.isKnown ? clusterID : nil), offsets: offsets)
-        counters.alarms += 1
+        if isNew { counters.alarms += 1 }
         lanes[partition]!.phase = .stopped
-        return true
-    }
-
-    /// For a partition that was assigned again while its alarm is unanswered.
-    mutating func markStopped(_ partition: KafkaPartition, _ generation: UInt64) {
-        guard lanes[partition]?.generation == generation else { return }
-        lanes[partition]!.phase = .stopped
+        return isNew
     }
 }
 
@@ -128,11 +138,13 @@ struct UnansweredAlarm {
     /// Whether the partition may be opened again.
     func isAnswered(by stored: LedgerOffset?) -> Bool {
         guard alarm.needsOperator, let clusterID, let stored else { return true }
+        // The last record shows whether it is the same topic.
+        if alarm.kind == .topicMissing, stored.lastRecord != nil || stored.next == 0 { return true }
         return stored.clusterID != clusterID || !offsets.contains(stored.next)
     }
 }
 
-/// Where to start a partition that the ledger does not know.
+/// Where to start a topic that the ledger does not know. Partitions that are added later start at their oldest record.
 public enum StreamStart: String, Sendable, CaseIterable {
     /// At the oldest record.
     case earliest
@@ -147,11 +159,10 @@ package enum PartitionOpening: Equatable {
     case alarm(StreamAlarm.Kind, String)
 
     package init(
-        of partition: KafkaPartition, stored: LedgerOffset?, clusterID: String, watermarks: KafkaWatermarks,
-        start: StreamStart
+        of partition: KafkaPartition, stored: LedgerOffset?, clusterID: String, watermarks: KafkaWatermarks
     ) {
         guard let stored else {
-            self = .begin(offset: start == .earliest ? watermarks.low : watermarks.high, isKnown: false)
+            self = .begin(offset: watermarks.low, isKnown: false)
             return
         }
         guard stored.clusterID == clusterID else {
@@ -170,15 +181,18 @@ package enum PartitionOpening: Equatable {
 }
 
 extension StreamAlarm.Kind {
+    var concernsTopic: Bool { [.topicMissing, .topicReplaced, .offsetBeyondEnd].contains(self) }
+
     init(_ kind: KafkaError.Kind) {
         switch kind {
         case .offsetExpired: self = .offsetExpired
         case .offsetBeyondEnd: self = .offsetBeyondEnd
         case .offsetOutOfRange: self = .offsetOutOfRange
         case .unknownTopic, .unknownPartition: self = .topicMissing
+        case .topicReplaced: self = .topicReplaced
         case .notAuthorized: self = .notAuthorized
         case .invalidConfiguration, .overloaded, .tooLarge, .unreachable, .timedOut, .notAuthenticated, .notAssigned,
-            .fenced, .fatal, .closed, .other:
+            .sessionTimeoutRefused, .fenced, .fatal, .closed, .other:
             self = .failed
         }
     }

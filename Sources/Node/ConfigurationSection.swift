@@ -76,6 +76,8 @@ struct ConfigurationSection {
 
     var keys: [String] { entries.keys.sorted() }
 
+    mutating func ignoreOtherKeys() { unread = [] }
+
     mutating func string(_ key: String) throws -> String {
         guard let value = try optionalString(key) else { throw error(key, "is missing") }
         return value

@@ -1,22 +1,16 @@
 import Basics
 import Coordinator
 import Foundation
-import Kafka
+package import Kafka
 import KafkaIngest
 
 /// The section `kafka`. docs/configuration.md lists its keys.
 extension NodeConfiguration {
     static func kafka(_ section: inout ConfigurationSection) throws -> StreamConfiguration {
         var connection = KafkaConnection(
-            brokers: try section.strings("brokers"), security: try security(&section),
-            statisticsIntervalMilliseconds: 1_000)
+            brokers: try section.strings("brokers"), statisticsIntervalMilliseconds: 1_000)
         connection.clientID = try section.optionalString("client_id") ?? connection.clientID
-        try section.optionalSection("properties") { properties in
-            for key in properties.keys { connection.extraProperties[key] = try properties.scalar(key) }
-        }
-        try section.optionalSection("secret_property_files") { secrets in
-            for key in secrets.keys { connection.secretProperties[key] = try secret(key, of: &secrets) }
-        }
+        try readAccess(&section, into: &connection)
         var configuration = StreamConfiguration(connection: connection, topic: try section.string("topic"))
         configuration.group = try section.optionalString("group") ?? configuration.group
         configuration.alertsTopic = try section.optionalString("alerts_topic")
@@ -39,6 +33,26 @@ extension NodeConfiguration {
             throw section.error(key(of: error.field ?? ""), error.message)
         }
         return configuration
+    }
+
+    /// For commands: reads how a node reaches the brokers, and ignores all other keys of the file.
+    package static func readKafkaAccess(path: String, into connection: inout KafkaConnection) throws {
+        var root = try ConfigurationSection(file: path, yaml: try yaml(at: path))
+        try root.optionalSection("kafka") { section in
+            try readAccess(&section, into: &connection)
+            section.ignoreOtherKeys()
+        }
+    }
+
+    private static func readAccess(_ section: inout ConfigurationSection, into connection: inout KafkaConnection) throws
+    {
+        connection.security = try security(&section)
+        try section.optionalSection("properties") { properties in
+            for key in properties.keys { connection.extraProperties[key] = try properties.scalar(key) }
+        }
+        try section.optionalSection("secret_property_files") { secrets in
+            for key in secrets.keys { connection.secretProperties[key] = try secret(key, of: &secrets) }
+        }
     }
 
     private static func security(_ section: inout ConfigurationSection) throws -> KafkaSecurity {

@@ -96,9 +96,13 @@ public struct NodeConfiguration: Sendable {
 
     /// Throws a `ConfigurationError` that names the key.
     public static func load(path: String) throws -> NodeConfiguration {
+        try NodeConfiguration(file: path, yaml: try yaml(at: path))
+    }
+
+    static func yaml(at path: String) throws -> String {
         do {
             let bytes = [UInt8](try Data(contentsOf: URL(fileURLWithPath: path)))
-            return try NodeConfiguration(file: path, yaml: try TypedText.yaml(of: bytes))
+            return try TypedText.yaml(of: bytes)
         } catch let error as UnreadableText {
             throw ConfigurationError(file: path, line: error.line, key: "", reason: error.reason)
         } catch let error as CocoaError {

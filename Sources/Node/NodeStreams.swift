@@ -12,7 +12,7 @@ import ServiceLifecycle
 
 /// The node's Kafka client: the worker that reads its partitions, and the producer for the gateway.
 final class NodeStreams: Service {
-    private static let flushMilliseconds = 5_000
+    private static let flushMilliseconds = 3_000
 
     let worker: StreamWorker
     let producer: StreamProducer
@@ -31,7 +31,7 @@ final class NodeStreams: Service {
         producer = try StreamProducer(
             configuration, sealer: sealer, blindIndex: blindIndex,
             direct: { submission async throws(BackendError) in try await coordinator.submit(submission) },
-            logger: logger)
+            hasStart: { [worker] in worker.hasStart }, logger: logger)
     }
 
     /// Requests still arrive while this runs, because the gateway stops first.
@@ -39,8 +39,9 @@ final class NodeStreams: Service {
         // Joining the group would take partitions from the cluster that this one was restored from.
         await cancelWhenGracefulShutdown { [self] in if await coordinator.waitWhilePaused() { worker.start() } }
         try? await gracefulShutdown()
-        await worker.stop()
+        async let stopped: Void = worker.stop()
         await producer.close(flushMilliseconds: Self.flushMilliseconds)
+        await stopped
     }
 
     /// Updates the gauges.
@@ -101,15 +102,22 @@ struct LedgerSink: StreamSink {
     }
 
     func nextOffsets() async throws -> [KafkaPartition: LedgerOffset] {
-        let offsets = try await coordinator.streamOffsets(
+        let streams = try await coordinator.streams(
             consistency: .linearizable, deadlineMilliseconds: Self.deadlineMilliseconds)
         return Dictionary(
-            uniqueKeysWithValues: offsets.map { offset in
+            uniqueKeysWithValues: streams.all.map { partition, position in
                 (
-                    KafkaPartition(topic: offset.topic, number: offset.partition),
-                    LedgerOffset(clusterID: offset.clusterID, next: offset.nextOffset)
+                    KafkaPartition(topic: partition.topic, number: partition.number),
+                    LedgerOffset(
+                        clusterID: position.clusterID, next: position.nextOffset, lastRecord: position.lastRecord)
                 )
             })
+    }
+
+    func begin(_ partition: KafkaPartition, at offset: LedgerOffset) async throws {
+        let position = StreamPosition(clusterID: offset.clusterID, nextOffset: offset.next)
+        _ = try await coordinator.changeStream(
+            StreamChange(partition: StreamPartition(partition), position: position), author: "redoubt")
     }
 
     private static func outcome(_ result: Result<StreamOutcome, BackendError>) -> BatchOutcome {

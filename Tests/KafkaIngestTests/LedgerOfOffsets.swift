@@ -59,6 +59,8 @@ final class LedgerOfOffsets: StreamSink {
         state.withLock { $0.offsets[partition] = offset }
     }
 
+    func begin(_ partition: KafkaPartition, at offset: LedgerOffset) { reset(partition, to: offset) }
+
     func nextOffsets() async throws -> [KafkaPartition: LedgerOffset] {
         try state.withLock { state in
             if case .away = state.mood { throw KafkaError(.other, "no leader") }
@@ -106,7 +108,8 @@ final class LedgerOfOffsets: StreamSink {
             state.taken[partition, default: []].append(record.id)
         }
         state.deadLetters[partition, default: []] += batch.deadLetters
-        state.offsets[partition] = LedgerOffset(clusterID: batch.clusterID, next: batch.nextOffset)
+        state.offsets[partition] = LedgerOffset(
+            clusterID: batch.clusterID, next: batch.nextOffset, lastRecord: batch.lastRecord)
         state.batches.append(batch)
         return .committed(duplicates: duplicates, deadLetters: batch.deadLetters.count)
     }

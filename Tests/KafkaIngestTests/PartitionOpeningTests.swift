@@ -7,11 +7,11 @@ import Testing
     private static let partition = KafkaPartition(topic: "payments", number: 0)
 
     private func opening(
-        _ stored: LedgerOffset?, _ range: ClosedRange<Int64>, start: StreamStart = .earliest
+        _ stored: LedgerOffset?, _ range: ClosedRange<Int64>
     ) -> PartitionOpening {
         PartitionOpening(
             of: Self.partition, stored: stored, clusterID: "c",
-            watermarks: KafkaWatermarks(low: range.lowerBound, high: range.upperBound), start: start)
+            watermarks: KafkaWatermarks(low: range.lowerBound, high: range.upperBound))
     }
 
     private func kind(_ opening: PartitionOpening) -> StreamAlarm.Kind? {
@@ -25,9 +25,8 @@ import Testing
         }
     }
 
-    @Test func `is an end of it when no ledger has heard of it`() {
+    @Test func `is its oldest record when no ledger has heard of it`() {
         #expect(opening(nil, 10...20) == .begin(offset: 10, isKnown: false))
-        #expect(opening(nil, 10...20, start: .latest) == .begin(offset: 20, isKnown: false))
     }
 
     @Test func `is nowhere when records would be skipped`() {

@@ -144,6 +144,17 @@ private final class Log: Sendable {
         await producer.close(flushMilliseconds: 1_000)
     }
 
+    @Test func `takes all payments while one partition has no leader`() async throws {
+        let brokers = try MockBrokers()
+        try brokers.createTopic("payments", partitions: 3)
+        try brokers.setLeader(of: KafkaPartition(topic: "payments", number: 1), to: nil)
+        let producer = try producer(brokers) { $0.patienceMilliseconds = 1_000 }
+        _ = try? await producer.submit(submission((0..<50).map { payment($0) }, deadlineMilliseconds: 3_000))
+        #expect(try await producer.submit(submission((0..<50).map { payment($0) })).commitIndex == 0)
+        #expect(producer.report.available)
+        await producer.close(flushMilliseconds: 0)
+    }
+
     @Test func `survives a fatal error of the library`() async throws {
         let brokers = try MockBrokers()
         try brokers.createTopic("payments")

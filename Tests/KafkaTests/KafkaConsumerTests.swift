@@ -1,3 +1,4 @@
+import Basics
 import CRdkafka
 import Kafka
 import Testing
@@ -222,6 +223,28 @@ import Testing
         let consumer = try brokers.makeConsumer(of: "payments", delegate)
         try await eventually { delegate.events.contains(.stopped(payments, .offsetExpired)) }
         #expect(consumer.held.records == 0)
+        await consumer.close()
+    }
+
+    @Test func `reads on if retention has removed the last record and nothing else`() async throws {
+        let brokers = try MockBrokers()
+        try brokers.createTopic("payments", partitions: 3)
+        let lookUp = try KafkaLookUp(brokers.connection, logger: quiet)
+        var lows: [KafkaPartition: Int64] = [:]
+        for number in Int32(0)..<3 {
+            let partition = KafkaPartition(topic: "payments", number: number)
+            try await brokers.fill("payments", partition: number, numbers: 0..<90, padding: 100_000)
+            lows[partition] = try await lookUp.watermarks(of: partition).low
+        }
+        let delegate = RecordingDelegate { _ in .hold }
+        let consumer = try brokers.makeConsumer(of: "payments", delegate)
+        try await eventually { delegate.events.count == 1 }
+        for (partition, low) in lows {
+            try await consumer.seek(partition, to: low, after: RecordMark(offset: low - 1, timestamp: 1))
+        }
+        let offsets = lows.values.flatMap { $0..<90 }.sorted()
+        #expect(try await consumer.take(offsets.count).map(\.offset).sorted() == offsets)
+        #expect(delegate.events.count == 1)
         await consumer.close()
     }
 

@@ -19,6 +19,24 @@ import Testing
         await lookUp.close()
     }
 
+    @Test func `gives up on a leader that is down, and finds the next one`() async throws {
+        let brokers = try MockBrokers(3)
+        try brokers.createTopic("payments", partitions: 2)
+        let moving = KafkaPartition(topic: "payments", number: 0)
+        try brokers.setLeader(of: moving, to: 1)
+        try brokers.setLeader(of: KafkaPartition(topic: "payments", number: 1), to: 2)
+        try await brokers.fill("payments", numbers: 0..<25)
+        let lookUp = try KafkaLookUp(brokers.connection, logger: quiet)
+        #expect(try await lookUp.watermarks(of: moving).high == 25)
+        try brokers.goDown(1)
+        await #expect(throws: KafkaError.self) { try await lookUp.watermarks(of: moving, timeoutMilliseconds: 500) }
+        let both = try await lookUp.watermarks(of: [0, 1], in: "payments", timeoutMilliseconds: 2_000)
+        #expect((try? both[0]?.get()) == nil && both[1] == .success(KafkaWatermarks(low: 0, high: 0)))
+        try brokers.setLeader(of: moving, to: 3)
+        #expect(try await lookUp.watermarks(of: moving).high == 25)
+        await lookUp.close()
+    }
+
     @Test func `shows what retention has left`() async throws {
         let brokers = try MockBrokers()
         try brokers.createTopic("payments")

@@ -22,9 +22,9 @@ import Testing
             """)
         #expect(statistics.keys.sorted().map(\.description) == ["payments/0", "payments/1"])
         let idle = try #require(statistics[KafkaPartition(topic: "payments", number: 0)])
-        #expect(idle.position == nil && idle.fetchPosition == nil && idle.highWatermark == nil && idle.heldBack == 0)
+        #expect(idle.position == nil && idle.highWatermark == nil && idle.heldBack == 0)
         let active = try #require(statistics[KafkaPartition(topic: "payments", number: 1)])
-        #expect(active.fetchedRecords == 10 && active.position == 70 && active.fetchPosition == 80)
+        #expect(active.position == 70)
         #expect(active.highWatermark == 100 && active.lastStableOffset == 90 && active.heldBack == 10)
     }
 

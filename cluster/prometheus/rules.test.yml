@@ -163,6 +163,20 @@ tests:
           - { labels: '{alertname="RedoubtBrokersAway"}', value: 1 }
           - { labels: '{alertname="RedoubtDeadLetters"}', value: 1 }
 
+  - name: a recreated topic is one alert
+    interval: 10s
+    input_series:
+      - { series: 'redoubt_stream_partition_stopped{node="1",topic="transactions",partition="3"}', values: "1x100" }
+      - { series: 'redoubt_stream_topic_alarm{node="1"}', values: "1x100" }
+      - { series: 'redoubt_stream_topic_alarm{node="2"}', values: "1x100" }
+      - { series: 'redoubt_stream_opening_partitions{node="3"}', values: "2x100" }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertname=~"RedoubtPartition.*|RedoubtTopic.*",alertstate="firing"})
+        eval_time: 15m
+        exp_samples:
+          - { labels: '{alertname="RedoubtTopicStopped"}', value: 1 }
+          - { labels: '{alertname="RedoubtPartitionsNotOpened"}', value: 1 }
+
   - name: backups that fail, in a cluster that nobody has resumed
     interval: 10s
     input_series:

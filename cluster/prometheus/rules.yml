@@ -142,12 +142,25 @@ groups:
 
   - name: redoubt-streams
     rules:
+      - alert: RedoubtTopicStopped
+        expr: max(redoubt_stream_topic_alarm) == 1
+        labels: { severity: critical }
+        annotations:
+          summary: The topic of payments is missing or was created again.
+          description: No record is skipped. `GET /pipeline` shows the partitions that wait for `POST /pipeline/reset`.
+      - alert: RedoubtPartitionsNotOpened
+        expr: redoubt_stream_opening_partitions > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: Node {{ $labels.node }} can't start to read {{ $value }} partitions.
+          description: They have no leader, or the cluster has none. `GET /pipeline` has the reason.
       - alert: RedoubtPartitionStopped
-        expr: max by (topic, partition) (redoubt_stream_partition_stopped) == 1
+        expr: max by (topic, partition) (redoubt_stream_partition_stopped) == 1 unless on () redoubt_stream_topic_alarm == 1
         labels: { severity: critical }
         annotations:
           summary: Partition {{ $labels.partition }} of {{ $labels.topic }} has stopped.
-          description: The topic was recreated, the brokers belong to another cluster, or unread records are gone. `GET /pipeline` has the reason.
+          description: The brokers belong to another cluster, or unread records are gone. `GET /pipeline` has the reason.
       - alert: RedoubtStreamBehind
         expr: max by (topic, partition) (redoubt_stream_lag_records) > 100000
         for: 10m

@@ -6,8 +6,8 @@ package struct KafkaTopicCommand: AsyncParsableCommand {
         commandName: "topic",
         abstract: "Show a topic's partitions and their offsets, or create the topic.",
         discussion: """
-            Nodes never create topics. --create does, unless the topic exists; mock brokers have only the topics that \
-            they were started with.
+            Nodes never create topics. --create does, unless the topic exists. With three replicas or more it sets \
+            min.insync.replicas=2. Mock brokers have only the topics that they were started with.
 
               redoubt kafka topic payments
               redoubt kafka topic payments --create --partitions 12 --replicas 3
@@ -26,7 +26,8 @@ package struct KafkaTopicCommand: AsyncParsableCommand {
 
     @Option(
         name: .long,
-        help: ArgumentHelp("Replicas of a new topic. Default: the brokers' own default.", valueName: "number"))
+        help: ArgumentHelp("Replicas of a new topic. Default: 3, or as many as there are brokers.", valueName: "number")
+    )
     package var replicas: Int?
 
     @OptionGroup package var format: OutputFormat
@@ -41,12 +42,11 @@ package struct KafkaTopicCommand: AsyncParsableCommand {
     package func run() async throws {
         let connection = try kafka.connection()
         let name = KafkaOptions.topic(name)
+        let lookUp = try KafkaLookUp(connection, logger: KafkaOptions.logger)
         if create {
-            let isNew = try await KafkaTopicMaker.make(
-                name, partitions: partitions, replicas: replicas, connection, logger: KafkaOptions.logger)
+            let isNew = try await lookUp.create(name, partitions: partitions, replicas: replicas)
             StandardError.line(isNew ? "created \(name)" : "\(name) exists already")
         }
-        let lookUp = try KafkaLookUp(connection, logger: KafkaOptions.logger)
         let report = try await Self.report(of: name, lookUp, patiently: create)
         await lookUp.close()
         guard let report else {
@@ -69,8 +69,11 @@ package struct KafkaTopicCommand: AsyncParsableCommand {
                         let ends = try await lookUp.watermarks(
                             of: KafkaPartition(topic: name, number: partition.number))
                         partitions.append(
-                            .init(partition: partition.number, firstOffset: ends.low, endOffset: ends.high))
+                            .init(
+                                partition: partition.number, replicas: partition.replicas, firstOffset: ends.low,
+                                endOffset: ends.high))
                     }
+                    if let warning = topic.warning { StandardError.line("Warning: \(warning).") }
                     return TopicReport(topic: name, partitions: partitions)
                 }
                 guard ContinuousClock.now < deadline else { return nil }
@@ -85,6 +88,7 @@ package struct KafkaTopicCommand: AsyncParsableCommand {
 private struct TopicReport: CommandResult {
     struct Partition: Encodable {
         let partition: Int32
+        let replicas: Int
         /// The offset of the oldest record.
         let firstOffset: Int64
         /// The offset that the next record will have.

@@ -25,6 +25,10 @@ public struct KafkaError: Error, Equatable, Sendable, CustomStringConvertible {
         case offsetBeyondEnd
         /// The partition does not hold the offset, and the reason is unknown.
         case offsetOutOfRange
+        /// The partition has another record where the last one was read.
+        case topicReplaced
+        /// The brokers do not allow this session timeout.
+        case sessionTimeoutRefused
         /// The partition is not assigned to this consumer.
         case notAssigned
         /// Another member joined with this member's name. This one must stop.
@@ -74,7 +78,8 @@ public struct KafkaError: Error, Equatable, Sendable, CustomStringConvertible {
         case .overloaded, .unreachable, .timedOut: true
         case .other: code.map(Self.temporaryCodes.contains) ?? false
         case .invalidConfiguration, .tooLarge, .unknownTopic, .unknownPartition, .notAuthenticated, .notAuthorized,
-            .offsetExpired, .offsetBeyondEnd, .offsetOutOfRange, .notAssigned, .fenced, .fatal, .closed:
+            .offsetExpired, .offsetBeyondEnd, .offsetOutOfRange, .topicReplaced, .sessionTimeoutRefused, .notAssigned,
+            .fenced, .fatal, .closed:
             false
         }
     }
@@ -101,6 +106,12 @@ extension KafkaError {
         let (kind, message) = Self.plainWords(code)
         self.init(
             kind, message, code: String(cString: rd_kafka_err2name(code)), detail: detail, persistence: persistence)
+        if kind == .notAuthenticated, detail?.contains("SCRAM") == true, rd_kafka_version() < 0x0206_0100 {
+            self.message += """
+                . If both are right: Kafka 4 refuses every SCRAM login of librdkafka \
+                \(String(cString: rd_kafka_version_str())). Use client certificates, PLAIN over TLS, or librdkafka 2.6.1 or later
+                """
+        }
     }
 
     /// Frees the library's error.
@@ -145,6 +156,8 @@ extension KafkaError {
             (.fenced, "another member has joined under this member's name")
         case RD_KAFKA_RESP_ERR_PRODUCER_FENCED, RD_KAFKA_RESP_ERR_INVALID_PRODUCER_EPOCH:
             (.fenced, "another producer has replaced this one")
+        case RD_KAFKA_RESP_ERR_INVALID_SESSION_TIMEOUT:
+            (.sessionTimeoutRefused, "the session timeout is outside the range that the brokers allow")
         case RD_KAFKA_RESP_ERR__FATAL: (.fatal, "the client is broken")
         case RD_KAFKA_RESP_ERR_OUT_OF_ORDER_SEQUENCE_NUMBER:
             (.fatal, "the broker received records out of order")

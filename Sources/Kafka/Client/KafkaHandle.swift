@@ -2,6 +2,7 @@ import Basics
 import CRdkafka
 import CRdkafkaShims
 import Logging
+import Synchronization
 
 /// A producer or consumer of the library. The thread that polls it destroys it, or else its last reference does.
 final class KafkaHandle: @unchecked Sendable {
@@ -13,7 +14,7 @@ final class KafkaHandle: @unchecked Sendable {
     /// Interrupts a poll.
     private let polled: OpaquePointer?
     /// The client has only its address, so it must live as long.
-    private let callbacks: KafkaCallbacks
+    let callbacks: KafkaCallbacks
     private var isDestroyed = false
 
     /// The callbacks run during polls. Only the logger may be called by any thread of the library.
@@ -41,11 +42,21 @@ final class KafkaHandle: @unchecked Sendable {
 
     /// Ends the client and its connections, and drops what is queued. Nobody may use the pointer afterwards, so first
     /// remove all other references.
+    ///
+    /// Waits for two seconds at most: before version 2.6.1 the library may block for ever after a topic was deleted.
     func destroy(withoutClosing: Bool = false) {
         guard !isDestroyed else { return }
         isDestroyed = true
         if let polled { rd_kafka_queue_destroy(polled) }
-        rd_kafka_destroy_flags(pointer, withoutClosing ? Int32(RD_KAFKA_DESTROY_F_NO_CONSUMER_CLOSE) : 0)
+        let (address, isDone) = (Int(bitPattern: pointer), Monitor(false))
+        let flags = withoutClosing ? Int32(RD_KAFKA_DESTROY_F_NO_CONSUMER_CLOSE) : 0
+        _ = DedicatedThread(name: "kafka-destroy") { [callbacks] in
+            withExtendedLifetime(callbacks) { rd_kafka_destroy_flags(OpaquePointer(bitPattern: address), flags) }
+            isDone.update { $0 = true }
+        }
+        if isDone.wait(timeoutMilliseconds: 2_000, until: { $0 ? true : nil }) == nil {
+            callbacks.logger.warning("Kafka: a client does not end, and is left behind")
+        }
     }
 
     /// Makes the current or next poll return at once. May be called from any thread.
@@ -62,30 +73,6 @@ final class KafkaHandle: @unchecked Sendable {
         if error.kind != .fenced { error.kind = .fatal }
         return error
     }
-
-    /// Asks the partition's leader. Blocks for at most `timeoutMilliseconds`.
-    func watermarks(
-        of partition: KafkaPartition, timeoutMilliseconds: Int
-    ) throws(KafkaError) -> KafkaWatermarks {
-        var low: Int64 = 0
-        var high: Int64 = 0
-        let code = rd_kafka_query_watermark_offsets(
-            pointer, partition.topic, partition.number, &low, &high, Int32(timeoutMilliseconds))
-        guard code == RD_KAFKA_RESP_ERR_NO_ERROR else { throw KafkaError(code: code, detail: "\(partition)") }
-        return KafkaWatermarks(low: low, high: high)
-    }
-
-    /// Finds out whether retention deleted the offset or the topic was replaced. Blocks for at most three seconds.
-    func reason(for error: KafkaError, readingAt offset: Int64, of partition: KafkaPartition) -> KafkaError {
-        do throws(KafkaError) {
-            let watermarks = try watermarks(of: partition, timeoutMilliseconds: 3_000)
-            return watermarks.error(readingAt: offset, of: partition) ?? error
-        } catch {
-            return KafkaError(
-                .offsetOutOfRange, "\(partition) does not hold the offset \(offset), and its range is unknown",
-                detail: "\(error)")
-        }
-    }
 }
 
 /// The library's callbacks. They are set before the client is created and never changed.
@@ -95,8 +82,18 @@ final class KafkaCallbacks: @unchecked Sendable {
     var rebalanced: ((rd_kafka_resp_err_t, UnsafeMutablePointer<rd_kafka_topic_partition_list_t>?) -> Void)?
     var measured: ((UnsafeRawBufferPointer) -> Void)?
     var failed: ((KafkaError) -> Void)?
+    private let refusedLogin = Mutex<(error: KafkaError, at: ContinuousClock.Instant)?>(nil)
 
     init(logger: Logger) { self.logger = logger }
+
+    /// The library reports a refused login every 30 s, and in between only that no broker can be reached.
+    func cause(of error: KafkaError) -> KafkaError {
+        refusedLogin.withLock { refused in
+            if error.kind == .notAuthenticated { refused = (error, .now) }
+            guard error.kind == .unreachable, let refused, .now - refused.at < .seconds(35) else { return error }
+            return refused.error
+        }
+    }
 
     fileprivate static func from(_ opaque: UnsafeMutableRawPointer?) -> KafkaCallbacks {
         Unmanaged<KafkaCallbacks>.fromOpaque(opaque!).takeUnretainedValue()
@@ -111,8 +108,9 @@ final class KafkaCallbacks: @unchecked Sendable {
         }
         rd_kafka_conf_set_error_cb(configuration) { _, code, reason, opaque in
             let detail = reason.map { String(cString: $0) }
-            KafkaCallbacks.from(opaque).failed?(
-                KafkaError(code: rd_kafka_resp_err_t(rawValue: code), detail: detail))
+            let callbacks = KafkaCallbacks.from(opaque)
+            let error = callbacks.cause(of: KafkaError(code: rd_kafka_resp_err_t(rawValue: code), detail: detail))
+            callbacks.failed?(error)
         }
         switch role {
         case .producer:
@@ -239,7 +237,9 @@ extension KafkaHandle {
     /// No record that was fetched earlier arrives after it returns.
     func seek(_ partition: KafkaPartition, to offset: Int64, timeoutMilliseconds: Int) throws(KafkaError) {
         let list = PartitionList([(partition, offset)])
-        if let error = rd_kafka_seek_partitions(pointer, list.pointer, Int32(timeoutMilliseconds)) {
+        // Before version 2.1 the library takes the number for microseconds.
+        let timeout = timeoutMilliseconds * (rd_kafka_version() < 0x0201_0000 ? 1_000 : 1)
+        if let error = rd_kafka_seek_partitions(pointer, list.pointer, Int32(clamping: timeout)) {
             throw KafkaError(consuming: error)
         }
         if let error = list.error { throw error }

@@ -31,7 +31,7 @@ public final class KafkaLookUp: Sendable {
         _ name: String, timeoutMilliseconds: Int = 5_000
     ) async throws(KafkaError) -> KafkaTopic? {
         try await run { handle throws(KafkaError) in
-            try handle.topic(name, timeoutMilliseconds: timeoutMilliseconds)
+            try handle.metadata(name, timeoutMilliseconds: timeoutMilliseconds).topic
         }
     }
 
@@ -41,6 +41,33 @@ public final class KafkaLookUp: Sendable {
     ) async throws(KafkaError) -> KafkaWatermarks {
         try await run { handle throws(KafkaError) in
             try handle.watermarks(of: partition, timeoutMilliseconds: timeoutMilliseconds)
+        }
+    }
+
+    /// Asks each leader once, so that a broker that is down costs one timeout and fails only its own partitions.
+    public func watermarks(
+        of numbers: [Int32], in topic: String, timeoutMilliseconds: Int
+    ) async throws(KafkaError) -> [Int32: Result<KafkaWatermarks, KafkaError>] {
+        try await run { handle throws(KafkaError) in
+            try handle.watermarks(of: numbers, in: topic, timeoutMilliseconds: timeoutMilliseconds)
+        }
+    }
+
+    /// Creates a topic unless it exists. Nodes never do; this is for the commands that set up a cluster.
+    ///
+    /// With three replicas or more, two must have a record before it is acknowledged.
+    /// - Parameter replicas: nil: three, or as many as there are brokers.
+    /// - Returns: whether it is new. Brokers learn about it one after another.
+    public func create(
+        _ name: String, partitions: Int, replicas: Int?, timeoutMilliseconds: Int = 15_000
+    ) async throws(KafkaError) -> Bool {
+        try await run { handle throws(KafkaError) in
+            // A user may be allowed to use a topic, but not to create one.
+            let (topic, brokers) = try handle.metadata(name, timeoutMilliseconds: timeoutMilliseconds)
+            guard topic == nil else { return false }
+            return try handle.makeTopic(
+                name, partitions: partitions, replicas: replicas ?? min(3, brokers),
+                timeoutMilliseconds: timeoutMilliseconds)
         }
     }
 
@@ -78,7 +105,9 @@ public final class KafkaLookUp: Sendable {
                 }
                 state.jobs.append { handle in
                     guard let handle else { return continuation.resume(returning: .failure(Self.closedError)) }
-                    continuation.resume(returning: Result { () throws(KafkaError) in try body(handle) })
+                    let result = Result { () throws(KafkaError) in try body(handle) }
+                    rd_kafka_poll(handle.pointer, 0)
+                    continuation.resume(returning: result.mapError(handle.callbacks.cause))
                 }
                 return nil
             }
@@ -107,117 +136,4 @@ public final class KafkaLookUp: Sendable {
     }
 
     private static let closedError = KafkaError(.closed, "the look-up has been closed")
-}
-
-extension KafkaHandle {
-    /// A client that only asks questions.
-    fileprivate convenience init(asking connection: KafkaConnection, logger: Logger) throws(KafkaError) {
-        try connection.validate()
-        var properties = KafkaProperties()
-        try connection.render(into: &properties, owning: KafkaProperties())
-        try self.init(.producer, properties, KafkaCallbacks(logger: logger))
-    }
-
-    /// Blocks for at most `timeoutMilliseconds`.
-    func topic(_ name: String, timeoutMilliseconds: Int) throws(KafkaError) -> KafkaTopic? {
-        guard let topic = rd_kafka_topic_new(pointer, name, nil) else {
-            throw KafkaError(code: rd_kafka_last_error(), detail: name)
-        }
-        defer { rd_kafka_topic_destroy(topic) }
-        var metadata: UnsafePointer<rd_kafka_metadata>?
-        let code = rd_kafka_metadata(pointer, 0, topic, &metadata, Int32(timeoutMilliseconds))
-        guard code == RD_KAFKA_RESP_ERR_NO_ERROR, let metadata else { throw KafkaError(code: code, detail: name) }
-        defer { rd_kafka_metadata_destroy(metadata) }
-        for index in 0..<Int(metadata.pointee.topic_cnt) {
-            let found = metadata.pointee.topics[index]
-            guard let foundName = found.topic, String(cString: foundName) == name else { continue }
-            switch found.err {
-            case RD_KAFKA_RESP_ERR_NO_ERROR: return KafkaTopic(name: name, found)
-            case RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART, RD_KAFKA_RESP_ERR__UNKNOWN_TOPIC: return nil
-            default: throw KafkaError(code: found.err, detail: name)
-            }
-        }
-        return nil
-    }
-}
-
-extension KafkaTopic {
-    fileprivate init(name: String, _ metadata: rd_kafka_metadata_topic) {
-        let partitions = (0..<Int(metadata.partition_cnt)).map { index in
-            let partition = metadata.partitions[index]
-            return Partition(number: partition.id, leader: partition.leader >= 0 ? partition.leader : nil)
-        }
-        self.init(name: name, partitions: partitions.sorted { $0.number < $1.number })
-    }
-}
-
-/// Creates topics. Nodes never do; this is for the commands that set up a cluster.
-public enum KafkaTopicMaker {
-    /// Creates a topic unless it exists. Brokers learn about it one after another.
-    /// - Parameter replicas: nil: the brokers' default.
-    /// - Returns: whether it is new.
-    /// - Throws: `invalidConfiguration`, `unreachable` or `timedOut`, `notAuthorized`, or the brokers' error.
-    public static func make(
-        _ name: String, partitions: Int, replicas: Int? = nil, _ connection: KafkaConnection,
-        timeoutMilliseconds: Int = 15_000, logger: Logger
-    ) async throws(KafkaError) -> Bool {
-        let handle = try KafkaHandle(asking: connection, logger: logger)
-        let result: Result<Bool, KafkaError> = await withCheckedContinuation { continuation in
-            // The library's call blocks.
-            _ = DedicatedThread(name: "kafka-topics") {
-                let result = Result { () throws(KafkaError) in
-                    try handle.makeTopic(
-                        name, partitions: partitions, replicas: replicas, timeoutMilliseconds: timeoutMilliseconds)
-                }
-                handle.destroy()
-                continuation.resume(returning: result)
-            }
-        }
-        return try result.get()
-    }
-}
-
-extension KafkaHandle {
-    fileprivate func makeTopic(
-        _ name: String, partitions: Int, replicas: Int?, timeoutMilliseconds: Int
-    ) throws(KafkaError) -> Bool {
-        var message = [CChar](repeating: 0, count: 512)
-        guard
-            let topic = rd_kafka_NewTopic_new(
-                name, Int32(clamping: partitions), Int32(clamping: replicas ?? -1), &message, message.count)
-        else { throw .invalid("topic", message.text) }
-        defer { rd_kafka_NewTopic_destroy(topic) }
-        let options = rd_kafka_AdminOptions_new(pointer, RD_KAFKA_ADMIN_OP_CREATETOPICS)
-        defer { rd_kafka_AdminOptions_destroy(options) }
-        let timeout = Int32(clamping: timeoutMilliseconds)
-        let code = rd_kafka_AdminOptions_set_request_timeout(options, timeout, &message, message.count)
-        guard code == RD_KAFKA_RESP_ERR_NO_ERROR else { throw KafkaError(code: code, detail: message.text) }
-        guard let queue = rd_kafka_queue_new(pointer) else { throw KafkaError(.other, "no queue for the answer") }
-        defer { rd_kafka_queue_destroy(queue) }
-        var topics: [OpaquePointer?] = [topic]
-        rd_kafka_CreateTopics(pointer, &topics, 1, options, queue)
-        // The library answers when the timeout has passed.
-        guard let event = rd_kafka_queue_poll(queue, timeout + 5_000) else {
-            throw KafkaError(code: RD_KAFKA_RESP_ERR__TIMED_OUT, detail: name)
-        }
-        defer { rd_kafka_event_destroy(event) }
-        return try Self.isNew(event, name)
-    }
-
-    private static func isNew(_ event: OpaquePointer, _ name: String) throws(KafkaError) -> Bool {
-        let code = rd_kafka_event_error(event)
-        guard code == RD_KAFKA_RESP_ERR_NO_ERROR else {
-            throw KafkaError(code: code, detail: rd_kafka_event_error_string(event).map { String(cString: $0) })
-        }
-        var count = 0
-        guard let result = rd_kafka_event_CreateTopics_result(event),
-            let topics = rd_kafka_CreateTopics_result_topics(result, &count), count == 1, let topic = topics[0]
-        else { throw KafkaError(.other, "the answer does not contain the topic", detail: name) }
-        switch rd_kafka_topic_result_error(topic) {
-        case RD_KAFKA_RESP_ERR_NO_ERROR: return true
-        case RD_KAFKA_RESP_ERR_TOPIC_ALREADY_EXISTS: return false
-        case let code:
-            throw KafkaError(code: code, detail: rd_kafka_topic_result_error_string(topic).map { String(cString: $0) })
-        }
-    }
 }

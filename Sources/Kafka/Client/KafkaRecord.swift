@@ -1,3 +1,6 @@
+public import Basics
+import CRdkafka
+
 /// A name and a value that travel with a record. Names may repeat.
 public struct KafkaHeader: Equatable, Sendable {
     public var name: String
@@ -31,6 +34,11 @@ public struct KafkaRecord: Equatable, Sendable {
         self.value = value
         self.headers = headers
         self.timestampMilliseconds = timestampMilliseconds
+    }
+
+    /// The partition that Java clients choose for this key.
+    public func usualPartition(of count: Int) -> Int32 {
+        rd_kafka_msg_partitioner_murmur2(nil, key ?? [], key?.count ?? 0, Int32(count), nil, nil)
     }
 
     /// Bytes of key, value and headers. The water marks count them.
@@ -74,6 +82,8 @@ public struct KafkaReceivedRecord: Equatable, Sendable {
         self.headers = headers
     }
 
+    public var mark: RecordMark { RecordMark(offset: offset, timestamp: timestampMilliseconds ?? -1) }
+
     /// Bytes of key, value and headers. The consumer's limits count them.
     public var byteCount: Int { recordBytes(key, value, headers) }
 }
@@ -108,11 +118,18 @@ public struct KafkaTopic: Equatable, Sendable {
         public var number: Int32
         /// The leading broker; nil if there is none.
         public var leader: Int32?
+        public var replicas: Int
     }
 
     public var name: String
     /// Sorted by number.
     public var partitions: [Partition]
+
+    /// Nil if the topic survives the loss of a broker's disk.
+    public var warning: String? {
+        guard partitions.contains(where: { $0.replicas < 2 }) else { return nil }
+        return "the topic \(name) has only one replica: records that were acknowledged are lost with one broker's disk"
+    }
 }
 
 /// The range of offsets that a partition holds.
@@ -128,9 +145,6 @@ public struct KafkaWatermarks: Equatable, Sendable {
     }
 
     /// Why a reader cannot continue at `offset`; nil if it can. `high` itself is valid: the reader waits there.
-    ///
-    /// A topic that was deleted and created again is detected only while it has fewer records than were read from the
-    /// old one, because this version of the library cannot distinguish topics with the same name.
     public func error(readingAt offset: Int64, of partition: KafkaPartition) -> KafkaError? {
         if offset < low {
             return KafkaError(.offsetExpired, "offset \(offset) of \(partition) has expired; the oldest is \(low)")

@@ -2,12 +2,8 @@ import Foundation
 
 /// What the library reports about one partition that a consumer reads.
 public struct KafkaPartitionStatistics: Equatable, Sendable {
-    /// Records that the library has fetched and not yet handed over.
-    public var fetchedRecords: Int
     /// The offset after the last record that was handed over. Offsets are nil until the library knows them.
     public var position: Int64?
-    /// The next offset to fetch. It also moves past transaction markers, which are never handed over.
-    public var fetchPosition: Int64?
     public var highWatermark: Int64?
     /// The offset after the newest record that no open transaction holds back.
     public var lastStableOffset: Int64?
@@ -34,8 +30,7 @@ extension [KafkaPartition: KafkaPartitionStatistics] {
                 // The library writes unknown offsets as negative numbers.
                 func offset(_ value: Int64?) -> Int64? { value.flatMap { $0 >= 0 ? $0 : nil } }
                 self[KafkaPartition(topic: topic, number: number)] = KafkaPartitionStatistics(
-                    fetchedRecords: partition.fetchq_cnt ?? 0, position: offset(partition.app_offset),
-                    fetchPosition: offset(partition.next_offset), highWatermark: offset(partition.hi_offset),
+                    position: offset(partition.app_offset), highWatermark: offset(partition.hi_offset),
                     lastStableOffset: offset(partition.ls_offset))
             }
         }
@@ -50,8 +45,7 @@ private struct StatisticsDocument: Decodable {
 
     struct Partition: Decodable {
         var partition: Int32?
-        var fetchq_cnt: Int?
-        var app_offset, next_offset, hi_offset, ls_offset: Int64?
+        var app_offset, hi_offset, ls_offset: Int64?
     }
 
     var topics: [String: Topic]?

@@ -69,6 +69,9 @@ public struct KafkaConnection: Equatable, Sendable {
         }
         let taken = Set(common.names + owned.names).union(Self.aliases)
         let refusal = "has its own field or a fixed value"
+        // New leaders and partitions are found within a second instead of five minutes. Extra properties may change it.
+        properties.set("topic.metadata.refresh.interval.ms", 1_000)
+        properties.set("metadata.max.age.ms", 900_000)
         for (name, value) in extraProperties.sorted(by: { $0.key < $1.key }) {
             if taken.contains(name) { throw .invalid("extraProperties.\(name)", refusal) }
             if KafkaProperties.isSecret(name) {

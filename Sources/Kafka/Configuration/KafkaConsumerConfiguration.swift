@@ -89,7 +89,8 @@ public struct KafkaConsumerConfiguration: Equatable, Sendable {
         owned.set("fetch.max.bytes", answerByteLimit)
         owned.set("message.max.bytes", max(1_000_000, fetchByteLimit))
         owned.set("receive.message.max.bytes", max(100_000_000, answerByteLimit + 65_536))
-        owned.set("enable.partition.eof", false)
+        // Shows the offsets of transaction markers after the last record.
+        owned.set("enable.partition.eof", true)
         var properties = KafkaProperties()
         try connection.render(into: &properties, owning: owned)
         return properties

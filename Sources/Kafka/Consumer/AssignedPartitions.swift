@@ -1,3 +1,4 @@
+import Basics
 import CRdkafka
 
 /// The state of an assigned partition. Only the consumer's thread uses it.
@@ -13,13 +14,23 @@ struct AssignedPartition {
         static let held = PauseReasons(rawValue: 4)
     }
 
+    enum Progress {
+        /// Reading was moved, and the library has returned nothing since.
+        case moved
+        /// The next answer counts: the first was in doubt, or was the last record.
+        case checked
+        case heard(atMilliseconds: Int64)
+    }
+
     let partition: KafkaPartition
     /// The next record has this offset or a later one. Nil until the first record after a start at `earliest` or
     /// `latest`.
     var position: Int64?
     var pauseReasons: PauseReasons = []
-    /// Reading was moved, and no record has confirmed the new position yet.
-    var isStartOpen = false
+    var progress = Progress.moved
+    /// The last record before the position. After any interruption it is read again, which shows whether this is still
+    /// the same partition: the library can't distinguish topics of the same name.
+    var lastRecord: RecordMark?
 
     /// Where the library starts while there is no position.
     let logicalStart: Int64
@@ -43,6 +54,8 @@ struct AssignedPartition {
     }
 
     var isPaused: Bool { !pauseReasons.isEmpty }
+    /// Where the library starts after an interruption.
+    var start: Int64 { lastRecord?.offset ?? position ?? logicalStart }
 }
 
 /// The library's list of partitions. The last reference frees it.
@@ -135,9 +148,10 @@ package struct BatchAssembler {
         return due.map { taken(open.removeValue(forKey: $0)!.batch) }
     }
 
-    /// Drops the partition's open batch.
-    package mutating func drop(_ partition: KafkaPartition) {
-        if let entry = open.removeValue(forKey: partition) { _ = taken(entry.batch) }
+    /// Removes the partition's open batch.
+    @discardableResult
+    package mutating func drop(_ partition: KafkaPartition) -> KafkaBatch? {
+        open.removeValue(forKey: partition).map { taken($0.batch) }
     }
 
     private mutating func taken(_ batch: KafkaBatch) -> KafkaBatch {
@@ -150,7 +164,7 @@ package struct BatchAssembler {
 /// Consecutive records of one partition.
 public struct KafkaBatch: Equatable, Sendable {
     public var partition: KafkaPartition
-    /// Never empty.
+    /// Empty only if there is an `endOffset`.
     public var records: [KafkaReceivedRecord]
     /// The position before this batch: after the previous batch's last record, or where reading started. Nil only for
     /// the first batch after a start at `earliest` or `latest`.
@@ -163,6 +177,8 @@ public struct KafkaBatch: Equatable, Sendable {
     public var assignment: UInt64
     /// Bytes of keys, values and headers.
     public var byteCount: Int
+    /// The partition's end, if only transaction markers and aborted records lie between the last record and there.
+    public var endOffset: Int64?
 
     public init(
         partition: KafkaPartition, records: [KafkaReceivedRecord], expectedOffset: Int64?, assignment: UInt64,
@@ -175,8 +191,8 @@ public struct KafkaBatch: Equatable, Sendable {
         self.byteCount = byteCount
     }
 
-    public var firstOffset: Int64 { records[0].offset }
-    public var lastOffset: Int64 { records[records.count - 1].offset }
+    public var firstOffset: Int64 { records.first?.offset ?? lastOffset }
+    public var lastOffset: Int64 { endOffset.map { $0 - 1 } ?? records[records.count - 1].offset }
     /// Where reading continues after this batch.
     public var nextOffset: Int64 { lastOffset + 1 }
 

@@ -27,6 +27,8 @@ final class ConsumerLoop: @unchecked Sendable {
     private static let idlePollMilliseconds: Int64 = 100
     private static let publishMilliseconds: Int64 = 100
     private static let seekTimeoutMilliseconds = 5_000
+    /// A silence that is long enough to delete a topic, create it and fill it without the library noticing.
+    private static let silenceMilliseconds: Int64 = 500
 
     init(
         _ configuration: KafkaConsumerConfiguration, delegate: any KafkaConsumerDelegate, mailbox: ConsumerMailbox,
@@ -44,9 +46,9 @@ final class ConsumerLoop: @unchecked Sendable {
     /// The callbacks for the client that `run` gets.
     func callbacks() -> KafkaCallbacks {
         let callbacks = KafkaCallbacks(logger: logger)
-        callbacks.rebalanced = { [unowned self] code, list in rebalanced(code, list) }
-        callbacks.failed = { [unowned self] error in note(error) }
-        callbacks.measured = { [unowned self] json in
+        callbacks.rebalanced = { [weak self] code, list in self?.rebalanced(code, list) }
+        callbacks.failed = { [weak self] error in self?.note(error) }
+        callbacks.measured = { [mailbox, logger] json in
             do {
                 mailbox.publish(try [KafkaPartition: KafkaPartitionStatistics](json: json))
             } catch {
@@ -83,49 +85,79 @@ final class ConsumerLoop: @unchecked Sendable {
             return handle.fatalError
         }
         defer { rd_kafka_message_destroy(message) }
-        if message.pointee.err == RD_KAFKA_RESP_ERR_NO_ERROR {
-            take(message)
-        } else {
+        switch message.pointee.err {
+        case RD_KAFKA_RESP_ERR_NO_ERROR: take(KafkaReceivedRecord(message), of: partition(of: message))
+        case RD_KAFKA_RESP_ERR__PARTITION_EOF: takeEnd(message.pointee.offset, of: partition(of: message))
+        case RD_KAFKA_RESP_ERR_INVALID_SESSION_TIMEOUT: return KafkaError(code: message.pointee.err)
+        default:
             if let fatal = handle.fatalError { return fatal }
             takeError(message)
         }
         return nil
     }
 
-    private func take(_ message: UnsafeMutablePointer<rd_kafka_message_t>) {
-        let partition = self.partition(of: message)
-        guard let assigned = partitions[partition], !assigned.pauseReasons.contains(.held) else { return }
-        let offset = message.pointee.offset
-        if let position = assigned.position, offset < position { return }
-        if looksAgain(partition, assigned, at: offset) { return }
-        partitions[partition]!.position = offset + 1
-        if hasError {
-            hasError = false
-            mailbox.publish(nil as KafkaError?)
+    private func take(_ record: KafkaReceivedRecord, of partition: KafkaPartition) {
+        guard let assigned = accept(record.offset, of: partition) else { return }
+        if let position = assigned.position, record.offset < position {
+            guard let last = assigned.lastRecord, record.offset >= last.offset, record.mark != last else { return }
+            let message = "\(partition) has another record at offset \(record.offset) than the one that was read"
+            return stop(partition, KafkaError(.topicReplaced, message + ": it was created again or lost its end"))
         }
+        partitions[partition]!.position = record.offset + 1
+        partitions[partition]!.lastRecord = record.mark
         let full = assembler.append(
-            KafkaReceivedRecord(message), of: partition, expectedOffset: assigned.position, assignment: assignment,
+            record, of: partition, expectedOffset: assigned.position, assignment: assignment,
             nowMilliseconds: monotonicMilliseconds())
         if let full { mailbox.deliver(full) }
     }
 
-    /// Seeks again if the first record after a seek has a later offset than expected. There may be only transaction
-    /// markers in between, or the library reads elsewhere, because it may get the answer about an end of the partition
-    /// after the seek. The second answer is accepted.
-    private func looksAgain(_ partition: KafkaPartition, _ assigned: AssignedPartition, at offset: Int64) -> Bool {
-        guard assigned.isStartOpen else { return false }
-        partitions[partition]!.isStartOpen = false
-        guard let position = assigned.position, offset > position else { return false }
-        logger.info(
-            "Kafka: seeks again because the first record is not the expected one",
-            metadata: ["partition": "\(partition)", "position": "\(position)", "offset": "\(offset)"])
-        do throws(KafkaError) {
-            try move(partition, to: position)
-            partitions[partition]!.isStartOpen = false
-        } catch {
-            stop(partition, error)
+    /// Moves past transaction markers. Otherwise their removal by retention would look like a loss of records.
+    private func takeEnd(_ offset: Int64, of partition: KafkaPartition) {
+        clearError()
+        if case .checked = partitions[partition]?.progress {
+            partitions[partition]!.progress = .heard(atMilliseconds: monotonicMilliseconds())
         }
-        return true
+        guard let position = partitions[partition]?.position, offset > position, accept(offset, of: partition) != nil
+        else { return }
+        partitions[partition]!.position = offset
+        var batch =
+            assembler.drop(partition)
+            ?? KafkaBatch(
+                partition: partition, records: [], expectedOffset: position, assignment: assignment, byteCount: 0)
+        batch.endOffset = offset
+        mailbox.deliver(batch)
+    }
+
+    /// Nil if what the library returned at this offset is to be dropped. Seeks again in two cases, and accepts the second
+    /// answer:
+    /// - The partition was silent, so the last record must be compared.
+    /// - The first offset after a seek is later than expected. There may be only transaction markers in between, or the
+    ///   library reads elsewhere, because it may get the answer about an end of the partition after the seek.
+    private func accept(_ offset: Int64, of partition: KafkaPartition) -> AssignedPartition? {
+        guard let assigned = partitions[partition], !assigned.pauseReasons.contains(.held) else { return nil }
+        clearError()
+        let now = monotonicMilliseconds()
+        let isDoubtful =
+            switch assigned.progress {
+            case .moved: offset > assigned.position ?? .max
+            case .checked: false
+            case .heard(let then): assigned.lastRecord != nil && now - then > Self.silenceMilliseconds
+            }
+        guard isDoubtful else {
+            // The record after the last one counts however late it comes, or slow brokers would never be read.
+            partitions[partition]!.progress = offset < assigned.position ?? 0 ? .checked : .heard(atMilliseconds: now)
+            return assigned
+        }
+        // A paused partition moves when it continues.
+        if !assigned.isPaused { move(partition) }
+        partitions[partition]!.progress = .checked
+        return nil
+    }
+
+    private func clearError() {
+        guard hasError else { return }
+        hasError = false
+        mailbox.publish(nil as KafkaError?)
     }
 
     private func partition(of message: UnsafeMutablePointer<rd_kafka_message_t>) -> KafkaPartition {
@@ -144,20 +176,31 @@ final class ConsumerLoop: @unchecked Sendable {
         let detail = rd_kafka_message_errstr(message).map { String(cString: $0) }
         let error = KafkaError(code: message.pointee.err, detail: detail)
         switch error.kind {
-        case .offsetOutOfRange:
-            let position = partitions[partition]?.position
-            stop(partition, position.map { handle.reason(for: error, readingAt: $0, of: partition) } ?? error)
+        case .offsetOutOfRange: explain(error, at: message.pointee.offset, of: partition)
         case .unknownTopic, .unknownPartition, .notAuthorized:
-            let hit = partitions.keys.filter { $0 == partition || partition.number < 0 && $0.topic == partition.topic }
+            // The library reports an error of a whole topic for partition 0.
+            let hit = error.kind == .unknownPartition ? [partition] : partitions.keys.filter { $0.topic == topic }
             for partition in hit.sorted() { stop(partition, error) }
             note(error)
         default: note(error)
         }
     }
 
+    /// Finds out whether retention deleted the offset or the topic was replaced.
+    private func explain(_ outOfRange: KafkaError, at offset: Int64, of partition: KafkaPartition) {
+        guard let assigned = partitions[partition], !assigned.pauseReasons.contains(.held) else { return }
+        guard let position = assigned.position else { return stop(partition, outOfRange) }
+        let watermarks = try? handle.watermarks(of: partition, timeoutMilliseconds: 2_000)
+        if let error = watermarks?.error(readingAt: position, of: partition) { return stop(partition, error) }
+        // An error about an earlier offset is left from a start that was given up.
+        guard assigned.lastRecord != nil || offset < position else { return stop(partition, outOfRange) }
+        // Retention has removed only what was read. In any other case the last record shows what happened.
+        if let watermarks, assigned.start < watermarks.low { partitions[partition]!.lastRecord = nil }
+        move(partition)
+    }
+
     private func stop(_ partition: KafkaPartition, _ error: KafkaError) {
         guard partitions[partition] != nil, !partitions[partition]!.pauseReasons.contains(.held) else { return }
-        logger.error("Kafka: a partition stopped", metadata: ["partition": "\(partition)", "error": "\(error)"])
         pause([partition], .held)
         delegate.partitionStopped(partition, error)
     }
@@ -203,36 +246,36 @@ final class ConsumerLoop: @unchecked Sendable {
     private func unpause(_ wanted: [KafkaPartition], _ reason: AssignedPartition.PauseReasons) {
         for partition in wanted.sorted() where partitions[partition]?.pauseReasons.contains(reason) == true {
             partitions[partition]!.pauseReasons.remove(reason)
-            if !partitions[partition]!.isPaused { restart(partition) }
+            if !partitions[partition]!.isPaused { move(partition, resuming: true) }
         }
     }
 
-    /// Continues at our own position, because the library's position of a paused partition is not reliable.
-    private func restart(_ partition: KafkaPartition) {
+    /// Continues at our own position. The library's is not reliable after a pause. Stops the partition if that fails.
+    @discardableResult
+    private func move(_ partition: KafkaPartition, resuming: Bool = false) -> KafkaError? {
         do throws(KafkaError) {
-            try handle.setPaused(false, [partition])
-            if let position = partitions[partition]!.position { try move(partition, to: position) }
+            if resuming { try handle.setPaused(false, [partition]) }
+            guard partitions[partition]!.position != nil else { return nil }
+            do throws(KafkaError) {
+                try handle.seek(
+                    partition, to: partitions[partition]!.start, timeoutMilliseconds: Self.seekTimeoutMilliseconds)
+            } catch  where error.code == "_STATE" || error.kind == .timedOut {
+                // After some errors the library reads a partition only after a new assignment, and it can only replace
+                // the whole assignment.
+                try assign()
+            }
+            partitions[partition]!.progress = .moved
+            return nil
         } catch {
             stop(partition, error)
+            return error
         }
-    }
-
-    private func move(_ partition: KafkaPartition, to offset: Int64) throws(KafkaError) {
-        do throws(KafkaError) {
-            try handle.seek(partition, to: offset, timeoutMilliseconds: Self.seekTimeoutMilliseconds)
-        } catch {
-            // After some errors the library reads a partition only after a new assignment, and it can only replace the
-            // whole assignment.
-            guard error.code == "_STATE" else { throw error }
-            try assign()
-        }
-        partitions[partition]?.isStartOpen = true
     }
 
     /// Assigns all partitions again, each at its position.
     private func assign() throws(KafkaError) {
-        try handle.assign(PartitionList(partitions.values.map { ($0.partition, $0.position ?? $0.logicalStart) }))
-        for partition in partitions.keys { partitions[partition]!.isStartOpen = true }
+        try handle.assign(PartitionList(partitions.values.map { ($0.partition, $0.start) }))
+        for partition in partitions.keys { partitions[partition]!.progress = .moved }
         let paused = partitions.values.filter(\.isPaused).map(\.partition)
         if !paused.isEmpty { try handle.setPaused(true, paused) }
     }
@@ -241,7 +284,7 @@ final class ConsumerLoop: @unchecked Sendable {
 
     private func perform(_ request: ConsumerMailbox.Request) {
         switch request {
-        case .seek(let partition, let offset, let done): done(seek(partition, to: offset))
+        case .seek(let partition, let offset, let last, let done): done(seek(partition, to: offset, after: last))
         case .pauseAll:
             ownerPausesAll = true
             pause(Array(partitions.keys), .owner)
@@ -259,24 +302,17 @@ final class ConsumerLoop: @unchecked Sendable {
         publish()
     }
 
-    private func seek(_ partition: KafkaPartition, to offset: Int64) -> KafkaError? {
+    private func seek(_ partition: KafkaPartition, to offset: Int64, after last: RecordMark?) -> KafkaError? {
         guard let assigned = partitions[partition] else {
             return KafkaError(.notAssigned, "\(partition) is not assigned to this consumer")
         }
         assembler.drop(partition)
         mailbox.dropReady(of: [partition])
         partitions[partition]!.position = offset
+        partitions[partition]!.lastRecord = last
         partitions[partition]!.pauseReasons.remove(.held)
         // A partition that stays paused moves when it continues.
-        guard !partitions[partition]!.isPaused else { return nil }
-        do throws(KafkaError) {
-            if assigned.isPaused { try handle.setPaused(false, [partition]) }
-            try move(partition, to: offset)
-            return nil
-        } catch {
-            stop(partition, error)
-            return error
-        }
+        return partitions[partition]!.isPaused ? nil : move(partition, resuming: assigned.isPaused)
     }
 
     private func publish() {
@@ -289,6 +325,7 @@ final class ConsumerLoop: @unchecked Sendable {
     private func rebalanced(
         _ code: rd_kafka_resp_err_t, _ list: UnsafeMutablePointer<rd_kafka_topic_partition_list_t>?
     ) {
+        guard handle != nil else { return }
         do throws(KafkaError) {
             if code == RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS {
                 try assigned(PartitionList.partitions(of: list))

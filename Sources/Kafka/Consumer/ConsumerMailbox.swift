@@ -4,7 +4,7 @@ import DequeModule
 /// Passes batches from a consumer's thread to its owner, and requests the other way.
 final class ConsumerMailbox: Sendable {
     enum Request: Sendable {
-        case seek(KafkaPartition, to: Int64, done: @Sendable (KafkaError?) -> Void)
+        case seek(KafkaPartition, to: Int64, after: RecordMark?, done: @Sendable (KafkaError?) -> Void)
         case pauseAll, resumeAll
         case pause(KafkaPartition)
         case resume(KafkaPartition)
@@ -172,7 +172,7 @@ final class ConsumerMailbox: Sendable {
             return (state.receiver?.receive, state.requests)
         }
         receiver?(failure.map { .failure($0) } ?? .success(nil))
-        for case .seek(_, _, let done) in requests { done(failure ?? Self.closedError) }
+        for case .seek(_, _, _, let done) in requests { done(failure ?? Self.closedError) }
     }
 
     /// Call this when the client is destroyed.

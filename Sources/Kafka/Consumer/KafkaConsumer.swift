@@ -1,4 +1,4 @@
-import Basics
+public import Basics
 public import Logging
 import Synchronization
 
@@ -45,7 +45,7 @@ public final class KafkaConsumer: Sendable {
 
     /// The next batch, in order within its partition; nil after `close`. One caller at a time. The marks do not
     /// count batches that were taken.
-    /// - Throws: `fenced` or `fatal` if the consumer failed; `CancellationError`, in which case no batch is lost.
+    /// - Throws: `fenced`, `sessionTimeoutRefused` or `fatal` if the consumer failed; `CancellationError`, in which case no batch is lost.
     public func nextBatch() async throws -> KafkaBatch? {
         let ticket = mailbox.makeTicket()
         let batch = try await withTaskCancellationHandler {
@@ -64,11 +64,16 @@ public final class KafkaConsumer: Sendable {
 
     /// Continues reading the partition at `offset` and drops its records that were not taken yet. Also starts a
     /// partition that stopped or is held.
+    /// - Parameter lastRecord: the partition stops with `topicReplaced` if it has another record in its place.
     /// - Throws: `notAssigned`, `closed`, `overloaded`, or the library's error.
-    public func seek(_ partition: KafkaPartition, to offset: Int64) async throws(KafkaError) {
+    public func seek(_ partition: KafkaPartition, to offset: Int64, after lastRecord: RecordMark? = nil)
+        async throws(KafkaError)
+    {
         precondition(offset >= 0, "an offset is not negative")
         let error = await withCheckedContinuation { continuation in
-            let request = ConsumerMailbox.Request.seek(partition, to: offset) { continuation.resume(returning: $0) }
+            let request = ConsumerMailbox.Request.seek(partition, to: offset, after: lastRecord) {
+                continuation.resume(returning: $0)
+            }
             if let refusal = mailbox.request(request) {
                 continuation.resume(returning: refusal)
             } else {
@@ -166,6 +171,6 @@ public protocol KafkaConsumerDelegate: AnyObject, Sendable {
     /// `unknownTopic`, `notAuthorized` or similar. Other partitions continue. `seek` starts it again.
     func partitionStopped(_ partition: KafkaPartition, _ error: KafkaError)
 
-    /// The consumer failed with `fenced` or `fatal`. `nextBatch` throws the same error.
+    /// The consumer failed with `fenced`, `sessionTimeoutRefused` or `fatal`. `nextBatch` throws the same error.
     func consumerFailed(_ error: KafkaError)
 }

@@ -18,6 +18,9 @@ public struct KafkaProducerLoad: Equatable, Sendable {
 /// Every accepted record is acknowledged or fails with an error. After a fatal error of the library a new client sends
 /// all unacknowledged records again, in order. Call `close` at the end.
 public final class KafkaProducer: Sendable {
+    /// Gets a record's result as soon as it is known. Runs under the producer's lock, so it must not call the producer.
+    public typealias RecordObserver = @Sendable (KafkaRecord, Result<KafkaDelivery, KafkaError>) -> Void
+
     private let worker: ProducerWorker
     private let recordByteLimit: Int
     /// A larger batch would never fit.
@@ -55,13 +58,13 @@ public final class KafkaProducer: Sendable {
     /// For callers that cannot wait. `done` may run before this returns or on the producer's thread, so it must not
     /// block.
     public func send(
-        _ records: [KafkaRecord],
+        _ records: [KafkaRecord], each: RecordObserver? = nil,
         _ done: @escaping @Sendable (Result<[Result<KafkaDelivery, KafkaError>], KafkaError>) -> Void
     ) {
         guard !records.isEmpty else { return done(.success([])) }
         let sizes = records.map(\.byteCount)
         if let refusal = refusal(records, sizes) { return done(.failure(refusal)) }
-        worker.accept(records, sizes: sizes, done)
+        worker.accept(records, sizes: sizes, each: each, done)
     }
 
     private func refusal(_ records: [KafkaRecord], _ sizes: [Int]) -> KafkaError? {

@@ -5,10 +5,15 @@ package struct ProducerBuffer {
         package fileprivate(set) var results: [Result<KafkaDelivery, KafkaError>?]
         fileprivate var remaining: Int
         private let answer: @Sendable ([Result<KafkaDelivery, KafkaError>]) -> Void
+        fileprivate let each: KafkaProducer.RecordObserver?
 
-        package init(count: Int, answer: @escaping @Sendable ([Result<KafkaDelivery, KafkaError>]) -> Void) {
+        package init(
+            count: Int, each: KafkaProducer.RecordObserver? = nil,
+            answer: @escaping @Sendable ([Result<KafkaDelivery, KafkaError>]) -> Void
+        ) {
             results = Array(repeating: nil, count: count)
             remaining = count
+            self.each = each
             self.answer = answer
         }
 
@@ -106,6 +111,7 @@ package struct ProducerBuffer {
         gate.remove(records: 1, bytes: entry.bytes)
         let group = entry.group
         group.results[entry.index] = result
+        group.each?(entry.record, result)
         group.remaining -= 1
         return group.remaining == 0 ? group : nil
     }

@@ -56,9 +56,12 @@ final class ProducerWorker: Sendable {
 
     // MARK: Callers
 
-    func accept(_ records: [KafkaRecord], sizes: [Int], _ resume: @escaping @Sendable (Outcome) -> Void) {
+    func accept(
+        _ records: [KafkaRecord], sizes: [Int], each: KafkaProducer.RecordObserver?,
+        _ resume: @escaping @Sendable (Outcome) -> Void
+    ) {
         let now = monotonicMilliseconds()
-        let group = ProducerBuffer.Group(count: records.count) { resume(.success($0)) }
+        let group = ProducerBuffer.Group(count: records.count, each: each) { resume(.success($0)) }
         var finished: ProducerBuffer.Group?
         let refusal = state.withLock { state -> KafkaError? in
             guard state.closeDeadlineMilliseconds == nil else {
