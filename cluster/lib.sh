@@ -132,6 +132,10 @@ wait_gone() {
 # Where the programs of PostgreSQL 15 or later are.
 postgres_programs() {
     local found
+    if [[ -n ${REDOUBT_POSTGRES_PROGRAMS:-} ]]; then
+        echo "$REDOUBT_POSTGRES_PROGRAMS"
+        return
+    fi
     found=$(
         for candidate in /usr/lib/postgresql/*/bin /usr/pgsql-*/bin; do
             [[ -x $candidate/postgres && -x $candidate/initdb ]] || continue

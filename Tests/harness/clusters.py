@@ -9,6 +9,7 @@ import os
 import random
 import shlex
 import signal
+import socket
 import ssl
 import subprocess
 import tempfile
@@ -16,13 +17,14 @@ import threading
 import time
 import unittest
 from collections.abc import Callable, Iterator
-from contextlib import closing, contextmanager
+from contextlib import closing, contextmanager, suppress
 from pathlib import Path
 from typing import Any, TypeVar
 
-REPOSITORY = Path(__file__).resolve().parents[2]
+# The tests can run against the scripts and the program of another version.
+REPOSITORY = Path(os.environ.get("REDOUBT_TEST_CHECKOUT", Path(__file__).resolve().parents[2]))
 PROGRAM = os.environ["REDOUBT_BINARY"]
-IS_SHORT = "BACKUP_TEST_SHORT" in os.environ
+IS_SHORT = "REDOUBT_TEST_SHORT" in os.environ
 Value = TypeVar("Value")
 
 # With the order in which a digest reads their rows.
@@ -47,14 +49,32 @@ def eventually(what: str, look: Callable[[], Value | None], seconds: int = 90) -
     return found
 
 
+def runs(pid: int) -> bool:
+    try:
+        return Path(f"/proc/{pid}/stat").read_text().rpartition(") ")[2][0] != "Z"
+    except (FileNotFoundError, ProcessLookupError):
+        return False
+
+
+def free_port() -> int:
+    """Below the ports that the system gives to outgoing connections."""
+    while True:
+        with socket.socket() as probe, suppress(OSError):
+            probe.bind(("127.0.0.1", port := random.randrange(20_000, 32_000)))
+            return port
+
+
 class Cluster:
     def __init__(self, home: Path, ports: int, settings: dict[str, Any]) -> None:
         self.home = home
         self.keys = home / "keys"
         self._offset = int(os.environ.get("REDOUBT_TEST_PORT_OFFSET", "200")) + 10 * ports
+        self.variables = {"REDOUBT_KAFKA_SESSION_TIMEOUT_MILLISECONDS": "6000"}
         home.mkdir()
-        lines = [f"{key}: {json.dumps(value)}" for key, value in ({"learning": {"enabled": False}} | settings).items()]
-        (home / "extra.yaml").write_text("\n".join(lines))
+        if "REDOUBT_TEST_CHECKOUT" not in os.environ:
+            settings = {"learning": {"enabled": False}} | settings
+        lines = [f"{key}: {json.dumps(value)}" for key, value in settings.items()]
+        (home / "extra.yaml").write_text("".join(f"{line}\n" for line in lines))
 
     @property
     def name(self) -> str:
@@ -67,8 +87,8 @@ class Cluster:
             words = shlex.split((self.home / "env").read_text(), comments=True)
             found |= dict(word.split("=", 1) for word in words if "=" in word)
         own = {"REDOUBT_HOME": self.home, "REDOUBT_PORT_OFFSET": self._offset, "REDOUBT_BINARY": PROGRAM}
-        own["REDOUBT_KAFKA_SESSION_TIMEOUT_MILLISECONDS"] = 6000
-        return found | {name: str(value) for name, value in own.items()}
+        own["REDOUBT_POSTGRES_PROGRAMS"] = os.environ.get("REDOUBT_POSTGRES_PROGRAMS", "")
+        return found | {name: str(value) for name, value in own.items()} | self.variables
 
     def run(self, *words: object, fails: bool = False) -> str:
         """What a program prints. Of one that must fail also its errors."""
@@ -137,9 +157,24 @@ class Cluster:
             stop.set()
             thread.join()
 
+    def pid(self, node: int) -> int:
+        return int((self.home / f"node-{node}/pid").read_text())
+
+    def log(self, node: int) -> str:
+        return (self.home / f"node-{node}/log").read_text()
+
+    def terminate(self) -> float:
+        """Sends SIGTERM to all nodes. Returns the seconds until the last has ended."""
+        began, pids = time.monotonic(), [self.pid(node) for node in (1, 2, 3)]
+        for pid in pids:
+            os.kill(pid, signal.SIGTERM)
+        eventually("the end of all nodes", lambda: not any(map(runs, pids)), 20)
+        return time.monotonic() - began
+
     def kill_all(self) -> None:
         for file in self.home.glob("node-*/pid"):
-            os.kill(int(file.read_text()), signal.SIGKILL)
+            if runs(pid := int(file.read_text())):
+                os.kill(pid, signal.SIGKILL)
 
     def leader(self) -> int:
         return int(eventually("a leader", lambda: self.ask("GET", "/cluster").get("leader")))
@@ -174,7 +209,7 @@ class Cluster:
 
 class ClusterTest(unittest.TestCase):
     def setUp(self) -> None:
-        self.folder = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="redoubt-backup.")))
+        self.folder = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="redoubt-test.")))
         # PostgreSQL's own user has to pass through.
         self.folder.chmod(0o711)
         self.target = self.folder / "backups"
