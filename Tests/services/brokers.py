@@ -90,9 +90,15 @@ class Brokers:
     def create(self, topic: str, replicas: list[list[int]] | None = None) -> None:
         replicas = replicas or [[1, 2, 3], [2, 3, 1], [3, 1, 2]] * 2
         self._admin.create_topics([NewTopic(topic, len(replicas), replica_assignment=replicas)])[topic].result()
+        self._await_folders(topic, sum(map(len, replicas)))
 
     def delete(self, topic: str) -> None:
         self._admin.delete_topics([topic])[topic].result()
+        self._await_folders(topic, 0)
+
+    def _await_folders(self, topic: str, count: int) -> None:
+        """Brokers learn about a change one after another, and a client can't choose which one it asks."""
+        eventually("every broker", lambda: len(list(self._folder.glob(f"data-?/{topic}-?"))) == count)
 
     def grow(self, topic: str, partitions: int) -> None:
         self._admin.create_partitions([NewPartitions(topic, partitions)])[topic].result()
