@@ -82,7 +82,6 @@ public struct KafkaConsumerConfiguration: Equatable, Sendable {
         owned.set("isolation.level", readsCommittedOnly ? "read_committed" : "read_uncommitted")
         owned.set("queued.max.messages.kbytes", fetchAheadKilobytes)
         owned.set("queued.min.messages", max(1_000, min(100_000, recordMarks.high)))
-        owned.set("fetch.wait.max.ms", 20)
         owned.set("fetch.error.backoff.ms", 50)
         owned.set("fetch.message.max.bytes", fetchByteLimit)
         let answerByteLimit = max(fetchByteLimit, min(50 << 20, fetchAheadKilobytes << 10))
@@ -92,6 +91,10 @@ public struct KafkaConsumerConfiguration: Equatable, Sendable {
         // Shows the offsets of transaction markers after the last record.
         owned.set("enable.partition.eof", true)
         var properties = KafkaProperties()
+        // Records gather at the broker. Otherwise each would cost a fetch and a log entry of its own. Extra properties
+        // may change it.
+        properties.set("fetch.wait.max.ms", 50)
+        properties.set("fetch.min.bytes", min(64 << 10, fetchByteLimit))
         try connection.render(into: &properties, owning: owned)
         return properties
     }
