@@ -102,6 +102,7 @@ class Brokers:
 
     def grow(self, topic: str, partitions: int) -> None:
         self._admin.create_partitions([NewPartitions(topic, partitions)])[topic].result()
+        self._await_folders(topic, 3 * partitions)
 
     def expire(self, topic: str, partition: int) -> None:
         """Removes all of the partition, as retention does."""
