@@ -64,11 +64,11 @@ extension TestCluster {
     /// Starts mock brokers with the topics, or makes the topics at brokers that exist already.
     func prepareKafka() async throws {
         guard settings.brokers.isEmpty else {
+            let lookUp = try KafkaLookUp(try kafkaConnection(), logger: Self.kafkaLogger)
             for (name, partitions) in topics.all {
-                _ = try await KafkaTopicMaker.make(
-                    name, partitions: partitions, try kafkaConnection(), logger: Self.kafkaLogger)
+                _ = try await lookUp.create(name, partitions: partitions, replicas: nil)
             }
-            return
+            return await lookUp.close()
         }
         var environment: [String: String] = [:]
         if settings.kind == .namespaces {
