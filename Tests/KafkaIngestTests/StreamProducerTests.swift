@@ -94,9 +94,9 @@ private final class Log: Sendable {
     @Test func `refuses at once when the brokers are away, and goes on by itself when they are back`() async throws {
         let brokers = try MockBrokers()
         try brokers.createTopic("payments")
-        let producer = try producer(brokers) { $0.patienceMilliseconds = 300 }
-        _ = try await producer.submit(submission([payment(0)]))
+        // First, because a partition that the producer learns about later gets a chance of its own.
         try brokers.goDown()
+        let producer = try producer(brokers) { $0.patienceMilliseconds = 300 }
         let first = await error { () async throws(BackendError) in
             try await producer.submit(submission([payment(1)], deadlineMilliseconds: 600))
         }
@@ -123,11 +123,11 @@ private final class Log: Sendable {
     @Test func `goes to the log when it is told so, with ids that make the second copy a repetition`() async throws {
         let brokers = try MockBrokers()
         try brokers.createTopic("payments")
+        try brokers.goDown()
         let producer = try producer(brokers) {
             $0.patienceMilliseconds = 300
             $0.whenUnavailable = .log
         }
-        try brokers.goDown()
         let receipt = try await producer.submit(submission([payment(1), payment(2)]))
         #expect(receipt.commitIndex == 42 && log.taken.count == 1)
         let named = try #require(log.taken.first)
