@@ -162,12 +162,22 @@ class KafkaTest(ClusterTest):
     def test_seeks_on_a_busy_machine_raise_no_alarm(self) -> None:
         self.brokers.create(self.topic)
         cluster = self.up(held_records=100, batch_records=50)
-        for _ in range(4 * (os.cpu_count() or 1)):
+        # The library's thread that answers seeks gets the processor last.
+        for node in NUMBERS:
+            for name in Path(f"/proc/{cluster.pid(node)}/task").glob("*/comm"):
+                with suppress(OSError):
+                    if name.read_text() == "rdk:main\n":
+                        os.sched_setscheduler(int(name.parent.name), os.SCHED_IDLE, os.sched_param(0))
+        for _ in range(3 * (os.cpu_count() or 1)):
             self.addCleanup(
                 self.enterContext(subprocess.Popen(["sha256sum", "/dev/zero"], start_new_session=True)).kill
             )
-        self.brokers.send(self.topic, 2000)
-        self.expect(cluster, 12_000, 120)
+        self.brokers.send(self.topic, 100)
+        # Each resumption seeks.
+        for node in NUMBERS * 30:
+            for action in ("pause", "resume"):
+                cluster.ask("POST", f"/pipeline/{action}", node=node)
+        self.expect(cluster, 600, 60)
         self.expect_no_alarm(cluster)
 
     def test_scripts_and_commands_log_in(self) -> None:
