@@ -121,7 +121,8 @@ await_program() {
 # Waits until a process is gone: wait_gone PID SECONDS.
 wait_gone() {
     local end=$((SECONDS + $2))
-    while is_alive "$1"; do
+    # A thread that waits for the disk outlives the main one, and keeps the ports.
+    while is_alive "$1" || grep -qsE '^Threads:\s+([2-9]|[0-9]{2})' "/proc/$1/status"; do
         ((SECONDS < end)) || return 1
         pause 0.02
     done
