@@ -194,7 +194,7 @@ class PostgresTest(ClusterTest):
                     self.nodes.script("kill", 1)
                     self.nodes.script("start", 1)
                 # Requests that wait for the database.
-                for command in (["verify"], ["alerts", "list"]):
+                for command in (["verify"], ["rules", "backtest"]):
                     options = {
                         "env": self.nodes.environment,
                         "stdout": subprocess.DEVNULL,
