@@ -15,6 +15,9 @@ public struct StreamConfiguration: Sendable, Equatable {
     public var topic: String
     /// The nodes' consumer group.
     public var group = "redoubt"
+    /// So many clusters share the topic. This one reads the partitions whose numbers leave the remainder `shard`.
+    public var shards = 1
+    public var shard = 0
     /// Gets the alerts; nil: alerts are not sent to Kafka.
     public var alertsTopic: String?
     /// Gets the records that are not payments; nil: only the ledger keeps them.

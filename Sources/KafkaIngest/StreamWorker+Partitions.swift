@@ -16,7 +16,10 @@ extension StreamWorker {
     func assigned(_ partitions: [KafkaPartition]) {
         let generations = state.withLock { state in
             var generations: [KafkaPartition: UInt64] = [:]
-            for partition in partitions { generations[partition] = state.makeLane(partition) }
+            // Those of other shards stay held.
+            for partition in partitions where Int(partition.number) % configuration.shards == configuration.shard {
+                generations[partition] = state.makeLane(partition)
+            }
             return generations
         }
         Task { await open(generations) }
@@ -46,6 +49,7 @@ extension StreamWorker {
                     of: left.keys.map(\.number), in: configuration.topic, timeoutMilliseconds: Self.lookUpMilliseconds)
                 for (partition, generation) in left.sorted(by: { $0.key < $1.key }) {
                     var stored = offsets[partition]
+                    state.withLock { $0.noteAnswer(to: partition, stored) }
                     switch found[partition.number]! {
                     case .success(let watermarks):
                         if stored == nil, configuration.start == .latest {

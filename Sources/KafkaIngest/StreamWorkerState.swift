@@ -84,12 +84,22 @@ struct StreamWorkerState {
         }
     }
 
+    /// Releases the partition's alarm if the ledger's offset answers it.
+    mutating func noteAnswer(to partition: KafkaPartition, _ stored: LedgerOffset?) {
+        if alarms[partition]?.isAnswered(by: stored) == true { alarms[partition]?.clusterID = nil }
+    }
+
     /// Stops reading the partition until the alarm is answered. Nil if it had stopped already or the lane has been
     /// replaced, else whether the alarm is new.
     mutating func stop(
         _ partition: KafkaPartition, _ generation: UInt64, _ alarm: StreamAlarm, at stored: LedgerOffset?
     ) -> Bool? {
         guard let lane = lanes[partition], lane.generation == generation, !lane.isStopped else { return nil }
+        // No other trouble may replace an alarm that waits for an operator.
+        if let earlier = alarms[partition], earlier.holds, earlier.alarm.kind != alarm.kind {
+            lanes[partition]!.phase = .stopped
+            return false
+        }
         let isNew = !alarm.kind.concernsTopic || topicAlarm == nil
         var offsets = (stored?.next ?? 0)...(stored?.next ?? 0)
         if let window = lane.window {
@@ -130,14 +140,16 @@ struct PartitionLane {
 /// An alarm and the ledger's offset at that time. It counts as unanswered until that offset changes.
 struct UnansweredAlarm {
     var alarm: StreamAlarm
-    /// Nil if the ledger did not know the partition: then nothing can be skipped.
+    /// Nil if the ledger did not know the partition, or has answered the alarm: then nothing can be skipped.
     var clusterID: String?
     /// From the ledger's offset to the end of the batches that were under way.
     var offsets: ClosedRange<Int64>
 
+    var holds: Bool { alarm.needsOperator && clusterID != nil }
+
     /// Whether the partition may be opened again.
     func isAnswered(by stored: LedgerOffset?) -> Bool {
-        guard alarm.needsOperator, let clusterID, let stored else { return true }
+        guard holds, let stored else { return true }
         // The last record shows whether it is the same topic.
         if alarm.kind == .topicMissing, stored.lastRecord != nil || stored.next == 0 { return true }
         return stored.clusterID != clusterID || !offsets.contains(stored.next)

@@ -12,7 +12,14 @@ extension NodeConfiguration {
         connection.clientID = try section.optionalString("client_id") ?? connection.clientID
         try readAccess(&section, into: &connection)
         var configuration = StreamConfiguration(connection: connection, topic: try section.string("topic"))
+        try section.read("shards", into: &configuration.shards, in: 1...1_000)
+        try section.read("shard", into: &configuration.shard, in: 0...configuration.shards - 1)
         configuration.group = try section.optionalString("group") ?? configuration.group
+        if configuration.shards > 1 {
+            guard section.keys.contains("shard") else { throw section.error("shard", "is missing") }
+            // In a common group, a partition could go to a cluster that does not read it.
+            configuration.group += "-shard-\(configuration.shard)"
+        }
         configuration.alertsTopic = try section.optionalString("alerts_topic")
         configuration.deadLetterTopic = try section.optionalString("dead_letter_topic")
         configuration.whenUnavailable = try section.choice("when_unavailable") ?? configuration.whenUnavailable

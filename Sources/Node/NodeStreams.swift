@@ -31,7 +31,8 @@ final class NodeStreams: Service {
         producer = try StreamProducer(
             configuration, sealer: sealer, blindIndex: blindIndex,
             direct: { submission async throws(BackendError) in try await coordinator.submit(submission) },
-            hasStart: { [worker] in worker.hasStart }, logger: logger)
+            // On a shared topic another cluster might get the payment.
+            hasStart: { [worker] in configuration.shards == 1 && worker.hasStart }, logger: logger)
     }
 
     /// Requests still arrive while this runs, because the gateway stops first.

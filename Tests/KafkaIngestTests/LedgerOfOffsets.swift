@@ -24,6 +24,7 @@ final class LedgerOfOffsets: StreamSink {
         var batches: [StreamBatch] = []
         var mood: Mood
         var random = Seeded(1)
+        var failure: KafkaError?
         var conflicts = 0
         var calls = 0
         var mostUnderWay = 0
@@ -54,6 +55,9 @@ final class LedgerOfOffsets: StreamSink {
         state.withLock { $0.deadLetters[partition, default: []] }
     }
 
+    /// Questions for offsets get this error.
+    func fail(with error: KafkaError?) { state.withLock { $0.failure = error } }
+
     /// As an operator would.
     func reset(_ partition: KafkaPartition, to offset: LedgerOffset?) {
         state.withLock { $0.offsets[partition] = offset }
@@ -64,6 +68,7 @@ final class LedgerOfOffsets: StreamSink {
     func nextOffsets() async throws -> [KafkaPartition: LedgerOffset] {
         try state.withLock { state in
             if case .away = state.mood { throw KafkaError(.other, "no leader") }
+            if let failure = state.failure { throw failure }
             return state.offsets
         }
     }

@@ -57,7 +57,11 @@ import Testing
         brokers.setError(of: "payments", to: RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART)
         try await eventually { worker.report.alarm?.kind == .topicMissing && worker.report.partitions.isEmpty }
         #expect(worker.report.state == .alarm && worker.report.counters.alarms == 1)
+        // Other trouble in between does not replace the alarm.
+        ledger.fail(with: KafkaError(.notAuthorized, "denied"))
         brokers.setError(of: "payments", to: nil)
+        try await eventually { worker.report.partitions.count { $0.alarm != nil } == 3 }
+        ledger.fail(with: nil)
         try await send(30..<60)
         if hasProof {
             try await eventually { ledger.count == 60 && worker.report.state == .running }
@@ -66,6 +70,22 @@ import Testing
             #expect(ledger.count == 30)
         }
         await worker.stop()
+    }
+
+    @Test func `is shared by clusters, each of which reads its own partitions`() async throws {
+        try await send(0..<30)
+        let ledgers = [ledger, LedgerOfOffsets()]
+        let workers = try ledgers.indices.map { shard in
+            try brokers.makeWorker(ledgers[shard]) { ($0.shard, $0.shards, $0.group) = (shard, 2, "shard-\(shard)") }
+        }
+        try await eventually { ledgers.map(\.count) == [20, 10] }
+        workers[1].pause()
+        workers[1].resume()
+        try await send(30..<60)
+        try await eventually { ledgers.map(\.count) == [40, 20] }
+        #expect(partitions.map { ledger.ids($0).count } == [20, 0, 20])
+        #expect(workers.map(\.report.partitions.count) == [2, 1] && workers.allSatisfy { $0.report.state == .running })
+        for worker in workers { await worker.stop() }
     }
 
     @Test func `is read with a longer session if the brokers demand it, and shows its warnings`() async throws {

@@ -77,7 +77,13 @@ import Testing
         #expect(whole.connection.secretProperties == ["ssl.keystore.password": KafkaSecret("s3cret")])
     }
 
+    @Test func `gives each shard a group of its own`() throws {
+        let shard = try #require(try load("kafka: { brokers: [\"a:9092\"], topic: payments, shards: 3, shard: 2 }"))
+        #expect(shard.shards == 3 && shard.shard == 2 && shard.group == "redoubt-shard-2")
+    }
+
     @Test(arguments: [
+        ("shards: 2", "kafka.shard"), ("shards: 2, shard: 2", "kafka.shard"), ("shards: 0", "kafka.shards"),
         ("when_unavailable: drop", "kafka.when_unavailable"), ("start: middle", "kafka.start"),
         ("alerts_topic: payments", "kafka.alerts_topic"), ("dead_letter_topic: \"a b\"", "kafka.dead_letter_topic"),
         ("group: \"\"", "kafka.group"), ("batches_under_way: 0", "kafka.batches_under_way"),
