@@ -59,6 +59,14 @@ package final class HTTPSClient: Sendable {
         }
     }
 
+    /// Sleeps on the client's loop, without a change of threads.
+    package func sleep(until instant: ContinuousClock.Instant) async {
+        guard instant > .now else { return }
+        await withCheckedContinuation { continuation in
+            _ = loop.scheduleTask(in: TimeAmount(instant - .now)) { continuation.resume() }
+        }
+    }
+
     /// The executor of the client's loop, for task groups.
     package var loopExecutor: any TaskExecutor { executor }
 
@@ -82,6 +90,7 @@ package final class HTTPSClient: Sendable {
                         if let tls {
                             try pipeline.addHandler(NIOSSLClientHandler(context: tls, serverHostname: serverName))
                         }
+                        try pipeline.addHandler(WriteJoiner())
                         try pipeline.addHTTPClientHandlers()
                         try pipeline.addHandler(connection)
                     }
@@ -132,6 +141,33 @@ package final class HTTPSClient: Sendable {
     }
 }
 
+/// Joins the head of a request and a small body, so that they take one TLS record.
+private final class WriteJoiner: ChannelOutboundHandler {
+    typealias OutboundIn = ByteBuffer
+    typealias OutboundOut = ByteBuffer
+
+    private var held: ByteBuffer?
+
+    func write(context: ChannelHandlerContext, data: NIOAny, promise: EventLoopPromise<Void>?) {
+        let bytes = unwrapOutboundIn(data)
+        if promise == nil, bytes.readableBytes <= 4_096 {
+            held.setOrWriteImmutableBuffer(bytes)
+        } else {
+            release(context)
+            context.write(data, promise: promise)
+        }
+    }
+
+    func flush(context: ChannelHandlerContext) {
+        release(context)
+        context.flush()
+    }
+
+    private func release(_ context: ChannelHandlerContext) {
+        if let bytes = held.take() { context.write(wrapOutboundOut(bytes), promise: nil) }
+    }
+}
+
 /// Runs tasks on an event loop, so that a task that uses the loop's connections never changes threads.
 package final class LoopTaskExecutor: TaskExecutor {
     private let loop: any EventLoop
@@ -173,7 +209,7 @@ package struct HTTPSEndpoint: Sendable, Hashable, CustomStringConvertible {
 
     /// The value of the Host header.
     package var authority: String {
-        let name = host.contains(":") ? "[\(host)]" : host
+        let name = host.utf8.contains(UInt8(ascii: ":")) ? "[\(host)]" : host
         return port == (isEncrypted ? 443 : 80) ? name : "\(name):\(port)"
     }
 

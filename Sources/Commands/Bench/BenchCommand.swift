@@ -7,10 +7,11 @@ struct BenchCommand: AsyncParsableCommand {
         abstract: "Measure a running cluster, or detection alone.",
         subcommands: [
             BenchIngestCommand.self, BenchStreamCommand.self, BenchFailoverCommand.self, BenchDetectCommand.self,
+            BenchBudgetCommand.self,
         ])
 }
 
-/// The options that `bench ingest` and `bench stream` share.
+/// The options that `bench ingest`, `bench stream` and `bench budget` share.
 package struct ThroughputOptions: ParsableArguments {
     @OptionGroup package var cluster: ClusterOptions
 
@@ -56,6 +57,13 @@ package struct ThroughputOptions: ParsableArguments {
 }
 
 extension ClusterClient {
+    /// What scores the payments, in words.
+    func scoring() async throws -> String {
+        let models: ModelCollection = try await send(.models)
+        guard let active = models.models.first(where: { $0.state == .active }) else { return "rules alone" }
+        return "rules and model \(active.id) (\(active.name))" + (models.shadow.map { ", \($0) in shadow" } ?? "")
+    }
+
     /// Waits until every node's PostgreSQL has the entries that are committed now. Returns the last one's index.
     @discardableResult
     func waitUntilApplied() async throws -> UInt64 {

@@ -156,11 +156,12 @@ private struct LatencySamples {
     }
 
     mutating func measure(_ body: () -> Void) {
-        let start = (BenchClock.wall(), BenchClock.processor())
+        // The thread's clock takes a system call, which is no part of the real time.
+        let start = (BenchClock.processor(), BenchClock.wall())
         body()
-        let end = (BenchClock.processor(), BenchClock.wall())
-        processor.append((end.0 - start.1) * 1e6)
-        wall.append((end.1 - start.0) * 1e6)
+        let end = (BenchClock.wall(), BenchClock.processor())
+        processor.append((end.1 - start.0) * 1e6)
+        wall.append((end.0 - start.1) * 1e6)
     }
 
     var result: LatencyResult {

@@ -1,7 +1,7 @@
 import HTTPSClient
 import NIOCore
 
-/// Posts generated transactions as fast as the cluster answers: each connection has one request under way.
+/// Posts generated transactions: each connection has one request under way.
 struct IngestLoad: Sendable {
     struct Phase: Sendable {
         var acknowledged = 0
@@ -33,13 +33,18 @@ struct IngestLoad: Sendable {
     /// - Parameters:
     ///   - batchSize: transactions in a request. Nil: each transaction is posted alone.
     ///   - isDirect: the transactions go to the log without Kafka, also if the nodes use Kafka.
-    func post(batchSize: Int?, connections: Int, seconds: Double, isDirect: Bool = false) async throws -> Phase {
+    ///   - rate: requests a second; latencies count from when a request was due. Nil: as fast as the cluster answers.
+    func post(
+        batchSize: Int?, connections: Int, seconds: Double, isDirect: Bool = false, rate: Double? = nil
+    ) async throws -> Phase {
         try await cluster.client.run {
             let lanes = RequestLanes(cluster, count: connections)
             if let error = await lanes.open() { throw error }
             let began = ContinuousClock.now
             let phases = await lanes.onEach { lane in
-                await post(over: lane, batchSize: batchSize, isDirect: isDirect, until: began + .seconds(seconds))
+                await post(
+                    over: lane, batchSize: batchSize, isDirect: isDirect,
+                    period: rate.map { .seconds(Double(connections) / $0) }, until: began + .seconds(seconds))
             }
             var total = phases.reduce(into: Phase()) { $0.merge($1) }
             total.duration = ContinuousClock.now - began
@@ -48,7 +53,7 @@ struct IngestLoad: Sendable {
     }
 
     private func post(
-        over lane: RequestLane, batchSize: Int?, isDirect: Bool, until end: ContinuousClock.Instant
+        over lane: RequestLane, batchSize: Int?, isDirect: Bool, period: Duration?, until end: ContinuousClock.Instant
     ) async -> Phase {
         defer { lane.close() }
         func request(_ fields: [String: String] = [:]) -> HTTPSRequest {
@@ -60,9 +65,14 @@ struct IngestLoad: Sendable {
         var phase = Phase()
         var samples = SampleTransactions()
         var body = ByteBuffer()
+        var due = ContinuousClock.now + (period ?? .zero) * Double.random(in: 0..<1)
         while true {
-            let sentAt = ContinuousClock.now
-            guard sentAt < end else { return phase }
+            let sentAt = period == nil ? .now : due
+            guard max(sentAt, .now) < end else { return phase }
+            if let period {
+                await cluster.client.sleep(until: due)
+                due += period
+            }
             body.clear()
             for _ in 0..<(batchSize ?? 1) { samples.write(into: &body) }
             // Only the log knows keys, so a request with a key never goes through a topic.

@@ -20,6 +20,8 @@ struct NodeDatabases {
     func copyRate(after: UInt64, through: UInt64) async throws -> Double {
         let rows = try await NodeDatabases(uris: Array(uris.prefix(1))).onEach { database in
             var rows: [UInt8] = []
+            // Else the query would read the whole table.
+            try database.execute("SELECT brin_summarize_new_values('transactions_log_index'); SET enable_seqscan = off")
             let count = try database.copyOut(
                 """
                 COPY (SELECT * FROM transactions WHERE log_index > \(after) AND log_index <= \(through) \
@@ -54,7 +56,7 @@ struct NodeDatabases {
 
     /// Runs `work` on all databases at the same time. The results have the order of the databases.
     @discardableResult
-    private func onEach<Value: Sendable>(
+    func onEach<Value: Sendable>(
         _ work: @escaping @Sendable (PostgresConnection) throws -> Value
     ) async throws -> [Value] {
         try await uris.indices.concurrentMap { [uris] position in

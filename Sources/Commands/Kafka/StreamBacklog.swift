@@ -10,7 +10,7 @@ package struct StreamBacklog: Sendable {
     private let request: HTTPSRequest
     private let lookUp: KafkaLookUp
     private let topic: String
-    private let partitions: [KafkaPartition]
+    private let partitions: [Int32]
 
     init(_ cluster: ClusterClient, _ connection: KafkaConnection, topic: String) async throws {
         client = cluster.client
@@ -21,16 +21,16 @@ package struct StreamBacklog: Sendable {
         guard let found = try await lookUp.topic(topic, timeoutMilliseconds: 10_000) else {
             throw CommandFailure("the brokers know no topic \(topic)")
         }
-        partitions = found.partitions.map { KafkaPartition(topic: topic, number: $0.number) }
+        partitions = found.partitions.map(\.number)
     }
 
     /// At least as many as there were when this was called.
     func records() async throws -> Int {
         let next = try await nextOffsets()
         var records: Int64 = 0
-        for partition in partitions {
-            let ends = try await lookUp.watermarks(of: partition, timeoutMilliseconds: 2_000)
-            records += max(0, ends.high - max(next[partition.number] ?? 0, ends.low))
+        for (partition, found) in try await lookUp.watermarks(of: partitions, in: topic, timeoutMilliseconds: 2_000) {
+            let ends = try found.get()
+            records += max(0, ends.high - max(next[partition] ?? 0, ends.low))
         }
         return Int(records)
     }

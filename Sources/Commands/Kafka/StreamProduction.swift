@@ -182,7 +182,7 @@ package final class StreamProduction: Sendable {
                 let room = max(0, window - sending - (try await backlog.records()))
                 // Each answer costs requests, so it must allow more than a few records.
                 if room >= min(window, window / 20 + 1) { return room }
-                try await Task.sleep(for: .milliseconds(10))
+                try await Task.sleep(for: .milliseconds(50))
                 return 0
             } catch {
                 guard ContinuousClock.now < deadline, !state.withLock({ $0.hasEnded }) else { throw error }
