@@ -66,6 +66,7 @@ let package = Package(
         .systemLibrary(name: "CJemalloc", pkgConfig: "jemalloc", providers: [.apt(["libjemalloc-dev"])]),
         .systemLibrary(name: "COpenBLAS", pkgConfig: "openblas", providers: [.apt(["libopenblas-dev"])]),
         .target(name: "CChecksum"),
+        .target(name: "CScoring"),
         .target(name: "COpenSSLShims", dependencies: ["COpenSSL"]),
         .target(name: "CRdkafkaShims", dependencies: ["CRdkafka"]),
 
@@ -82,12 +83,7 @@ let package = Package(
         .module("Security", ["Basics", "COpenSSL"]),
         .module("Postgres", ["CLibpq", "Basics", logging]),
         .module("Kafka", ["CRdkafka", "CRdkafkaShims", "Basics", deque, logging]),
-        .module(
-            "Detection",
-            [
-                "Basics", .product(name: "OrderedCollections", package: "swift-collections"),
-                .product(name: "Yams", package: "Yams"),
-            ]),
+        .module("Detection", ["Basics", "CScoring", .product(name: "Yams", package: "Yams")]),
         .module("Training", ["API", "Tables", "Detection", "Basics", "COpenBLAS"]),
         .module("Generator", ["Detection", "Basics"]),
         .module("RaftLog", ["Raft", "Basics", "CChecksum", deque, logging]),
@@ -237,7 +233,7 @@ let package = Package(
         .tests("RaftSimulator", ["Basics"]),
         .tests("Identity", ["Raft", "Basics"]),
         .tests("Replica", ["Raft", "Identity", "PeerTransport"]),
-        .tests("Detection", ["Basics", .product(name: "OrderedCollections", package: "swift-collections")]),
+        .tests("Detection", ["Basics"]),
         .tests("Training", ["Tables", "Detection", "Generator", "Basics"]),
         .tests("Generator", ["Detection"]),
         .tests("Postgres", ["PostgresFixture", logging]),

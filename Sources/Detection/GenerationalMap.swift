@@ -1,5 +1,4 @@
 public import Basics
-public import OrderedCollections
 
 /// A dictionary of limited size. Evictions depend only on the sequence of writes, so equal writes give equal content on
 /// every node.
@@ -10,10 +9,10 @@ public import OrderedCollections
 ///
 /// `set` returns its undo. Undos in reverse order restore the exact state, even across a rotation. The undo of a
 /// rotation keeps the dropped generation in memory, but causes no copies.
-public struct GenerationalMap<Key: Hashable & Sendable, Value: Sendable>: Sendable {
+public struct GenerationalMap<Key: MapKey, Value: Sendable>: Sendable {
     // Everything is inlinable, because other modules use the map with their own types in inner loops.
-    @usableFromInline package var young: OrderedDictionary<Key, Value>
-    @usableFromInline package var old: OrderedDictionary<Key, Value>
+    @usableFromInline package var young: Generation<Key, Value>
+    @usableFromInline package var old: Generation<Key, Value>
     /// The maximum of entries in each generation.
     public let generationCapacity: Int
 
@@ -21,7 +20,7 @@ public struct GenerationalMap<Key: Hashable & Sendable, Value: Sendable>: Sendab
     public enum Undo: Sendable {
         case inserted
         case replaced(position: Int, previous: Value)
-        case rotated(dropped: OrderedDictionary<Key, Value>)
+        case rotated(dropped: Generation<Key, Value>)
 
         /// Whether the write dropped the old generation.
         @inlinable
@@ -35,8 +34,8 @@ public struct GenerationalMap<Key: Hashable & Sendable, Value: Sendable>: Sendab
     public init(capacity: Int) {
         precondition(capacity >= 2, "a generation holds at least one entry")
         generationCapacity = capacity / 2
-        young = [:]
-        old = [:]
+        young = Generation()
+        old = Generation()
     }
 
     /// Keys in both generations count twice.
@@ -46,35 +45,42 @@ public struct GenerationalMap<Key: Hashable & Sendable, Value: Sendable>: Sendab
     @inlinable
     public subscript(key: Key) -> Value? { young[key] ?? old[key] }
 
+    /// Says that the key will be used soon. The memory for many keys arrives in about the time of one.
+    @inlinable
+    public func prefetch(_ key: Key) {
+        young.prefetch(key)
+        old.prefetch(key)
+    }
+
     /// Amortised O(1).
     @inlinable
     public mutating func set(_ key: Key, _ value: Value) -> Undo {
-        if let position = young.index(forKey: key) {
-            let previous = young.elements[position].value
+        if let position = young.find(key).position {
+            let previous = young.values[position]
             young.values[position] = value
             return .replaced(position: position, previous: previous)
         }
         guard young.count == generationCapacity else {
-            young.updateValue(value, forKey: key)
+            young.append(key, value)
             return .inserted
         }
         let dropped = old
         rotate()
-        young.updateValue(value, forKey: key)
+        young.append(key, value)
         return .rotated(dropped: dropped)
     }
 
     /// Changes the current value (or `initial`) like `set`, but in place and without undo.
     @inlinable
     public mutating func update(_ key: Key, default initial: @autoclosure () -> Value, _ body: (inout Value) -> Void) {
-        if let position = young.index(forKey: key) {
+        if let position = young.find(key).position {
             body(&young.values[position])
             return
         }
         var value = old[key] ?? initial()
         body(&value)
         if young.count == generationCapacity { rotate() }
-        young.updateValue(value, forKey: key)
+        young.append(key, value)
     }
 
     /// Reverts the latest `set` that was not reverted yet; `undo` is its result.
@@ -82,7 +88,7 @@ public struct GenerationalMap<Key: Hashable & Sendable, Value: Sendable>: Sendab
     public mutating func undo(_ undo: Undo) {
         switch undo {
         case .inserted:
-            precondition(!young.isEmpty, "an undo out of order")
+            precondition(young.count > 0, "an undo out of order")
             young.removeLast()
         case .replaced(let position, let previous):
             precondition(position < young.count, "an undo out of order")
@@ -97,46 +103,46 @@ public struct GenerationalMap<Key: Hashable & Sendable, Value: Sendable>: Sendab
     @inlinable
     mutating func rotate() {
         old = young
-        young = [:]
         // It will become full as well. Growing step by step would delay some writes.
-        young.reserveCapacity(generationCapacity)
+        young = Generation(reserving: generationCapacity)
     }
 }
 
 extension GenerationalMap where Key: ByteCodable, Value: ByteCodable {
     /// Both generations in the order of insertion. Equal maps have equal bytes. `progress` is called after each entry
     /// with the size of the writer's content.
+    @inlinable
     public func encode(into writer: inout ByteWriter, progress: (Int) -> Void = { _ in }) {
         for generation in [young, old] {
             writer.write(UInt32(generation.count))
             for position in 0..<generation.count {
-                let element = generation.elements[position]
-                element.key.encode(into: &writer)
-                element.value.encode(into: &writer)
+                generation.keys[position].encode(into: &writer)
+                generation.values[position].encode(into: &writer)
                 progress(writer.count)
             }
         }
     }
 
     /// Decodes the result of `encode` for the same capacity.
+    @inlinable
     public init(capacity: Int, from reader: inout ByteReader) throws(MalformedBytes) {
         self.init(capacity: capacity)
-        for path in [\Self.young, \Self.old] {
+        for isYoung in [true, false] {
             let start = reader.offset
             let count = try reader.readCount(elementsOfAtLeast: Key.minimumByteCount + Value.minimumByteCount)
             guard count <= generationCapacity else {
                 throw MalformedBytes(
                     offset: start, reason: "\(count) entries, at most \(generationCapacity) configured")
             }
-            var generation = OrderedDictionary<Key, Value>(minimumCapacity: count)
+            var generation = Generation<Key, Value>(reserving: count)
             for _ in 0..<count {
                 let key = try Key(from: &reader)
-                generation.updateValue(try Value(from: &reader), forKey: key)
+                guard generation.find(key).position == nil else {
+                    throw MalformedBytes(offset: start, reason: "a key appears twice in one generation")
+                }
+                generation.append(key, try Value(from: &reader))
             }
-            guard generation.count == count else {
-                throw MalformedBytes(offset: start, reason: "a key appears twice in one generation")
-            }
-            self[keyPath: path] = generation
+            if isYoung { young = generation } else { old = generation }
         }
     }
 }

@@ -112,12 +112,6 @@ public final class Judge {
         return judgeStaged(&budgets, within: nil, at: 0)
     }
 
-    /// Forgets the batch.
-    func discardStaged() {
-        live.assessStaged { _ in }
-        shadow?.assessStaged { _ in }
-    }
-
     private func json(of assessment: Assessment) -> [UInt8] {
         // Comparing an array with itself looks no further than at its address.
         if assessment.reasons == quiet.reasons { return quiet.json }

@@ -21,7 +21,8 @@ extension LedgerState {
         func payFor(_ writtenBytes: Int) {
             // A fraction of a millisecond: payments may wait for this processor.
             guard writtenBytes - paidBytes >= 64 << 10 else { return }
-            pace.spend(writtenBytes - paidBytes)
+            // It needs no disk, and every profile that changes meanwhile must be copied.
+            pace.spend((writtenBytes - paidBytes) / 8)
             paidBytes = writtenBytes
         }
         writer.write(UInt8(clusterVersion.version(of: .state)))

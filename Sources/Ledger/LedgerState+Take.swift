@@ -30,26 +30,25 @@ extension LedgerState {
         judge.adopt(registry)
         var outcomes: [GroupOutcome] = []
         var news: [LedgerGroup] = []
-        let undo: LedgerUndo?
-        do throws(LedgerError) {
-            undo = try propose { state, undo throws(LedgerError) in
-                var admission = Admission(
-                    known: known, time: time, judge: judge,
-                    bodies: state.bodyReader(sealer, at: time, merchantNames: judge.merchantNames))
-                var drafts: [Admission.Draft] = []
-                drafts.reserveCapacity(groups.count)
-                for (position, group) in groups.enumerated() {
-                    drafts.append(try admission.take(group, at: position, into: &state, &undo))
-                }
-                (outcomes, news) = admission.conclude(groups, drafts, &state.budgets, state.registry.alertLimit)
-                state.reports.note(news.lazy.flatMap(\.records), judge.models)
-                undo.activity = state.activity?.note(news.lazy.flatMap(\.records), at: time)
-                state.timeMicroseconds = time
-                return !news.isEmpty
+        let undo = try propose { state, undo throws(LedgerError) in
+            var admission = Admission(
+                known: known, time: time, judge: judge,
+                bodies: state.bodyReader(sealer, at: time, merchantNames: judge.merchantNames))
+            var drafts: [Admission.Draft] = []
+            drafts.reserveCapacity(groups.count)
+            for group in groups {
+                for record in group.records { state.ids.map.prefetch(record.id) }
             }
-        } catch {
-            judge.discardStaged()
-            throw error
+            for (position, group) in groups.enumerated() {
+                drafts.append(try admission.take(group, at: position, into: &state, &undo))
+            }
+            admission.fold(into: &state, &undo)
+            (outcomes, news) = admission.conclude(groups, drafts, &state.budgets, state.registry.alertLimit)
+            let records = news.flatMap(\.records)
+            state.reports.note(records, judge.models)
+            undo.activity = state.activity?.note(records, at: time)
+            state.timeMicroseconds = time
+            return !news.isEmpty
         }
         return Taken(.transactions(timeMicroseconds: time, groups: news, models: judge.models), outcomes, undo)
     }
@@ -70,6 +69,7 @@ private struct Admission {
     let judge: Judge
     var bodies: BodyReader
     /// Of what was taken, in order.
+    var events: [PaymentEvent] = []
     var tokens: [Token] = []
 
     /// What a group comes to, before its records are judged.
@@ -106,7 +106,7 @@ private struct Admission {
             state.transactionCount = savedTransactions
             return .answered(.idReused(conflicts))
         }
-        try fold(group, isNew, at: position, into: &state, &undo)
+        try open(group, isNew, at: position)
         let key = group.key.map {
             LedgerKey(
                 key: $0, fingerprint: group.keyFingerprint, first: group.records[0].id, count: group.records.count)
@@ -138,20 +138,24 @@ private struct Admission {
             }
         }
         if deadLetters.count > stream.deadLetters.count { deadLetters.sort { $0.offset < $1.offset } }
-        try fold(group, isNew, at: position, into: &state, &undo)
+        try open(group, isNew, at: position)
         return .streamed(stream, isNew: isNew, deadLetters: deadLetters)
     }
 
-    /// Folds what is new, one by one, so that each is judged by all before it; judged together, which costs less.
-    private mutating func fold(
-        _ group: ProposedGroup, _ isNew: [Bool], at position: Int, into state: inout LedgerState,
-        _ undo: inout LedgerUndo
-    ) throws(LedgerError) {
+    private mutating func open(_ group: ProposedGroup, _ isNew: [Bool], at position: Int) throws(LedgerError) {
         for (record, isNew) in zip(group.records, isNew) where isNew {
-            let event = try bodies.event(record.id, record.userKey, record.body, group: position)
-            let observation = state.profiles.observe(event)
-            judge.stage(
-                event, observation, history: state.profiles[user: event.userKey]?.sequence ?? TokenSequence())
+            events.append(try bodies.event(record.id, record.userKey, record.body, group: position))
+        }
+    }
+
+    /// Folds what is new, one by one, so that each is judged by all before it; judged together, which costs less.
+    mutating func fold(into state: inout LedgerState, _ undo: inout LedgerUndo) {
+        for (position, event) in events.enumerated() {
+            state.profiles.prefetch(events, after: position)
+            let user = state.profiles[user: event.userKey]
+            let observation = state.profiles.observe(
+                event, user: user, merchant: state.profiles[merchant: event.merchantKey])
+            judge.stage(event, observation, history: user?.sequence ?? TokenSequence())
             undo.profiles.append(state.profiles.foldUndoably(event, observation.token))
             tokens.append(observation.token)
         }

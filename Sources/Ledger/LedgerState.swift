@@ -185,7 +185,7 @@ public struct LedgerState: Sendable {
         _ groups: [LedgerGroup], _ models: JudgingModels, _ time: Int64, at index: LogIndex, sealer: Sealer
     ) throws(LedgerError) {
         // All that can fail comes before the first change that is not in `undo`.
-        var events = try bodyReader(sealer, at: time).events(of: groups)
+        let events = try bodyReader(sealer, at: time).events(of: groups)
         var undo = beginUndo()
         let stamps = ids.stamps
         for source in groups.lazy.compactMap(\.source) {
@@ -195,7 +195,9 @@ public struct LedgerState: Sendable {
             }
             undo.streams.append(streams.advance(source))
         }
-        for record in groups.lazy.flatMap(\.records) {
+        let records = groups.flatMap(\.records)
+        for record in records { ids.map.prefetch(record.id) }
+        for record in records {
             guard ids[record.id] == nil else {
                 rollBack(undo)
                 ids.stamps = stamps
@@ -204,17 +206,17 @@ public struct LedgerState: Sendable {
             insert(record.id, record.fingerprint, .settled(index), &undo)
         }
         // What was known before each payment is the same here as it was for the leader that observed it.
-        for (event, record) in zip(events, groups.lazy.flatMap(\.records)) {
-            profiles.fold(event, record.token ?? profiles.observe(event).token)
+        for (position, event) in events.enumerated() {
+            profiles.prefetch(events, after: position)
+            profiles.fold(event, records[position].token ?? profiles.observe(event).token)
         }
-        events.removeAll()
         for group in groups {
             if let key = group.key { insert(key, time, .settled(index), &undo) }
         }
-        reports.note(groups.lazy.flatMap(\.records), models)
-        activity?.note(groups.lazy.flatMap(\.records), at: time)
+        reports.note(records, models)
+        activity?.note(records, at: time)
         if let limit = registry.alertLimit {
-            budgets.note(groups.lazy.flatMap(\.records), by: models, at: time, within: limit)
+            budgets.note(records, by: models, at: time, within: limit)
         }
     }
 

@@ -55,12 +55,7 @@ public struct ProposedRecord: Sendable, Equatable {
         _ transaction: Transaction, id: TransactionID, body: [UInt8], sealed: [UInt8], isOccurrenceGiven: Bool,
         _ blindIndex: BlindIndex
     ) {
-        var lasting = body
-        if !isOccurrenceGiven {
-            var timeless = transaction
-            timeless.occurredAtMicroseconds = 0
-            lasting = TransactionBody.encode(timeless, blindIndex)
-        }
+        let lasting = isOccurrenceGiven ? body : TransactionBody.withoutTime(body)
         self.init(
             id: id, fingerprint: blindIndex.fingerprint(of: TransactionBody.lastingContent(lasting, of: transaction)),
             userKey: blindIndex.index(transaction.userID, in: .user),

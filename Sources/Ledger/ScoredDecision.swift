@@ -1,5 +1,6 @@
 public import Basics
 public import Detection
+import Glibc
 
 /// What the engine decided of one payment.
 public struct ScoredDecision: Sendable, Equatable {
@@ -176,6 +177,9 @@ enum ReasonsCodec {
     private static let front = Array(#"{"code":"no_rule_fired","text":""#.utf8)
     private static let back = Array(#" rules checked, none fired","points":0}]"#.utf8)
 
+    /// With a model, by the number of rules. Nearly all payments have one of these, and share its bytes.
+    private static let usual = (0..<100).map { text(count: $0, after: model) }
+
     static func write(_ reasons: [UInt8], into writer: inout ByteWriter) {
         if reasons == noneOfFiveJSON {
             writer.write(noneOfFive)
@@ -196,7 +200,9 @@ enum ReasonsCodec {
         switch try reader.read(UInt8.self) {
         case inline: return [UInt8](try reader.readBlock())
         case noneOfFive: return noneOfFiveJSON
-        case noneFired: return text(count: try reader.read(), after: model)
+        case noneFired:
+            let count = try reader.read(UInt16.self)
+            return count < usual.count ? usual[Int(count)] : text(count: count, after: model)
         case noneFiredNoModel: return text(count: try reader.read(), after: noModel)
         default: throw MalformedBytes(offset: start, reason: "unknown reasons")
         }
@@ -215,14 +221,15 @@ enum ReasonsCodec {
     /// The number of rules in the text between the fixed parts; nil if it is another text.
     private static func count(_ reasons: [UInt8], after head: [UInt8]) -> UInt16? {
         let fixed = head.count + front.count + back.count
-        guard fixed + 1...fixed + 5 ~= reasons.count, reasons.starts(with: head),
-            reasons[head.count...].starts(with: front), reasons.suffix(back.count).elementsEqual(back)
+        func has(_ part: [UInt8], at offset: Int) -> Bool {
+            reasons.withUnsafeBytes { memcmp($0.baseAddress! + offset, part, part.count) == 0 }
+        }
+        guard fixed + 1...fixed + 5 ~= reasons.count, has(head, at: 0), has(front, at: head.count),
+            has(back, at: reasons.count - back.count)
         else { return nil }
         let digits = reasons[(head.count + front.count)..<(reasons.count - back.count)]
         // Only the shortest form of a number reads back as it was.
-        guard let count = UInt16(String(decoding: digits, as: UTF8.self)), "\(count)".utf8.elementsEqual(digits) else {
-            return nil
-        }
-        return count
+        guard digits.allSatisfy({ 0x30...0x39 ~= $0 }), digits.count == 1 || digits.first != 0x30 else { return nil }
+        return UInt16(exactly: digits.reduce(0) { 10 * $0 + Int($1 - 0x30) })
     }
 }

@@ -1,12 +1,12 @@
 import Basics
-import Detection
+public import Detection
 import Raft
 
 /// A bounded map that also knows through which entry of the log it may have forgotten what it held.
 ///
 /// A leader inserts before it knows the index of its entry, and all nodes must agree to the byte at each index. So a
 /// generation is stamped with a proposal's ordinal first, which the index replaces when it becomes known.
-struct StampedMap<Key: Hashable & Sendable, Value: Sendable>: Sendable {
+struct StampedMap<Key: MapKey, Value: Sendable>: Sendable {
     private(set) var map: GenerationalMap<Key, Value>
     var stamps = EvictionStamps()
 
@@ -47,6 +47,14 @@ extension StampedMap where Key: ByteCodable, Value: ByteCodable {
     mutating func decode(capacity: Int, from reader: inout ByteReader) throws(MalformedBytes) {
         map = try GenerationalMap(capacity: capacity, from: &reader)
     }
+}
+
+extension TransactionID: MapKey {
+    public var bits: UInt128 { rawValue }
+}
+
+extension IdempotencyKey: MapKey {
+    public var bits: UInt128 { digest }
 }
 
 /// Which entry touched a map: known by its index, or proposed and not committed yet.

@@ -226,6 +226,13 @@ public enum TransactionBody {
         transaction.merchantID.map(blindIndex.merchant(id:)) ?? blindIndex.merchant(name: transaction.merchant)
     }
 
+    /// As if the payment had occurred at the time zero.
+    static func withoutTime(_ body: [UInt8]) -> [UInt8] {
+        var content = body
+        content.withUnsafeMutableBytes { $0.storeBytes(of: 0, toByteOffset: 18, as: Int64.self) }
+        return content
+    }
+
     /// The content that a repetition has in common with the payment of the same id. It has the country as version 0.1
     /// reads it from the location, so that payments from that time are recognised.
     static func lastingContent(_ body: [UInt8], of transaction: Transaction) -> [UInt8] {

@@ -1,6 +1,5 @@
 public import Basics
 import Detection
-import OrderedCollections
 import Testing
 
 @Suite struct GenerationalMapTests {
@@ -65,6 +64,13 @@ import Testing
             _ = replaced.set(key, (replaced[key] ?? 1000) + key)
             #expect(inPlace.same(as: replaced))
         }
+    }
+
+    @Test func keysAreFoundAfterGrowthAndUndo() {
+        var map = Map(capacity: 100_000)
+        let undos = (0..<20_000).map { map.set($0 << 20, $0) }
+        for undo in undos[3_000...].reversed() { map.undo(undo) }
+        #expect((0..<20_000).allSatisfy { map[$0 << 20] == ($0 < 3_000 ? $0 : nil) })
     }
 
     @Test func encodedAndDecodedItGoesOnAlike() throws {
@@ -155,4 +161,6 @@ extension GenerationalMap<Int, Int> {
     }
 }
 
-extension Int: ByteCodable {}
+extension Int: ByteCodable, MapKey {
+    public var bits: UInt128 { UInt128(truncatingIfNeeded: self) }
+}

@@ -63,7 +63,7 @@ extension Transformer {
                     + parameters[distanceBias + head * window + position - other]
             }
             let highest = scores.max()!
-            let shares = scores.map { exponential($0 - highest) }
+            let shares = scores.map { Mathematics.exp2(($0 - highest) * 1.442_695) }
             let total = shares.reduce(0, +)
             return numbers.map { number in
                 zip(seen, shares).reduce(0) { $0 + $1.1 / total * keyValues[$1.0][configuration.width + number] }

@@ -32,6 +32,26 @@ import Testing
         #expect(Set(streamed).count > 90)
     }
 
+    @Test(arguments: [(32, 64, 2), (32, 32, 1), (64, 96, 2), (128, 256, 2)])
+    func `logits depend neither on the width of vectors nor on the cache`(width: Int, hidden: Int, blocks: Int) {
+        var configuration = Transformer.Configuration()
+        (configuration.width, configuration.feedForward, configuration.blocks) = (width, hidden, blocks)
+        var random = SeededRandom(seed: 14)
+        let parameters = (0..<TransformerLayout(configuration).count).map { _ in Float(random.nextUnit() - 0.5) * 0.3 }
+        let widest = Transformer(configuration: configuration, parameters: parameters)
+        var narrow = widest
+        narrow.usesWideVectors = false
+        let tokens = Self.tokens(50, seed: 15)
+        let logits = narrow.streamedLogits(tokens)
+        #expect(widest.streamedLogits(tokens) == logits)
+        #expect(zip(logits, widest.logits(tokens)).allSatisfy { abs($0 - $1) < 1e-4 })
+        var history = TokenSequence()
+        for (token, logit) in zip(tokens, logits) {
+            #expect(TransformerCache(capacity: 1).logit(for: 1, history: history, token: token, by: widest) == logit)
+            history.append(token)
+        }
+    }
+
     @Test func `what comes later changes nothing`() {
         let transformer = Self.transformer()
         let tokens = Self.tokens(40, seed: 3)
@@ -108,7 +128,7 @@ import Testing
         let (one, other) = (Self.transformer(seed: 1), Self.transformer(seed: 2))
         let cache = TransformerCache(capacity: 10)
         var history = TokenSequence()
-        for token in Self.tokens(5, seed: 10) {
+        for token in Self.tokens(20, seed: 10) {
             _ = cache.logit(for: 1, history: history, token: token, by: one)
             history.append(token)
         }

@@ -28,6 +28,14 @@ struct BoundedList<let limit: Int, Element: BitwiseCopyable & Sendable>: Sendabl
         return nil
     }
 
+    /// For loops: the compiler may copy the whole list for each use of the subscript.
+    @inline(__always)
+    func withElements<Result>(_ body: (UnsafeBufferPointer<Element>) -> Result) -> Result {
+        withUnsafeBytes(of: elements) {
+            body(UnsafeBufferPointer(rebasing: $0.assumingMemoryBound(to: Element.self)[..<count]))
+        }
+    }
+
     /// Inserts at `position`. A full list first drops its first element: then `position` must be above 0, and the new
     /// element is at `position - 1`.
     mutating func insertDroppingFirst(_ element: Element, at position: Int) {
@@ -92,12 +100,25 @@ struct Box<Value: Sendable>: @unchecked Sendable {
         storage.withUnsafeMutablePointerToElements { $0.initialize(to: value) }
     }
 
+    func prefetch() {
+        storage.withUnsafeMutablePointerToElements { prefetchMemory(at: $0, bytes: MemoryLayout<Value>.size) }
+    }
+
+    /// Straight from one place to the other: passed as a value, it would be copied twice.
+    private mutating func separate() {
+        let own = Storage.create(minimumCapacity: 1) { _ in }
+        storage.withUnsafeMutablePointerToElements { shared in
+            own.withUnsafeMutablePointerToElements { $0.initialize(from: shared, count: 1) }
+        }
+        storage = own
+    }
+
     var value: Value {
         @inline(__always)
         unsafeAddress { UnsafePointer(storage.withUnsafeMutablePointerToElements { $0 }) }
         @inline(__always)
         unsafeMutableAddress {
-            if !isKnownUniquelyReferenced(&storage) { self = Self(value) }
+            if !isKnownUniquelyReferenced(&storage) { separate() }
             return storage.withUnsafeMutablePointerToElements { $0 }
         }
     }

@@ -66,7 +66,9 @@ extension MerchantProfile: Equatable {
 
 extension MerchantProfile: ByteCodable {
     /// Fixed numbers first, then the labelled payments with their count. Equal profiles give equal bytes.
-    public func encode(into writer: inout ByteWriter) { state.encode(into: &writer) }
+    public func encode(into writer: inout ByteWriter) {
+        ProfileWriter.append(to: &writer, atMost: Self.byteCount) { state.encode(into: &$0) }
+    }
 
     public init(from reader: inout ByteReader) throws(MalformedBytes) { self.init(try MerchantState(from: &reader)) }
 
@@ -81,7 +83,7 @@ extension MerchantProfile: ByteCodable {
 }
 
 extension MerchantState {
-    func encode(into writer: inout ByteWriter) {
+    func encode(into writer: inout ProfileWriter) {
         writer.write(count)
         writer.write(firstAt)
         writer.write(lastAt)
@@ -121,7 +123,7 @@ extension MerchantState {
 extension MerchantDays {
     static let byteCount = 4 + 64 * 8
 
-    func encode(into writer: inout ByteWriter) {
+    func encode(into writer: inout ProfileWriter) {
         writer.write(latest)
         for slot in 0..<64 {
             writer.write(counts[slot])

@@ -104,12 +104,16 @@ struct MerchantDays: DayRing, Sendable {
         var count: UInt64 = 0
         var high: UInt32 = 0
         var fraud: UInt32 = 0
-        while day <= end {
-            let slot = Self.slot(of: day)
-            count &+= UInt64(counts[slot])
-            high &+= UInt32(highs[slot])
-            fraud &+= UInt32(frauds[slot])
-            day += 1
+        // A subscript would copy the whole array for each day.
+        withUnsafeBytes(of: counts) { counts in
+            let counts = counts.assumingMemoryBound(to: UInt32.self)
+            while day <= end {
+                let slot = Self.slot(of: day)
+                count &+= UInt64(counts[slot])
+                high &+= UInt32(highs[slot])
+                fraud &+= UInt32(frauds[slot])
+                day += 1
+            }
         }
         return Total(count: Float(count), high: Float(high), fraud: Float(fraud))
     }

@@ -41,6 +41,12 @@ public struct Profiles: Sendable {
     public subscript(user key: UInt64) -> UserProfile? { users[key] }
     public subscript(merchant key: UInt64) -> MerchantProfile? { merchants[key] }
 
+    /// Fetches the memory that the payments after the one at `position` will need, while that one is worked on.
+    public func prefetch(_ events: [PaymentEvent], after position: Int) {
+        if position + 2 < events.count { users.prefetch(events[position + 2].userKey) }
+        if position + 1 < events.count { users[events[position + 1].userKey]?.box.prefetch() }
+    }
+
     /// What the profiles know about a payment before it is folded.
     public func observe(_ event: PaymentEvent) -> Observation {
         observe(event, user: users[event.userKey], merchant: merchants[event.merchantKey])

@@ -24,7 +24,7 @@ public struct UserProfile: Sendable {
     /// Bytes of one profile in memory, without its header (16 bytes) and the map's entry.
     public static var byteCount: Int { MemoryLayout<UserState>.stride }
 
-    private var box = Box(UserState())
+    private(set) var box = Box(UserState())
 
     public init() {}
 
@@ -72,7 +72,10 @@ extension UserProfile: Equatable {
 
 extension UserProfile: ByteCodable {
     /// Fixed numbers first, then the lists with their counts. Equal profiles give equal bytes.
-    public func encode(into writer: inout ByteWriter) { state.encode(into: &writer) }
+    public func encode(into writer: inout ByteWriter) {
+        ProfileWriter.append(to: &writer, atMost: Self.byteCount) { state.encode(into: &$0) }
+        state.sequence.encode(into: &writer)
+    }
 
     public init(from reader: inout ByteReader) throws(MalformedBytes) { self.init(try UserState(from: &reader)) }
 
@@ -87,7 +90,7 @@ extension UserProfile: ByteCodable {
 }
 
 extension UserState {
-    func encode(into writer: inout ByteWriter) {
+    func encode(into writer: inout ProfileWriter) {
         writer.write(count)
         writer.write(firstAt)
         writer.write(lastAt)
@@ -101,15 +104,16 @@ extension UserState {
         for slot in 0..<8 { writer.write(hours[slot]) }
         encodeLists(into: &writer)
         days.encode(into: &writer)
-        sequence.encode(into: &writer)
     }
 
-    private func encodeLists(into writer: inout ByteWriter) {
+    private func encodeLists(into writer: inout ProfileWriter) {
         writer.write(UInt8(recent.count))
-        for position in 0..<recent.count {
-            writer.write(recent[position].at)
-            writer.write(recent[position].euros)
-            writer.write(recent[position].merchantAndFlags)
+        recent.withElements { payments in
+            for payment in payments {
+                writer.write(payment.at)
+                writer.write(payment.euros)
+                writer.write(payment.merchantAndFlags)
+            }
         }
         writer.write(UInt8(merchants.count))
         for position in 0..<merchants.count { writer.write(merchants[position]) }
@@ -185,7 +189,7 @@ extension UserState {
 extension UserDays {
     static let byteCount = 4 + 32 * 7
 
-    func encode(into writer: inout ByteWriter) {
+    func encode(into writer: inout ProfileWriter) {
         writer.write(latest)
         for slot in 0..<32 {
             writer.write(counts[slot])

@@ -56,7 +56,7 @@ extension UserState {
         _ event: PaymentEvent, _ moment: Moment, euros: Float, mean: Float, into features: inout FeatureVector
     ) {
         let (windows, firstHigh) = days.windows(at: moment)
-        var day = recentDay(event, moment, small: mean * UserProfile.smallRatio)
+        var day = recent.withElements { recentDay($0, event, moment, small: mean * UserProfile.smallRatio) }
         // There were more payments than are remembered, and the daily counts include them.
         if recent.isFull, moment.microseconds - recent[0].at < Limits.dayMicroseconds {
             day.count = max(day.count, windows[0].count)
@@ -105,7 +105,9 @@ extension UserState {
     }
 
     /// From the remembered payments of the 24 hours before `moment`, at most 32.
-    private func recentDay(_ event: PaymentEvent, _ moment: Moment, small: Float) -> RecentDay {
+    private func recentDay(_ recent: UnsafeBufferPointer<Recent>, _ event: PaymentEvent, _ moment: Moment, small: Float)
+        -> RecentDay
+    {
         var day = RecentDay()
         let mark = Self.merchantMark(event.merchantKey)
         if !hasPaid(mark) { day.newMerchants = 1 }
@@ -119,7 +121,11 @@ extension UserState {
             day.count += 1
             day.sum += payment.euros
             if payment.merchantAndFlags & Recent.isNewMerchant != 0 { day.newMerchants += 1 }
-            if payment.merchant != mark, isFirst(position, in: position + 1..<end) { day.distinctMerchants += 1 }
+            if payment.merchant != mark,
+                !recent[position + 1..<end].contains(where: { $0.merchant == payment.merchant })
+            {
+                day.distinctMerchants += 1
+            }
             if age < Limits.hourMicroseconds {
                 day.hourCount += 1
                 day.hourSum += payment.euros
@@ -128,12 +134,6 @@ extension UserState {
             position -= 1
         }
         return day
-    }
-
-    /// Whether none of `others` went to the merchant of the payment at `position`.
-    private func isFirst(_ position: Int, in others: Range<Int>) -> Bool {
-        for other in others where recent[other].merchant == recent[position].merchant { return false }
-        return true
     }
 
     private func observeHour(_ moment: Moment, into features: inout FeatureVector) {

@@ -1,9 +1,13 @@
+import CScoring
+
 /// Walks eight trees or rows at a time, because each step of a walk waits for the previous one.
 ///
 /// For this eight rows are interleaved: a row's columns are `lanes` places apart.
 extension FlatTrees {
     /// The sum of the trees' outputs, added in order; `row` has `columnCount` values.
     package func sum(_ row: UnsafeBufferPointer<Float>) -> Float {
+        precondition(row.count == columnCount, "a row has a value for each column")
+        if height == REDOUBT_LOW_TREE_HEIGHT { return redoubt_walk_low_trees(nodes, values, count, row.baseAddress) }
         var sum: Float = 0
         walk(row) { leaf, _, values in sum += values[leaf] }
         return sum
@@ -90,10 +94,29 @@ extension FlatTrees {
         precondition(stride >= columnCount, "a row has a value for each column")
         precondition(rows.count == sums.count * stride, "each row has a place for its sum")
         guard let x = rows.baseAddress, let out = sums.baseAddress else { return }
+        // From four rows on, 16 at once take less time than one after the other.
+        if height == REDOUBT_LOW_TREE_HEIGHT, sums.count >= 4 { return sumLowTrees(x, stride, sums.count, out) }
         let whole = sums.count - sums.count % Self.lanes
         if whole > 0 { sumEights(x, stride, whole, out) }
         for row in whole..<sums.count {
             sums[row] = sum(UnsafeBufferPointer(start: x + row * stride, count: columnCount))
+        }
+    }
+
+    private func sumLowTrees(
+        _ x: UnsafePointer<Float>, _ stride: Int, _ rows: Int, _ sums: UnsafeMutablePointer<Float>
+    ) {
+        let block = Int(REDOUBT_LOW_TREE_ROWS)
+        withUnsafeTemporaryAllocation(of: Float.self, capacity: block * (columnCount + 1)) { room in
+            let (found, columns) = (room.baseAddress!, room.baseAddress! + block)
+            for start in Swift.stride(from: 0, to: rows, by: block) {
+                for row in 0..<block {
+                    let source = x + min(start + row, rows - 1) * stride
+                    for column in 0..<columnCount { columns[column &* block &+ row] = source[column] }
+                }
+                redoubt_sum_low_trees(nodes, values, count, columns, found, redoubt_has_wide_vectors())
+                (sums + start).update(from: found, count: min(block, rows - start))
+            }
         }
     }
 

@@ -7,6 +7,7 @@ package import Basics
 /// which lead left. So every walk has `height` steps without unpredictable branches, and the processor can walk several
 /// trees or rows at the same time.
 package struct FlatTrees: Sendable, Equatable {
+    /// `CScoring` reads this layout.
     struct Node: Sendable, Equatable {
         var threshold: Float = .infinity
         /// `lanes` times the column: the place of its value in interleaved rows.

@@ -1,4 +1,5 @@
 public import Basics
+import CScoring
 
 /// A small causal transformer over a user's payments. In each block a payment depends on itself and the 15 before it,
 /// never on later ones.
@@ -16,6 +17,8 @@ public struct Transformer: Sendable, Equatable {
     /// numbers.
     let ringBiases: [Float]
     let placement: TokenPlacement
+    /// Changes the speed, never a result.
+    package var usesWideVectors = redoubt_has_wide_vectors()
 
     /// The number of parameters must match the layout.
     package init(configuration: Configuration, parameters: [Float]) {
@@ -131,21 +134,48 @@ extension Transformer {
     /// depends on more payments than the history holds.
     public func state(after history: TokenSequence) -> UserState {
         var state = emptyState()
-        state.numbers.withUnsafeMutableBufferPointer { restore($0.baseAddress!, after: history) }
+        guard history.length > 0 else { return state }
+        _ = step(history[history.length - 1], afterFirst: history.length - 1, of: history, &state.numbers)
         state.position = history.count
         state.filled = min(history.length, Configuration.window - 1)
         return state
     }
 
-    func restore(_ numbers: UnsafeMutablePointer<Float>, after history: TokenSequence) {
-        let first = max(0, history.length - configuration.reach)
-        let base = history.count - Int64(history.length)
-        for place in first..<history.length {
-            // Later payments need the last block's keys only of the last 15 payments.
-            let isSeenLast = history.length - place < Configuration.window
-            replay(
-                history[place], position: base + Int64(place), filled: min(place - first, Configuration.window - 1),
-                through: isSeenLast ? configuration.blocks : max(1, configuration.blocks - 1), numbers)
+    /// The logit of `token`, the user's payment number `position`, which attends to `filled` earlier ones in `state`.
+    func step(_ token: Token, position: Int64, filled: Int, _ state: UnsafeMutablePointer<Float>) -> Float {
+        withUnsafeBytes(of: placement.places(token)) { advance($0, position: position, filled: filled, state) }
+    }
+
+    /// The logit of `token` after so many tokens of the history. Builds the state, whatever it held.
+    func step(
+        _ token: Token, afterFirst length: Int, of history: TokenSequence,
+        _ state: UnsafeMutablePointer<Float>
+    ) -> Float {
+        let first = max(0, length - configuration.reach)
+        let position = history.count - Int64(history.length - first)
+        return withUnsafeTemporaryAllocation(of: SIMD16<UInt8>.self, capacity: length - first + 1) { places in
+            for place in first..<length { places[place - first] = placement.places(history[place]) }
+            places[length - first] = placement.places(token)
+            return advance(UnsafeRawBufferPointer(places), position: position, filled: 0, state)
         }
+    }
+
+    private func advance(
+        _ places: UnsafeRawBufferPointer, position: Int64, filled: Int, _ state: UnsafeMutablePointer<Float>
+    ) -> Float {
+        func block(_ part: TransformerLayout.Block) -> redoubt_block {
+            redoubt_block(
+                attentionGain: part.attentionGain, query: part.query, queryBias: part.queryBias,
+                keyValue: part.keyValue, output: part.output, hiddenGain: part.hiddenGain, expand: part.expand,
+                expandBias: part.expandBias, contract: part.contract, contractBias: part.contractBias)
+        }
+        var shape = redoubt_transformer(
+            width: configuration.width, feedForward: configuration.feedForward, blocks: configuration.blocks,
+            embedding: layout.embedding, finalGain: layout.finalGain, head: layout.head, headBias: layout.headBias,
+            first: block(layout.blocks[0]), last: block(layout.blocks[configuration.blocks - 1]))
+        let payments = redoubt_payments(
+            places: places.assumingMemoryBound(to: UInt8.self).baseAddress, count: places.count / Configuration.fields,
+            position: Int(position), filled: filled)
+        return redoubt_transformer_advance(&shape, parameters, ringBiases, payments, state, usesWideVectors)
     }
 }

@@ -1,3 +1,5 @@
+import CScoring
+
 /// Caches users' states, so that the next payment needs one step instead of the whole history.
 ///
 /// It holds at most `capacity` users with `Configuration.stateCount` floats each (8 KB at the default shape) and about
@@ -5,16 +7,21 @@
 /// digest matches the user's history; otherwise it is rebuilt. For one thread.
 public final class TransformerCache {
     public let capacity: Int
-    /// How often a state was built from the history.
+    /// How often a cached state was built from the history.
     public private(set) var rebuilds = 0
 
-    private var transformer: Transformer?
+    /// Those of the transformer that computed the states.
+    private var parameters: [Float] = []
     private var places: [UInt64: Int] = [:]
     private var entries: [Entry] = []
     /// Pages of `pageLength` states, allocated when needed.
     private var pages: [UnsafeMutablePointer<Float>] = []
     private var hand = 0
+    /// The state of a user who is not cached.
+    private var scratch: [Float] = []
 
+    /// Shorter histories take no place: to compute them costs little more than to fetch a state from memory.
+    private static let leastHistory = 12
     private static let pageLength = 64
 
     private struct Entry {
@@ -44,31 +51,36 @@ public final class TransformerCache {
         for user: UInt64, history: TokenSequence, token: SIMD16<Int8>, by transformer: borrowing Transformer
     ) -> Float {
         if !serves(transformer) { begin(copy transformer) }
+        guard history.length >= Self.leastHistory else {
+            return transformer.step(token, afterFirst: history.length, of: history, &scratch)
+        }
         let (place, isNew) = place(of: user)
         let size = transformer.configuration.stateCount
         let numbers = pages[place / Self.pageLength] + place % Self.pageLength * size
         let digest = history.digest
-        if isNew || (entries[place].after != digest && entries[place].before != digest) {
-            rebuilds += 1
-            transformer.restore(numbers, after: history)
-        }
+        redoubt_prefetch(numbers, transformer.configuration.stateByteCount)
+        let isValid = !isNew && (entries[place].after == digest || entries[place].before == digest)
         entries[place].before = digest
         entries[place].after = TokenSequence.digest(digest, appending: token)
         entries[place].isRecent = true
+        guard isValid else {
+            rebuilds += 1
+            return transformer.step(token, afterFirst: history.length, of: history, numbers)
+        }
         return transformer.step(
             token, position: history.count, filled: min(history.length, Transformer.Configuration.window - 1), numbers)
     }
 
     /// Compares the addresses of the parameters, not their values.
     private func serves(_ other: borrowing Transformer) -> Bool {
-        guard let transformer else { return false }
-        return transformer.parameters.withUnsafeBufferPointer { held in
+        parameters.withUnsafeBufferPointer { held in
             other.parameters.withUnsafeBufferPointer { $0.baseAddress == held.baseAddress }
         }
     }
 
     private func begin(_ transformer: Transformer) {
-        self.transformer = transformer
+        parameters = transformer.parameters
+        scratch = transformer.emptyState().numbers
         places.removeAll()
         entries.removeAll()
         for page in pages { page.deallocate() }
@@ -86,7 +98,7 @@ public final class TransformerCache {
 
     private func grow() -> Int {
         if entries.count == pages.count * Self.pageLength {
-            let count = Self.pageLength * (transformer?.configuration.stateCount ?? 0)
+            let count = Self.pageLength * scratch.count
             let page = UnsafeMutablePointer<Float>.allocate(capacity: count)
             page.initialize(repeating: 0, count: count)
             pages.append(page)

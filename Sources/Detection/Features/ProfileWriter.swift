@@ -1,0 +1,27 @@
+import Basics
+
+/// Writes the numbers of one profile as `ByteWriter` does, but into memory of a fixed size. A checkpoint has tens of
+/// millions of them, and to append each to an array takes several times as long.
+struct ProfileWriter {
+    private let room: UnsafeMutableRawBufferPointer
+    private var count = 0
+
+    private init(_ room: UnsafeMutableRawBufferPointer) { self.room = room }
+
+    static func append(to writer: inout ByteWriter, atMost bytes: Int, _ body: (inout ProfileWriter) -> Void) {
+        withUnsafeTemporaryAllocation(byteCount: bytes, alignment: 1) { room in
+            var own = ProfileWriter(room)
+            body(&own)
+            writer.append(UnsafeRawBufferPointer(rebasing: room[..<own.count]))
+        }
+    }
+
+    mutating func write<Number: FixedWidthInteger & BitwiseCopyable>(_ number: Number) {
+        precondition(count + MemoryLayout<Number>.size <= room.count, "a profile is no larger than in memory")
+        room.storeBytes(of: number.littleEndian, toByteOffset: count, as: Number.self)
+        count += MemoryLayout<Number>.size
+    }
+
+    mutating func write(_ number: Float) { write(number.bitPattern) }
+    mutating func write(_ number: Double) { write(number.bitPattern) }
+}
