@@ -10,6 +10,8 @@ struct ApplySignal: Sendable {
     var committed: LogIndex = .zero
     /// The highest entry that a reader has waited for.
     var wanted: LogIndex = .zero
+    /// The applier lets entries gather, and need not wake for each.
+    var isGathering = false
     var installation: InstallationRequest?
     /// `alert_search` has all old alerts, and is yet to be brought up to date.
     var hasFilledSearch = false
@@ -38,6 +40,9 @@ final class Applier {
     private let interrupter: PostgresInterrupter
     private var flush: FlushTracker
     private var wasReady = false
+    /// The last transaction had no room for all that was committed.
+    private var hasBacklog = false
+    private var lastRows = 0
 
     private let rowsCounter = Counter(label: "redoubt_apply_rows_total")
     private let batchCounter = Counter(label: "redoubt_apply_database_transactions_total")
@@ -48,6 +53,9 @@ final class Applier {
 
     /// An idle connection is looked at this often, to notice a server that went away.
     private static let idleCheckMilliseconds = 1_000
+    /// After a transaction of this size entries gather four times as long. With fewer rows the server has time to spare,
+    /// and more share the cost of a transaction well enough.
+    private static let rowsThatGather = 150...4_000
     private static let readBytes = 4 << 20
 
     init(
@@ -195,10 +203,12 @@ final class Applier {
             }) {
                 if try session.connection.finishAlertSearch() { logger.notice("alerts can be searched") }
             } else if isDue != nil {
-                gather(after: applied)
+                if !hasBacklog { gather(after: applied) }
                 try applyNext(&session)
             } else if !session.connection.isUsable {
                 throw PostgresError(.connectionLost, "the server closed the connection", isConnectionLost: true)
+            } else {
+                lastRows = 0
             }
             try pollFlush(session)
         }
@@ -224,13 +234,16 @@ final class Applier {
     /// Larger transactions cost the server less; but nobody shall wait for that.
     private func gather(after applied: LogIndex) {
         guard options.gatherMilliseconds > 0 else { return }
-        _ = signal.wait(timeoutMilliseconds: options.gatherMilliseconds) {
+        signal.withLock { $0.isGathering = true }
+        defer { signal.withLock { $0.isGathering = false } }
+        _ = signal.wait(timeoutMilliseconds: options.gatherMilliseconds * (Self.rowsThatGather ~= lastRows ? 4 : 1)) {
             $0.isClosing || $0.wanted > applied ? true : nil
         }
     }
 
     private func applyNext(_ session: inout ApplySession) throws {
         let (batch, damage) = try readBatch(after: session.position)
+        lastRows = batch.rows
         if !batch.isEmpty { try write(batch, &session) }
         if let damage { throw damage }
     }
@@ -243,6 +256,7 @@ final class Applier {
         var batch = ApplyBatch(previousTime: position.lastEntryMicroseconds)
         var last = position.index
         let committed = signal.withLock { $0.committed }
+        defer { hasBacklog = last < committed }
         while last < committed, batch.rows < options.transactionRowLimit,
             batch.payloadBytes < options.transactionByteLimit, !batch.isOver
         {
@@ -319,8 +333,9 @@ final class Applier {
     ) throws(PostgresError) {
         let started = ContinuousClock.now
         let (position, connection) = (session.position, session.connection)
+        let usual = try session.defaultReasons.prepare(for: batch, connection)
         let reached = try connection.transaction { () throws(PostgresError) in
-            try batch.write(at: position, way, &links, connection)
+            try batch.write(at: position, way, defaultReasons: usual, &links, connection)
         }
         precondition(reached.index > position.index, "the applied index only rises")
         session.position = reached

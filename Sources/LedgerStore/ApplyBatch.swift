@@ -39,6 +39,7 @@ struct ApplyBatch {
 
     /// The time of the last entry before the batch.
     let previousTime: Int64
+    private var lastTime: Int64
     private(set) var entries: [Entry] = []
     private(set) var transactions = 0
     private(set) var labels = 0
@@ -50,11 +51,13 @@ struct ApplyBatch {
     private(set) var streamMoves = 0
     private(set) var payloadBytes = 0
 
-    init(previousTime: Int64) { self.previousTime = previousTime }
+    init(previousTime: Int64) {
+        self.previousTime = previousTime
+        lastTime = previousTime
+    }
 
     var isEmpty: Bool { entries.isEmpty }
     var rows: Int { transactions + labels + changes + deadLetters + streamMoves + alerts + reviews }
-    private var lastTime: Int64 { entries.reduce(previousTime) { max($0, $1.time) } }
     var verifyID: UInt64? { entries.last?.verifyID }
     private var clusterVersion: ClusterVersion? { entries.last?.clusterVersion }
     /// No entry may follow in this batch.
@@ -102,6 +105,7 @@ struct ApplyBatch {
         // The outbox is part of the fold alone.
         case .outbox, .verify, nil: break
         }
+        lastTime = max(lastTime, entry.time)
         entries.append(entry)
     }
 
@@ -121,7 +125,8 @@ extension ApplyBatch {
     }
 
     func write(
-        at position: AppliedPosition, _ way: Way, _ links: inout LinkReader, _ connection: PostgresConnection
+        at position: AppliedPosition, _ way: Way, defaultReasons: [UInt8]?, _ links: inout LinkReader,
+        _ connection: PostgresConnection
     ) throws(PostgresError) -> AppliedPosition {
         let hasSearch = position.schema >= LedgerSchema.linksVersion
         if let time = entries.first(where: { $0.command != nil })?.time, Self.beginsHour(time, after: previousTime) {
@@ -131,7 +136,7 @@ extension ApplyBatch {
         var inserted = 0
         if transactions > 0 {
             switch way {
-            case .copy: inserted = try copyTransactions(into: "transactions", connection)
+            case .copy: inserted = try copyTransactions(defaultReasons: defaultReasons, connection)
             case .staging: inserted = try insertThroughStaging(connection)
             }
             if hasSearch { try insertLinks(way, &links, connection) }
@@ -166,47 +171,79 @@ extension ApplyBatch {
         }
     }
 
-    private func copyTransactions(into name: String, _ connection: PostgresConnection) throws(PostgresError) -> Int {
-        var entry = entries.startIndex
-        var group = 0
-        var position: Int32 = 0
-        // Group by group: what is encoded leaves before the next.
-        return try connection.copyIn(
-            "COPY \(name) (\(LedgerTable.transactions.columnList)) FROM STDIN (FORMAT binary)"
-        ) { encoder in
-            guard entry < entries.endIndex else { return false }
-            let current = entries[entry]
-            guard case .transactions(let time, let groups, let models) = current.command, group < groups.count else {
-                entry += 1
-                group = 0
-                position = 0
-                return true
+    /// The payments of one request, and what their entry says of them.
+    private struct PlacedGroup {
+        let records: [LedgerRecord]
+        let index: LogIndex
+        /// Of the first, within the entry.
+        let position: Int
+        let time: Int64
+        let models: JudgingModels
+    }
+
+    private var placedGroups: [PlacedGroup] {
+        var placed: [PlacedGroup] = []
+        for entry in entries {
+            guard case .transactions(let time, let groups, let models) = entry.command else { continue }
+            var position = 0
+            for group in groups where !group.records.isEmpty {
+                placed.append(
+                    PlacedGroup(
+                        records: group.records, index: entry.index, position: position, time: time, models: models))
+                position += group.records.count
             }
-            for record in groups[group].records {
-                encoder.beginRow(fields: 19)
+        }
+        return placed
+    }
+
+    private func copyTransactions(
+        defaultReasons: [UInt8]?, _ connection: PostgresConnection
+    ) throws(PostgresError) -> Int {
+        // An index takes keys fastest in their order.
+        let groups = placedGroups.sorted { $0.records[0].id < $1.records[0].id }
+        var count = 0
+        if let defaultReasons {
+            count = try copy(groups, into: "transactions", withReasons: false, connection) { $0 == defaultReasons }
+        }
+        guard count < transactions else { return count }
+        return try count + copy(groups, into: "transactions", withReasons: true, connection) { $0 != defaultReasons }
+    }
+
+    /// - Parameter isMeant: selects payments by their reasons.
+    private func copy(
+        _ groups: [PlacedGroup], into table: String, withReasons: Bool, _ connection: PostgresConnection,
+        where isMeant: ([UInt8]) -> Bool
+    ) throws(PostgresError) -> Int {
+        let columns = withReasons ? LedgerTable.transactions.columnList : Self.columnsWithoutReasons
+        var rest = groups[...]
+        // Group by group: what is encoded leaves before the next.
+        return try connection.copyIn("COPY \(table) (\(columns)) FROM STDIN (FORMAT binary)") { encoder in
+            guard let group = rest.popFirst() else { return false }
+            for (place, record) in group.records.enumerated() where isMeant(record.reasons) {
+                encoder.beginRow(fields: withReasons ? 19 : 18)
                 encoder.appendUUID(record.id.rawValue)
-                encoder.append(bits: current.index.rawValue)
-                encoder.append(position)
-                encoder.appendTimestamp(time)
+                encoder.append(bits: group.index.rawValue)
+                encoder.append(Int32(group.position + place))
+                encoder.appendTimestamp(group.time)
                 encoder.appendTimestamp(record.occurredAtMicroseconds)
                 encoder.append(bits: record.userKey)
                 encoder.append(record.decision)
                 encoder.append(record.score)
-                encoder.appendJSON(record.reasons)
+                if withReasons { encoder.appendJSON(record.reasons) }
                 encoder.append(bits: record.fingerprint)
                 encoder.append(record.body)
-                encoder.append(record.scores, models)
-                position += 1
+                encoder.append(record.scores, group.models)
             }
-            group += 1
             return true
         }
     }
 
+    private static let columnsWithoutReasons = LedgerTable.transactions.columnList.replacing(" reasons,", with: "")
+
     private func insertThroughStaging(_ connection: PostgresConnection) throws(PostgresError) -> Int {
         try connection.execute(
             "CREATE TEMPORARY TABLE apply_staging (LIKE transactions, ordinal bigserial) ON COMMIT DROP")
-        _ = try copyTransactions(into: "apply_staging", connection)
+        _ = try copy(placedGroups, into: "apply_staging", withReasons: true, connection) { _ in true }
         // Not prepared: the temporary table is another one each time.
         try connection.execute("ALTER TABLE apply_staging ADD PRIMARY KEY (ordinal)")
         let columns = LedgerTable.transactions.columnList

@@ -21,6 +21,7 @@ struct ApplySession {
 
     let connection: PostgresConnection
     var position: AppliedPosition
+    var defaultReasons = DefaultReasons()
 
     /// Connects, takes the lock, brings the schema up to date and checks whose database it is; claims a fresh one.
     ///

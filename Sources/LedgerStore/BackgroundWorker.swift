@@ -13,15 +13,15 @@ package enum BackgroundStep: Sendable {
     /// Puts the payments that were there before `payment_links` into it.
     case paymentLinks
     /// Builds an index, such as `index(name: "labels_source", on: "labels (source)")`. PostgreSQL does that in one go, as
-    /// fast as it can with one process.
-    case index(name: String, on: String)
+    /// fast as it can with one process. Then it drops the index that the new one replaces.
+    case index(name: String, on: String, replacing: String? = nil)
 
     /// Of its row in `background_steps`.
     var name: String {
         switch self {
         case .alertSearch: "alert_search"
         case .paymentLinks: "payment_links"
-        case .index(let name, _): name
+        case .index(let name, _, _): name
         }
     }
 }
@@ -158,8 +158,9 @@ private struct BackgroundSession {
                     try session.linkNextPayments(limit)
                 }
                 guard isFinished else { return }
-            case .index(let name, let definition):
+            case .index(let name, let definition, let replaced):
                 try connection.buildIndex(name, on: definition)
+                if let replaced { try connection.execute("DROP INDEX CONCURRENTLY IF EXISTS \(replaced)") }
                 try connection.query(
                     "UPDATE background_steps SET done = total, is_finished = true WHERE name = $1", [.text(name)])
             }
@@ -292,11 +293,16 @@ private struct BackgroundSession {
 }
 
 extension PostgresConnection {
+    /// Whether queries can use the index; nil if there is none.
+    func isValid(index name: String) throws(PostgresError) -> Bool? {
+        let found = try query("SELECT indisvalid FROM pg_index WHERE indexrelid = to_regclass($1)", [.text(name)])
+        return found.rowCount > 0 ? try found.bool(0, 0) : nil
+    }
+
     /// Builds an index while rows are written. One that an interrupted attempt has left is dropped first.
     package func buildIndex(_ name: String, on definition: String) throws(PostgresError) {
-        let found = try query("SELECT indisvalid FROM pg_index WHERE indexrelid = to_regclass($1)", [.text(name)])
-        if found.rowCount > 0 {
-            if try found.bool(0, 0) { return }
+        if let isValid = try isValid(index: name) {
+            if isValid { return }
             try execute("DROP INDEX CONCURRENTLY \(name)")
         }
         try execute("CREATE INDEX CONCURRENTLY \(name) ON \(definition)")

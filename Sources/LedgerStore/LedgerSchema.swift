@@ -294,7 +294,7 @@ package enum LedgerSchema {
                 """,
             steps: [
                 .alertSearch, .index(name: "alerts_score", on: "alerts (state, (-score), log_index, position)"),
-                .paymentLinks,
+                .paymentLinks, UserIndex.step,
             ]),
     ]
 

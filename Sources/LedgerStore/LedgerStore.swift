@@ -86,12 +86,12 @@ public final class LedgerStore: Sendable {
 
     /// Entries through `index` are committed and may be applied. Cheap, from any thread.
     public func commitAdvanced(to index: LogIndex) {
-        let advanced = signal.update { signal -> Bool in
-            guard index > signal.committed else { return false }
-            signal.committed = index
-            return true
+        let isAwaited = signal.withLock { signal in
+            defer { signal.committed = max(signal.committed, index) }
+            return index > signal.committed && !signal.isGathering
         }
-        if advanced { status.withLock { $0.committed = max($0.committed, index) } }
+        if isAwaited { signal.wakeAll() }
+        status.withLock { $0.committed = max($0.committed, index) }
     }
 
     /// All of it from one moment.

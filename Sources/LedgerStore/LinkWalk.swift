@@ -17,6 +17,8 @@ package struct LinkBounds: Sendable {
     package var customers = 50
     /// Payments that are read at one distance.
     package var payments = 1_000
+    /// Days that are searched for them, of all customers together.
+    package var days = 10_000
     /// Blocks of `payment_links` that are searched, the newest: ten million payments.
     package var blocks = 40_000
     /// Of them, those whose payments are looked at, at one distance.
@@ -176,17 +178,26 @@ private struct LinkWalk {
     private mutating func readPayments(of users: [LinkEnd]) throws(PostgresError) {
         let keys = users.compactMap { names[$0] }.flatMap { reader.blindIndex.keys(of: $0, in: .user) }
         let limit = bounds.payments / keys.count
+        var parameters: [PostgresParameter] = [.int8Array(keys.map { Int64(bitPattern: $0) }), .int8(Int64(limit + 1))]
+        var own = "SELECT * FROM transactions WHERE user_key = u.key ORDER BY occurred_at DESC, id DESC LIMIT $2"
+        if try UserIndex.isBuilt(connection) {
+            parameters.append(.timestampArray(try newestDays(bounds.days / keys.count)))
+            own = UserIndex.payments(on: "SELECT unnest($3::timestamptz[])", where: ["user_key = u.key"], "LIMIT $2")
+        }
         let newest = try connection.query(
-            """
-            SELECT t.* FROM unnest($1::int8[]) AS u (key) CROSS JOIN LATERAL (
-                SELECT id, decision, body, user_key FROM transactions WHERE user_key = u.key
-                ORDER BY occurred_at DESC, id DESC LIMIT $2
-            ) t
-            """, [.int8Array(keys.map { Int64(bitPattern: $0) }), .int8(Int64(limit + 1))])
+            "SELECT id, decision, body, user_key FROM unnest($1::int8[]) AS u (key), LATERAL (\(own)) t", parameters)
         var counts: [Int64: Int] = [:]
         for row in 0..<newest.rowCount { counts[try newest.int8(row, 3), default: 0] += 1 }
         if counts.values.contains(where: { $0 > limit }) { isComplete = false }
         try take(newest) { _ in true }
+    }
+
+    private mutating func newestDays(_ limit: Int) throws(PostgresError) -> [Int64] {
+        let found = try connection.query("\(UserIndex.days()) LIMIT $1", [.int8(Int64(limit + 1))])
+        if found.rowCount > limit { isComplete = false }
+        var days: [Int64] = []
+        for row in 0..<min(limit, found.rowCount) { days.append(try found.timestamp(row, 0)) }
+        return days
     }
 
     private mutating func findPayments(with shared: [LinkEnd]) throws(PostgresError) {

@@ -269,20 +269,29 @@ extension PostgresConnection {
         _ filter: TransactionFilter, among ids: [UInt128]? = nil, limit: Int, after cursor: TransactionCursor?
     ) throws(PostgresError) -> (transactions: [StoredTransaction], applied: LogIndex) {
         var query = FilteredQuery()
+        if let from = filter.fromMicroseconds { query.add("occurred_at >=", .timestamp(from)) }
+        if let to = filter.toMicroseconds { query.add("occurred_at <", .timestamp(to)) }
+        let isByDay = ids == nil && !filter.userKeys.isEmpty ? try UserIndex.isBuilt(self) : false
+        if isByDay, let cursor { query.add("occurred_at <=", .timestamp(cursor.occurredAtMicroseconds)) }
+        let bounds = query.conditions
         if let ids { query.conditions.append("id = ANY(\(query.place(.uuidArray(ids))))") }
         query.add("user_key", among: filter.userKeys)
         if let decision = filter.decision { query.conditions.append("decision = '\(decision.name)'") }
-        if let from = filter.fromMicroseconds { query.add("occurred_at >=", .timestamp(from)) }
-        if let to = filter.toMicroseconds { query.add("occurred_at <", .timestamp(to)) }
         if let cursor {
-            query.add("(occurred_at, id) <", .timestamp(cursor.occurredAtMicroseconds), .uuid(cursor.id.rawValue))
+            // By day it must not decide where the scan of an index begins.
+            query.add(
+                "(occurred_at\(isByDay ? " + interval '0'" : ""), id) <", .timestamp(cursor.occurredAtMicroseconds),
+                .uuid(cursor.id.rawValue))
         }
         let end = query.limit(limit)
+        let newest =
+            isByDay
+            ? UserIndex.payments(on: UserIndex.days(within: bounds), where: query.conditions, end)
+            : "SELECT * FROM transactions \(query.condition) ORDER BY occurred_at DESC, id DESC \(end)"
         let result = try self.query(
             """
-            SELECT l.applied_index, \(LedgerStore.transactionColumns) FROM ledger l LEFT JOIN LATERAL (
-                SELECT * FROM transactions \(query.condition) ORDER BY occurred_at DESC, id DESC \(end)
-            ) t ON true \(LedgerStore.newestLabel) ORDER BY t.occurred_at DESC, t.id DESC
+            SELECT l.applied_index, \(LedgerStore.transactionColumns) FROM ledger l LEFT JOIN LATERAL (\(newest)) t
+            ON true \(LedgerStore.newestLabel) ORDER BY t.occurred_at DESC, t.id DESC
             """, query.parameters)
         var transactions: [StoredTransaction] = []
         for row in 0..<result.rowCount where !result.isNull(row, 1) {

@@ -87,8 +87,10 @@ extension PostgresConnection {
         throw PostgresError(.unexpectedResult, "the script did not start a COPY")
     }
 
-    private func put(_ bytes: [UInt8]) throws(PostgresError) {
-        try bytes.withUnsafeBufferPointer { bytes throws(PostgresError) in try put(UnsafeRawBufferPointer(bytes)) }
+    private func put(_ buffer: CopyBuffer) throws(PostgresError) {
+        try buffer.room.withUnsafeBufferPointer { room throws(PostgresError) in
+            try put(UnsafeRawBufferPointer(start: room.baseAddress, count: buffer.count))
+        }
     }
 
     private func put(_ bytes: UnsafeRawBufferPointer) throws(PostgresError) {
@@ -103,15 +105,15 @@ extension PostgresConnection {
 ///
 /// `beginRow` announces the number of fields. Exactly that many must follow.
 public struct BinaryCopyEncoder {
-    private(set) var buffer: [UInt8] = []
+    fileprivate var buffer: CopyBuffer
     private var fieldsLeft = 0
 
-    init(reservingCapacity capacity: Int) { buffer.reserveCapacity(capacity) }
+    init(reservingCapacity capacity: Int) { buffer = CopyBuffer(capacity: capacity) }
 
     private static let signature: [UInt8] = [0x50, 0x47, 0x43, 0x4F, 0x50, 0x59, 0x0A, 0xFF, 0x0D, 0x0A, 0x00]
 
     mutating func begin() {
-        buffer.removeAll(keepingCapacity: true)
+        buffer.count = 0
         buffer.append(contentsOf: Self.signature)
         buffer.appendBigEndian(Int32(0))
         buffer.appendBigEndian(Int32(0))
@@ -123,7 +125,7 @@ public struct BinaryCopyEncoder {
         buffer.appendBigEndian(Int16(-1))
     }
 
-    mutating func discardEncoded() { buffer.removeAll(keepingCapacity: true) }
+    mutating func discardEncoded() { buffer.count = 0 }
 
     public mutating func beginRow(fields: Int16) {
         precondition(fieldsLeft == 0, "\(fieldsLeft) fields are missing from the row before")
@@ -184,7 +186,7 @@ public struct BinaryCopyEncoder {
     public mutating func appendJSON(_ text: [UInt8]) {
         countField()
         buffer.appendBigEndian(Int32(text.count + 1))
-        buffer.append(1)
+        buffer.appendBigEndian(UInt8(1))
         buffer.append(contentsOf: text)
     }
 
@@ -197,5 +199,31 @@ public struct BinaryCopyEncoder {
     private mutating func countField() {
         precondition(fieldsLeft > 0, "a row has more fields than it announced")
         fieldsLeft -= 1
+    }
+}
+
+/// A row has some forty numbers, and `Array.append(contentsOf:)` takes several calls for each.
+private struct CopyBuffer {
+    private(set) var room: [UInt8]
+    var count = 0
+
+    init(capacity: Int) { room = [UInt8](repeating: 0, count: capacity) }
+
+    @inline(__always)
+    mutating func appendBigEndian(_ number: some FixedWidthInteger) {
+        withUnsafeBytes(of: number.bigEndian) { append($0) }
+    }
+
+    mutating func append(contentsOf bytes: [UInt8]) { bytes.withUnsafeBytes { append($0) } }
+    mutating func append(contentsOf bytes: UnsafeBufferPointer<UInt8>) { append(UnsafeRawBufferPointer(bytes)) }
+
+    @inline(__always)
+    private mutating func append(_ bytes: UnsafeRawBufferPointer) {
+        guard let source = bytes.baseAddress else { return }
+        if count + bytes.count > room.count { room += repeatElement(0, count: room.count + bytes.count) }
+        room.withUnsafeMutableBytes { [count] in
+            ($0.baseAddress! + count).copyMemory(from: source, byteCount: bytes.count)
+        }
+        count += bytes.count
     }
 }

@@ -24,7 +24,13 @@ struct LinkedPayments {
     private let sealer = Sealer(key: testKey)
     private let blindIndex = BlindIndex(key: testKey)
 
-    init(seed: UInt64) { random = SeededRandom(seed: seed) }
+    /// Times of occurrence are multiples of it.
+    private let microseconds: Int64
+
+    init(seed: UInt64, microseconds: Int64 = 1_000) {
+        random = SeededRandom(seed: seed)
+        self.microseconds = microseconds
+    }
 
     static let addresses = [
         ["203.0.113.7", "::ffff:203.0.113.7"], ["2001:db8::1", "2001:0DB8:0:0::1", "2001:db8:0:0:0:0:0:1"],
@@ -50,7 +56,8 @@ struct LinkedPayments {
             merchantID: random.next(below: 2) == 0 ? draw("m", 5) : nil,
             deviceID: random.next(below: 4) > 0 ? draw("d", 300) : nil,
             ip: spellings.isEmpty ? nil : spellings[random.next(below: spellings.count)],
-            occurredAtMicroseconds: TestCommands.start + Int64(number / 500 * 500 + random.next(below: 1_000)) * 1_000)
+            occurredAtMicroseconds: TestCommands.start + Int64(number / 500 * 500 + random.next(below: 1_000))
+                * microseconds)
         let payment = Payment(
             id: TestCommands.id(number), transaction: transaction,
             decision: random.next(below: 10) > 0 ? .approve : random.next(below: 2) == 0 ? .review : .block,
