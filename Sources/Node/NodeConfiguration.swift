@@ -37,7 +37,7 @@ public struct NodeConfiguration: Sendable {
 
     public struct Consensus: Sendable {
         public var heartbeatMilliseconds = 50
-        /// The shortest time without a leader before the node starts an election. The longest is 1.5 times as long.
+        /// The shortest time without a leader before the node starts an election. The longest is a third longer.
         public var electionMilliseconds = 350
     }
 
