@@ -30,8 +30,9 @@ package final class Monitor<State: Sendable>: @unchecked Sendable {
     package func update<Result>(_ body: (inout State) -> Result) -> Result {
         pthread_mutex_lock(mutex)
         defer {
-            pthread_cond_broadcast(condition)
+            // In this order, or a thread would wake only to wait for the lock.
             pthread_mutex_unlock(mutex)
+            pthread_cond_broadcast(condition)
         }
         return body(&state)
     }

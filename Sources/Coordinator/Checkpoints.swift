@@ -56,12 +56,16 @@ package final class CheckpointWriter: Sendable {
             precondition(content.pending == 0, "one checkpoint at a time: each holds a whole state in memory")
             content.pending += 1
         }
+        let index = fold.index
+        // Released once it is encoded: while it is held, the ledger copies every profile that it changes.
+        let held = Monitor<CommittedFold?>(fold)
         queue.async { [self] in
             defer { content.withLock { $0.pending -= 1 } }
+            let checkpoint = held.withLock { $0.take()!.checkpoint(clusterID: clusterID, pace: pace) }
             do {
-                try writeNow(fold.checkpoint(clusterID: clusterID, pace: pace))
+                try writeNow(checkpoint)
             } catch {
-                logger.error("checkpoint failed", metadata: ["index": "\(fold.index)", "error": "\(error)"])
+                logger.error("checkpoint failed", metadata: ["index": "\(index)", "error": "\(error)"])
             }
         }
     }

@@ -146,6 +146,7 @@ extension Coordinator {
             guard ContinuousClock.now < deadline, !Task.isCancelled else {
                 throw .unavailable(reason: "this node's fold lags", retryAfterSeconds: 1)
             }
+            sequencer.hurry()
             try? await Task.sleep(for: .milliseconds(2))
         }
     }

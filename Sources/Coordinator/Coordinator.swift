@@ -145,11 +145,8 @@ public final class Coordinator: Sendable {
         sequencer.stop()
     }
 
-    /// Handles deadlines, lost answers and PostgreSQL's lag. To be called every few milliseconds.
-    public func tick() {
-        forwarder.tick()
-        sequencer.look()
-    }
+    /// Handles the deadlines of requests and lost answers, until the task is cancelled.
+    public func keepTime() async { await forwarder.keepTime() }
 
     /// Drops the part of the log that is not needed. To be called about once a second.
     public func compact() async {

@@ -36,6 +36,8 @@ package final class LeaderForwarder: Sendable {
     private let limits: Limits
     private let deliver: Deliver
     private let queues = Mutex(ForwarderQueues())
+    /// Yields when a request enters while no other waits.
+    private let arrivals = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
 
     package init(limits: Limits = Limits(), deliver: @escaping Deliver) {
         self.limits = limits
@@ -71,6 +73,7 @@ package final class LeaderForwarder: Sendable {
                     retryAfterSeconds: 1)
             }
             queues.enter(request)
+            if queues.count == 1 { arrivals.continuation.yield() }
             return nil
         }
         if let refusal { answer(.failure(refusal)) } else { pump() }
@@ -122,6 +125,13 @@ package final class LeaderForwarder: Sendable {
             for request in final { request.answer(.failure(error)) }
         // Only the next tick or a new leader sends the batch again. Otherwise two nodes that disagree on the leader
         // would pass it back and forth.
+        }
+    }
+
+    /// Ticks while requests wait, until the task is cancelled.
+    package func keepTime() async {
+        for await _ in arrivals.stream {
+            while depth > 0, (try? await Task.sleep(for: .milliseconds(20))) != nil { tick() }
         }
     }
 

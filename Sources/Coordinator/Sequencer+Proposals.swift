@@ -46,7 +46,7 @@ extension Sequencer {
     }
 
     /// A slow PostgreSQL holds up new proposals. One that is away does not; then only the size of the log limits them.
-    private func isHeldByPostgres() -> Bool {
+    func isHeldByPostgres() -> Bool {
         guard unapplied.count > limits.recordsUnapplied else { return false }
         unapplied.forget(through: database.appliedIndex)
         return unapplied.count > limits.recordsUnapplied && database.state == .ready

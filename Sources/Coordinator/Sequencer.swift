@@ -22,9 +22,11 @@ package final class Sequencer: @unchecked Sendable {
         /// The minimum time between two entries under load, so that more records share the cost of an entry. Applies
         /// only after an entry with at least `recordsThatGather` records, and while less than `bytesThatHurry` bytes
         /// wait.
-        package var gatherMilliseconds = 3
+        package var gatherMilliseconds = 2
         package var recordsThatGather = 4
         package var bytesThatHurry = 256 << 10
+        /// After a fold, a follower lets further commits gather for so long, unless somebody waits for them.
+        package var foldMilliseconds = 10
         package var recordsPerEntry = 8192
         package var bytesPerEntry = 6 << 20
         /// The most proposals that may wait at the leader, and their bytes. More are refused.
@@ -57,7 +59,6 @@ package final class Sequencer: @unchecked Sendable {
         case refused(sequence: UInt64)
         /// Runs on the thread, or with nil after the thread has ended.
         case call(@Sendable (Sequencer?) -> Void)
-        case look
         case stop
     }
 
@@ -66,6 +67,16 @@ package final class Sequencer: @unchecked Sendable {
         var proposals = 0
         var bytes = 0
         var isStopped = false
+        /// The inputs for which the thread need not wake now.
+        var defers = (commits: false, proposals: false)
+
+        func isUrgent(_ input: Input) -> Bool {
+            switch input {
+            case .committed: !defers.commits
+            case .proposal: !defers.proposals
+            default: true
+            }
+        }
     }
 
     /// An entry that is proposed but not committed.
@@ -177,8 +188,8 @@ package final class Sequencer: @unchecked Sendable {
 
     package func statusChanged(_ status: Status) { enter(.status(status)) }
     package func committed(through index: LogIndex) { enter(.committed(index)) }
-    /// Called when something changes that proposals may wait for.
-    package func look() { enter(.look) }
+    /// Folds at once what is committed.
+    func hurry() { enter(.call { _ in }) }
 
     /// Proposes a change to the log. The reply comes exactly once, on any thread.
     package func submit(_ proposal: Proposal, reply: @escaping Reply) {
@@ -248,11 +259,12 @@ package final class Sequencer: @unchecked Sendable {
     }
 
     func enter(_ input: Input) {
-        let isTaken = inbox.update { inbox in
-            guard !inbox.isStopped else { return false }
+        let (isTaken, isUrgent) = inbox.withLock { inbox in
+            guard !inbox.isStopped else { return (false, false) }
             inbox.inputs.append(input)
-            return true
+            return (true, inbox.isUrgent(input))
         }
+        if isUrgent { inbox.wakeAll() }
         if !isTaken { Self.refuse(input) }
     }
 
@@ -263,7 +275,7 @@ package final class Sequencer: @unchecked Sendable {
         switch input {
         case .proposal(let proposal): proposal.reply(.refused(.notLeader))
         case .call(let body): body(nil)
-        case .status, .committed, .refused, .look, .stop: break
+        case .status, .committed, .refused, .stop: break
         }
     }
 
@@ -271,8 +283,10 @@ package final class Sequencer: @unchecked Sendable {
 
     private func run() {
         publish()
+        var foldedBefore = folded
         while true {
-            var inputs = nextInputs()[...]
+            var inputs = nextInputs(hasFolded: folded > foldedBefore)[...]
+            foldedBefore = folded
             do {
                 while let input = inputs.popFirst() {
                     if case .stop = input { return shutDown(unhandled: inputs) }
@@ -287,14 +301,23 @@ package final class Sequencer: @unchecked Sendable {
     }
 
     /// Returns the next inputs. Waits for them, but only until the waiting proposals must be taken.
-    private func nextInputs() -> [Input] {
-        func take(_ inbox: inout Inbox) -> [Input]? {
-            guard !inbox.inputs.isEmpty else { return nil }
-            defer { inbox.inputs = [] }
-            return inbox.inputs
+    private func nextInputs(hasFolded: Bool) -> [Input] {
+        var defers = (commits: false, proposals: false)
+        var milliseconds = 60_000
+        if case .leading = leadership {
+            defers.proposals = speculations.count >= limits.entriesAhead
+            // Proposals may wait for PostgreSQL, and entries of lists for their end.
+            milliseconds =
+                waiting.isEmpty ? 500 : millisecondsToGather() ?? (isHeldByPostgres() || defers.proposals ? 20 : 0)
+        } else if hasFolded {
+            defers.commits = true
+            milliseconds = limits.foldMilliseconds
         }
-        guard let gathering = millisecondsToGather() else { return inbox.wait(until: take) }
-        return inbox.wait(timeoutMilliseconds: gathering, until: take) ?? []
+        _ = inbox.wait(timeoutMilliseconds: milliseconds) { inbox in
+            inbox.defers = defers
+            return inbox.inputs.contains(where: inbox.isUrgent) ? true : nil
+        }
+        return inbox.withLock { exchange(&$0.inputs, with: []) }
     }
 
     private func handle(_ input: Input) throws {
@@ -311,7 +334,7 @@ package final class Sequencer: @unchecked Sendable {
             }
         case .refused(let sequence): retract(from: sequence, as: .notLeader)
         case .call(let body): body(self)
-        case .look, .stop: break
+        case .stop: break
         }
     }
 

@@ -38,6 +38,8 @@ final class CursorKeeper: Sendable {
     private let cursors: any DeliveryCursors
     private let interval: Duration
     private let pending = Mutex<[String: OutboxPosition]>([:])
+    /// Wakes `run`, which waits while no cursor moves.
+    private let wakeUp = Mutex<AsyncStream<Void>.Continuation?>(nil)
     private let logger: Logger
 
     init(cursors: any DeliveryCursors, interval: Duration, logger: Logger) {
@@ -48,12 +50,17 @@ final class CursorKeeper: Sendable {
 
     func note(_ position: OutboxPosition, of channel: String) {
         pending.withLock { $0[channel] = max($0[channel] ?? .start, position) }
+        wakeUp.withLock { $0 }?.yield()
     }
 
     /// Runs until the task is cancelled. The next leader repeats deliveries whose cursors are not committed by then.
     func run() async {
         var failures = 0
-        while !Task.isCancelled {
+        let moves = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
+        // A run of an earlier leadership may start late.
+        wakeUp.withLock { if !Task.isCancelled { $0 = moves.continuation } }
+        moves.continuation.yield()
+        for await _ in moves.stream {
             try? await Task.sleep(for: interval * (1 << min(failures, 5)))
             failures = await flush() ? 0 : failures + 1
         }

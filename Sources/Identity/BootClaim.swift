@@ -186,6 +186,9 @@ public struct BootClaim: Sendable {
     /// The newest boot that enough others know; nil unless the core may run.
     public var knownBoot: UInt64? { if case .running(let running) = phase { running.knownBoot } else { nil } }
 
+    /// Fewer ticks than these have no effect, so the driver may give them at once.
+    public var dueTicks: Int { if case .running(let running) = phase { max(1, running.dueTicks) } else { 1 } }
+
     /// In words; nil if the node waits for nothing.
     public var waitingFor: String? {
         switch phase {

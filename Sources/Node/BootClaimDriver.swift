@@ -39,6 +39,8 @@ actor BootClaimDriver {
     private var register = BootRegister()
     private var transport: PeerTransport?
     private var ticker: Timer?
+    /// How many ticks pass until the timer fires.
+    private var periodTicks = 1
     private var pending: [BootClaim.Effect] = []
     private var isPerforming = false
     private var newLifeReason: String?
@@ -123,8 +125,13 @@ actor BootClaimDriver {
         let ticker = try Timer(loop: loop) { [unowned self] in
             self.assumeIsolated { $0.tick() }
         }
-        ticker.start(afterMilliseconds: Self.tickMilliseconds, everyMilliseconds: Self.tickMilliseconds)
         self.ticker = ticker
+        restartTicker()
+    }
+
+    private func restartTicker() {
+        periodTicks = claim?.dueTicks ?? 1
+        ticker?.start(afterMilliseconds: periodTicks * Self.tickMilliseconds)
     }
 
     private func tick() {
@@ -134,7 +141,8 @@ actor BootClaimDriver {
                 "this node waits for others before it starts. If they have moved, name their new addresses under peers",
                 metadata: ["reason": "\(reason)"])
         }
-        feed(.tick)
+        for _ in 0..<periodTicks { feed(.tick) }
+        restartTicker()
     }
 
     /// Moves the old life's log aside and stores the identity of a new life.
@@ -241,6 +249,7 @@ actor BootClaimDriver {
     private func feed(_ event: BootClaim.Event) {
         guard claim != nil else { return }
         enqueue(claim!.step(event))
+        if claim!.dueTicks < periodTicks { restartTicker() }
     }
 
     // MARK: - Effects

@@ -172,16 +172,22 @@ public enum NodeService {
             registry: metrics, logger: logger)
 
         let clocks = [
-            Clock(period: .milliseconds(20)) { tick in
-                coordinator.tick()
-                if tick.isMultiple(of: 50) { await coordinator.compact() }
-            },
-            Clock(period: .milliseconds(100)) { tick in
-                await membershipManager.tick()
-                await upgrade.tick()
-                // At every tick, because readiness depends on how long trouble lasts.
-                let isHeir = backend.isHeir
-                if tick.isMultiple(of: 5) { await membershipManager.announce(isReady: isHeir) }
+            Clock { await coordinator.keepTime() },
+            Clock {
+                // In tenths of a second. A node that is well and has had no entry for two seconds skips four of five.
+                var (time, step, busyAt, last) = (0, 1, 0, LogIndex.zero)
+                while (try? await Task.sleep(for: .milliseconds(100 * step))) != nil {
+                    time += step
+                    await membershipManager.tick()
+                    await upgrade.tick()
+                    // Every time, because readiness depends on how long trouble lasts.
+                    let isHeir = backend.isHeir
+                    if !isHeir || replica.lastIndex != last { (busyAt, last) = (time, replica.lastIndex) }
+                    guard time.isMultiple(of: 5) else { continue }
+                    await membershipManager.announce(isReady: isHeir)
+                    if time.isMultiple(of: 10) { await coordinator.compact() }
+                    step = time - busyAt < 20 ? 1 : 5
+                }
             },
         ]
         var services = clocks.map { ServiceGroupConfiguration.ServiceConfiguration(service: $0) }
@@ -194,20 +200,9 @@ public enum NodeService {
     }
 }
 
-/// Calls a function regularly until the node stops.
+/// Regular work, which is cancelled when the node stops.
 private struct Clock: Service {
-    let period: Duration
-    /// Gets the number of the call, starting at 1.
-    let tick: @Sendable (Int) async -> Void
+    let work: @Sendable () async -> Void
 
-    func run() async {
-        await cancelWhenGracefulShutdown {
-            var count = 0
-            while !Task.isCancelled {
-                try? await Task.sleep(for: period)
-                count += 1
-                await tick(count)
-            }
-        }
-    }
+    func run() async { await cancelWhenGracefulShutdown { await work() } }
 }

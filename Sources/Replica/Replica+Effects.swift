@@ -128,17 +128,6 @@ extension Replica {
         step(.persisted(ticket))
     }
 
-    func tick() {
-        let health = log.health(stallMilliseconds: options.diskStallMilliseconds)
-        if health != diskHealth {
-            logger.warning("the log's disk is \(health.rawValue)")
-            diskHealth = health
-            step(.disk(health))
-        }
-        step(.tick)
-        renewOverview()
-    }
-
     func renewOverview() {
         let reachable = core.membership.members.filter {
             $0 != options.raft.id && transport?.isConnected(to: $0, over: .control) == true

@@ -41,7 +41,7 @@ public actor Replica {
 
     nonisolated let loop: EventLoop
     public nonisolated var unownedExecutor: UnownedSerialExecutor { loop.asUnownedSerialExecutor() }
-    /// What the node can say about its consensus at any time, from any thread; renewed on every tick and change.
+    /// What the node can say about its consensus at any time, from any thread; renewed by ticks and changes.
     public nonisolated let overview: ReplicaOverview
 
     let options: Options
@@ -52,7 +52,10 @@ public actor Replica {
     var delegate: (any ReplicaDelegate)?
     var cluster: (any ClusterDelegate)?
     var transport: PeerTransport?
-    private var ticker: Timer?
+    var ticker: Timer?
+    var sleep: Sleep?
+    /// Since the last event that was no heartbeat.
+    var idleTicks = 0
 
     private var effects: [Effect] = []
     /// Messages that must not leave before their ticket is durable, in the order of the tickets.
@@ -107,11 +110,10 @@ public actor Replica {
         connectMembers()
         cluster.membershipChanged(
             core.membership, index: core.membershipIndex, isCommitted: core.isMembershipCommitted)
-        let ticker = try Timer(loop: loop) { [unowned self] in
-            self.assumeIsolated { $0.tick() }
+        ticker = try Timer(loop: loop) { [unowned self] in
+            self.assumeIsolated { $0.timerFired() }
         }
-        ticker.start(afterMilliseconds: options.tickMilliseconds, everyMilliseconds: options.tickMilliseconds)
-        self.ticker = ticker
+        tickSteadily()
     }
 
     public func stop() {
@@ -214,6 +216,7 @@ public actor Replica {
     /// One event in, its effects carried out in order. `payloads` belong to the entries, or the piece of a snapshot,
     /// that the event brings.
     func step(_ event: Event, payloads: [[UInt8]] = [], observing: (Effect) -> Void = { _ in }) {
+        keepTime(before: event)
         var effects = self.effects
         self.effects = []
         effects.removeAll(keepingCapacity: true)

@@ -56,7 +56,6 @@ import Testing
         try await change(
             .addToList("blocked_users", entries: ["Eve"], until: wallClockMicroseconds() + 1_000_000), node)
         while try await entries(node).count == 3 {
-            node.coordinator.tick()
             try await Task.sleep(for: .milliseconds(20))
         }
         #expect(try await entries(node).map(\.value) == ["Bob", "Jos\u{e9}"])

@@ -59,7 +59,6 @@ import struct Security.SealingKey
         sequencer.submit(.groups([desk.group(1)]), reply: answers.reply(1))
         #expect(await desk.eventually { $0.log.count == 2 })
         sequencer.submit(.groups([desk.group(1, mayBeKnown: true)]), reply: answers.reply(2))
-        sequencer.look()
         #expect(answers[2] == nil)
         sequencer.committed(through: LogIndex(2))
         #expect(isDuplicate(await answers.wait(for: 2)))
