@@ -1,5 +1,5 @@
 public import Basics
-import Detection
+public import Detection
 import Testing
 
 @Suite struct GenerationalMapTests {
