@@ -12,13 +12,14 @@ import Testing
     }
 
     @Test func `have the fields of version 0.1.0`() throws {
+        let added = ["half_load_p99_ms", "half_load_spread", "scoring"]
         #expect(
             try Self.names(ReplayResult()) == [
                 "acknowledged", "duplicates", "errors", "failed_attempts.connection", "failed_attempts.status_4xx",
                 "failed_attempts.status_5xx", "max_ms", "p50_ms", "p99_ms", "retries", "seconds", "sent", "tx_per_s",
             ])
         #expect(
-            try Self.names(IngestBenchResult()) == [
+            try Self.names(IngestBenchResult()).filter { !added.contains($0) } == [
                 "batch_ack_tx_per_s", "batch_p50_ms", "batch_p99_ms", "batch_ratio", "batch_spread", "batch_tx_per_s",
                 "copy_spread", "copy_tx_per_s", "errors", "passes", "single_p50_ms", "single_p99_ms", "single_spread",
                 "single_tx_per_s", "transactions",
