@@ -16,7 +16,9 @@ enum Access: Sendable, Equatable {
     case role(AccessRole)
 
     static let ingest = Access.role(.ingest)
+    static let viewer = Access.role(.viewer)
     static let analyst = Access.role(.analyst)
+    static let supervisor = Access.role(.supervisor)
     static let `operator` = Access.role(.operator)
 
     var needsToken: Bool { self != .open && self != .visitor }

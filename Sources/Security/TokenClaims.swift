@@ -10,6 +10,7 @@ struct TokenClaims: Codable {
     var iat: Double?
     var iss: String?
     var aud: Audience?
+    var jti: String?
 
     /// One audience, or several.
     struct Audience: Codable {

@@ -68,7 +68,7 @@ public final class TokenVerifier: Sendable {
         guard token.utf8.count <= Self.maxTokenBytes else { throw .tooLong(limit: Self.maxTokenBytes) }
         let claims = try claims(of: token)
         let now = clock()
-        let (principal, expiry) = try check(claims, nowSeconds: now)
+        let (principal, expiry) = try check(claims, of: token, nowSeconds: now)
         let validUntil = min(expiry, now + policy.cacheSeconds)
         if validUntil > now { cache.insert(principal, for: token, validUntilSeconds: validUntil) }
         return principal
@@ -99,7 +99,9 @@ public final class TokenVerifier: Sendable {
         return claims
     }
 
-    private func check(_ claims: TokenClaims, nowSeconds: Int64) throws(TokenError) -> (Principal, expiry: Int64) {
+    private func check(
+        _ claims: TokenClaims, of token: String, nowSeconds: Int64
+    ) throws(TokenError) -> (Principal, expiry: Int64) {
         guard let exp = claims.exp else { throw .missingClaim("exp") }
         guard let expiry = Int64(exactly: exp.rounded(.down)), expiry > 0, expiry < 1 << 53 else {
             throw .invalidClaim(name: "exp", reason: "is not a time")
@@ -119,10 +121,13 @@ public final class TokenVerifier: Sendable {
             throw .invalidClaim(name: "sub", reason: "must have 1 to \(Self.maxSubjectBytes) bytes")
         }
         guard let names = claims.roles else { throw .missingClaim("roles") }
+        let id = claims.jti.flatMap { (1...256).contains($0.utf8.count) ? $0 : nil }
+        let signed = Array(token.utf8[..<(token.utf8.lastIndex(of: UInt8(ascii: ".")) ?? token.endIndex)])
         // Unknown roles of later versions grant nothing and do not invalidate the token.
         let principal = Principal(
             subject: subject, roles: Set(names.compactMap(AccessRole.init(rawValue:))),
-            validUntilSeconds: expiry + policy.leewaySeconds)
+            validUntilSeconds: expiry + policy.leewaySeconds, tokenID: id ?? SHA256Digest(of: signed).description,
+            issuedAtSeconds: claims.iat.flatMap { Int64(exactly: $0.rounded(.down)) })
         return (principal, expiry)
     }
 }

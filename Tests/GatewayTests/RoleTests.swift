@@ -43,7 +43,7 @@ struct RoleTests {
 
     private static func isAllowed(_ role: AccessRole, _ route: String) -> Bool {
         everybody.contains(route) || anyRole.contains(route) || role == .operator
-            || (role == .ingest ? ingest : analyst).contains(route)
+            || role != .viewer && (role == .ingest ? ingest : analyst).contains(route)
     }
 
     @Test("The lists above have every route, and so has the description of the API")
