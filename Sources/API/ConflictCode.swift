@@ -23,6 +23,12 @@ public enum ConflictCode: String, CaseIterable, Sendable {
     case tooManyLists = "too-many-lists"
     case listKindDiffers = "list-kind-differs"
     case noEarlierModel = "no-earlier-model"
+    case approvalClosed = "approval-closed"
+    case approvalStale = "approval-stale"
+    case secondPersonNeeded = "second-person-needed"
+    case notYourRequest = "not-your-request"
+    case tooManyApprovals = "too-many-approvals"
+    case tooManyRevocations = "too-many-revocations"
     case tooManyWebhooks = "too-many-webhooks"
     case alertChanged = "alert-changed"
     case tooManyStreams = "too-many-streams"
@@ -87,6 +93,16 @@ public enum ConflictCode: String, CaseIterable, Sendable {
         case .tooManyLists: ("There are as many lists or entries as there may be", "remove entries or lists first")
         case .listKindDiffers: ("The list holds entries of another kind", "take another name, or delete the list first")
         case .noEarlierModel: ("There is no earlier model", "activate one by its id")
+        case .approvalClosed: ("The request is not pending", "ask for the change again if it is still wanted")
+        case .approvalStale:
+            ("The request is out of date", "reject or withdraw it, and ask again if the change still makes sense")
+        case .secondPersonNeeded:
+            ("A second person has to approve the request", "ask another supervisor or operator")
+        case .notYourRequest: ("Only its author can withdraw a request", "reject it instead")
+        case .tooManyApprovals:
+            ("As many changes wait for approval as may", "approve, reject or withdraw requests first")
+        case .tooManyRevocations:
+            ("There are as many revocations as there may be", "lift some first, or replace the key that signs tokens")
         case .tooManyWebhooks: ("There are as many webhooks as there may be", "remove one first")
         case .alertChanged:
             (

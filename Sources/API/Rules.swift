@@ -72,6 +72,8 @@ public struct ChangeReceipt: Codable, Equatable, Sendable {
     public var logIndex: UInt64
     /// The model that was changed.
     public var model: String?
+    /// The change is not made: this request waits for a second person. Clients get a `PendingChange` then.
+    public var approval: UInt64?
 
     public init(version: UInt64, changed: Bool, logIndex: UInt64, model: String? = nil) {
         self.version = version

@@ -19,6 +19,7 @@ tags:
   - name: lists
   - name: models
   - name: alerts
+  - name: access
   - name: webhooks
   - name: pipeline
   - name: cluster
@@ -473,6 +474,7 @@ paths:
             schema: { type: object, additionalProperties: false, required: [rules], properties: { rules: { type: string }, comment: { type: [string, "null"], maxLength: 512 } } }
       responses:
         "200": { $ref: "#/components/responses/Changed" }
+        "202": { $ref: "#/components/responses/Pending" }
         "400": { $ref: "#/components/responses/Problem" }
         "401": { $ref: "#/components/responses/Unauthorized" }
         "403": { $ref: "#/components/responses/Problem" }
@@ -515,6 +517,7 @@ paths:
             schema: { type: object, additionalProperties: false, properties: { version: { description: "The one before the active without it.", type: [integer, "null"], minimum: 0 } } }
       responses:
         "200": { $ref: "#/components/responses/Changed" }
+        "202": { $ref: "#/components/responses/Pending" }
         "400": { $ref: "#/components/responses/Problem" }
         "401": { $ref: "#/components/responses/Unauthorized" }
         "403": { $ref: "#/components/responses/Problem" }
@@ -718,6 +721,7 @@ paths:
             schema: { $ref: "#/components/schemas/NewList" }
       responses:
         "200": { $ref: "#/components/responses/Changed" }
+        "202": { $ref: "#/components/responses/Pending" }
         "400": { $ref: "#/components/responses/Problem" }
         "401": { $ref: "#/components/responses/Unauthorized" }
         "403": { $ref: "#/components/responses/Problem" }
@@ -738,6 +742,7 @@ paths:
         - $ref: "#/components/parameters/IfNoneMatch"
       responses:
         "200": { $ref: "#/components/responses/Changed" }
+        "202": { $ref: "#/components/responses/Pending" }
         "401": { $ref: "#/components/responses/Unauthorized" }
         "403": { $ref: "#/components/responses/Problem" }
         "404": { $ref: "#/components/responses/Problem" }
@@ -762,6 +767,7 @@ paths:
             schema: { $ref: "#/components/schemas/NewEntries" }
       responses:
         "200": { $ref: "#/components/responses/Changed" }
+        "202": { $ref: "#/components/responses/Pending" }
         "400": { $ref: "#/components/responses/Problem" }
         "401": { $ref: "#/components/responses/Unauthorized" }
         "403": { $ref: "#/components/responses/Problem" }
@@ -788,6 +794,7 @@ paths:
             schema: { $ref: "#/components/schemas/Entries" }
       responses:
         "200": { $ref: "#/components/responses/Changed" }
+        "202": { $ref: "#/components/responses/Pending" }
         "400": { $ref: "#/components/responses/Problem" }
         "401": { $ref: "#/components/responses/Unauthorized" }
         "403": { $ref: "#/components/responses/Problem" }
@@ -815,6 +822,7 @@ paths:
             schema: { $ref: "#/components/schemas/Entries" }
       responses:
         "200": { $ref: "#/components/responses/Changed" }
+        "202": { $ref: "#/components/responses/Pending" }
         "400": { $ref: "#/components/responses/Problem" }
         "401": { $ref: "#/components/responses/Unauthorized" }
         "403": { $ref: "#/components/responses/Problem" }
@@ -838,6 +846,7 @@ paths:
         - $ref: "#/components/parameters/IfNoneMatch"
       responses:
         "200": { $ref: "#/components/responses/Changed" }
+        "202": { $ref: "#/components/responses/Pending" }
         "401": { $ref: "#/components/responses/Unauthorized" }
         "403": { $ref: "#/components/responses/Problem" }
         "404": { $ref: "#/components/responses/Problem" }
@@ -857,6 +866,7 @@ paths:
         - $ref: "#/components/parameters/IfNoneMatch"
       responses:
         "200": { $ref: "#/components/responses/Changed" }
+        "202": { $ref: "#/components/responses/Pending" }
         "401": { $ref: "#/components/responses/Unauthorized" }
         "403": { $ref: "#/components/responses/Problem" }
         "404": { $ref: "#/components/responses/Problem" }
@@ -994,6 +1004,7 @@ paths:
         - $ref: "#/components/parameters/IfNoneMatch"
       responses:
         "200": { $ref: "#/components/responses/Changed" }
+        "202": { $ref: "#/components/responses/Pending" }
         "401": { $ref: "#/components/responses/Unauthorized" }
         "403": { $ref: "#/components/responses/Problem" }
         "404": { $ref: "#/components/responses/Problem" }
@@ -1049,6 +1060,7 @@ paths:
         - $ref: "#/components/parameters/IfNoneMatch"
       responses:
         "200": { $ref: "#/components/responses/Changed" }
+        "202": { $ref: "#/components/responses/Pending" }
         "401": { $ref: "#/components/responses/Unauthorized" }
         "403": { $ref: "#/components/responses/Problem" }
         "404": { $ref: "#/components/responses/Problem" }
@@ -1409,6 +1421,7 @@ paths:
                 thresholds: { type: boolean, description: "True: the active model's threshold chooses the alerts." }
       responses:
         "200": { $ref: "#/components/responses/Changed" }
+        "202": { $ref: "#/components/responses/Pending" }
         "400": { $ref: "#/components/responses/Problem" }
         "401": { $ref: "#/components/responses/Unauthorized" }
         "403": { $ref: "#/components/responses/Problem" }
@@ -1482,6 +1495,283 @@ paths:
         "429": { $ref: "#/components/responses/RetryLater" }
         "503": { $ref: "#/components/responses/RetryLater" }
         "504": { $ref: "#/components/responses/OutcomeUnknown" }
+  /approvals:
+    get:
+      tags: [access]
+      operationId: listApprovals
+      summary: Shows whether four eyes are on, and the requests for changes. Role analyst.
+      parameters:
+        - name: state
+          in: query
+          schema: { $ref: "#/components/schemas/ApprovalState" }
+        - $ref: "#/components/parameters/Limit"
+        - $ref: "#/components/parameters/Consistency"
+      responses:
+        "200":
+          description: The pending requests first, then the closed ones. Each newest first, and without details.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [required, requests]
+                properties:
+                  required: { type: boolean }
+                  requests: { type: array, items: { $ref: "#/components/schemas/Approval" } }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
+  /approvals/setting:
+    put:
+      tags: [access]
+      operationId: putApprovalSetting
+      summary: Turns four eyes on, or asks a second person to turn them off. Role operator.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { type: object, additionalProperties: false, required: [required], properties: { required: { type: boolean } } }
+      responses:
+        "200":
+          description: Committed.
+          content:
+            application/json:
+              schema: { $ref: "#/components/schemas/AccessReceipt" }
+        "202": { $ref: "#/components/responses/Pending" }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
+  /approvals/{id}:
+    get:
+      tags: [access]
+      operationId: getApproval
+      summary: Shows a request, and all that a pending one changes. Role analyst.
+      parameters:
+        - $ref: "#/components/parameters/ApprovalID"
+        - $ref: "#/components/parameters/Consistency"
+      responses:
+        "200":
+          description: The request.
+          content:
+            application/json:
+              schema: { $ref: "#/components/schemas/Approval" }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "404": { $ref: "#/components/responses/Problem" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
+  /approvals/{id}/approve:
+    post:
+      tags: [access]
+      operationId: approveRequest
+      summary: Makes the change that another subject has asked for. Role supervisor.
+      parameters:
+        - $ref: "#/components/parameters/ApprovalID"
+      requestBody:
+        required: false
+        content:
+          application/json:
+            schema: { $ref: "#/components/schemas/ApprovalReason" }
+      responses:
+        "200":
+          description: Committed. The request as it is now.
+          content:
+            application/json:
+              schema: { $ref: "#/components/schemas/Approval" }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "404": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
+  /approvals/{id}/reject:
+    post:
+      tags: [access]
+      operationId: rejectRequest
+      summary: Closes a request without its change. Role supervisor.
+      parameters:
+        - $ref: "#/components/parameters/ApprovalID"
+      requestBody:
+        required: false
+        content:
+          application/json:
+            schema: { $ref: "#/components/schemas/ApprovalReason" }
+      responses:
+        "200":
+          description: Committed. The request as it is now.
+          content:
+            application/json:
+              schema: { $ref: "#/components/schemas/Approval" }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "404": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
+  /approvals/{id}/withdraw:
+    post:
+      tags: [access]
+      operationId: withdrawRequest
+      summary: Takes a request of one's own back. Role supervisor.
+      parameters:
+        - $ref: "#/components/parameters/ApprovalID"
+      requestBody:
+        required: false
+        content:
+          application/json:
+            schema: { $ref: "#/components/schemas/ApprovalReason" }
+      responses:
+        "200":
+          description: Committed. The request as it is now.
+          content:
+            application/json:
+              schema: { $ref: "#/components/schemas/Approval" }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "404": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
+  /approvals/{id}/emergency:
+    post:
+      tags: [access]
+      operationId: forceRequest
+      summary: Makes the change without a second person. Role operator.
+      parameters:
+        - $ref: "#/components/parameters/ApprovalID"
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: "#/components/schemas/ApprovalReason", required: [reason] }
+      responses:
+        "200":
+          description: Committed. The request as it is now.
+          content:
+            application/json:
+              schema: { $ref: "#/components/schemas/Approval" }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "404": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
+  /revocations:
+    get:
+      tags: [access]
+      operationId: listRevocations
+      summary: Lists what is revoked. Role operator.
+      parameters:
+        - $ref: "#/components/parameters/Consistency"
+      responses:
+        "200":
+          description: Oldest first.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [revocations]
+                properties:
+                  revocations:
+                    type: array
+                    items:
+                      type: object
+                      required: [revoked_by, revoked_at]
+                      properties:
+                        token_id: { type: string, description: Absent if all earlier tokens of the subject are revoked. }
+                        subject: { type: string }
+                        revoked_by: { type: string }
+                        revoked_at: { type: string, format: date-time }
+                        until: { type: string, format: date-time }
+                        reason: { type: string }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
+    post:
+      tags: [access]
+      operationId: revoke
+      summary: Revokes one token, or all that a subject has got until now. Role operator.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              description: One of token, token_id and subject.
+              type: object
+              additionalProperties: false
+              properties:
+                token: { type: string, description: A token that the node accepts. Only its id and subject are kept. }
+                token_id: { type: string, minLength: 1, maxLength: 256, description: The claim jti. At most 256 bytes. }
+                subject: { type: string, minLength: 1, maxLength: 256, description: At most 256 bytes. }
+                until: { type: string, format: date-time, description: "When the entry ends; never if absent. Not with token." }
+                reason: { type: string, minLength: 1, maxLength: 512 }
+      responses:
+        "200":
+          description: Committed.
+          content:
+            application/json:
+              schema: { $ref: "#/components/schemas/AccessReceipt" }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
+  /revocations/tokens/{id}:
+    delete:
+      tags: [access]
+      operationId: liftTokenRevocation
+      summary: Lifts the revocation of a token. Role operator.
+      parameters:
+        - { name: id, in: path, required: true, schema: { type: string, minLength: 1, maxLength: 256 } }
+      responses:
+        "200":
+          description: Committed. `changed` is false if there was none.
+          content:
+            application/json:
+              schema: { $ref: "#/components/schemas/AccessReceipt" }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "404": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
+  /revocations/subjects/{name}:
+    delete:
+      tags: [access]
+      operationId: liftSubjectRevocation
+      summary: Lifts the revocation of a subject's tokens. Role operator.
+      parameters:
+        - { name: name, in: path, required: true, schema: { type: string, minLength: 1, maxLength: 256 } }
+      responses:
+        "200":
+          description: Committed. `changed` is false if there was none.
+          content:
+            application/json:
+              schema: { $ref: "#/components/schemas/AccessReceipt" }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "404": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
   /webhooks:
     get:
       tags: [webhooks]
@@ -2321,6 +2611,11 @@ components:
       required: true
       description: Percent-encoded.
       schema: { type: string, minLength: 1 }
+    ApprovalID:
+      name: id
+      in: path
+      required: true
+      schema: { type: integer, minimum: 1 }
     BacktestID:
       name: id
       in: path
@@ -2351,6 +2646,18 @@ components:
       content:
         application/json:
           schema: { $ref: "#/components/schemas/ChangeReceipt" }
+    Pending:
+      description: Four eyes are on. Nothing has changed yet; the request waits for a second person.
+      headers:
+        Location: { schema: { type: string } }
+      content:
+        application/json:
+          schema:
+            type: object
+            required: [status, approval]
+            properties:
+              status: { const: pending }
+              approval: { type: integer, description: The id of the request. }
     MembersChanged:
       description: Done.
       content:
@@ -2396,7 +2703,9 @@ components:
         last-voter, quorum-at-risk, too-many-members, transfer-under-way, transfer-failed, in-maintenance,
         upgrade-under-way, upgrade-not-finished and snapshot-under-way; of rules, lists and models rules-changed,
         model-changed, model-in-use, too-many-models, too-many-lists, list-kind-differs, no-earlier-model and
-        backtest-under-way; of streams too-many-streams; of alerts alert-changed; of webhooks too-many-webhooks.
+        backtest-under-way; of streams too-many-streams; of alerts alert-changed; of webhooks too-many-webhooks; of four
+        eyes approval-closed, approval-stale, second-person-needed, not-your-request and too-many-approvals; of tokens
+        too-many-revocations.
       content:
         application/problem+json:
           schema: { $ref: "#/components/schemas/Problem" }
@@ -2785,6 +3094,49 @@ components:
         changed: { type: boolean, description: False if it was so already. }
         log_index: { type: integer }
         model: { $ref: "#/components/schemas/ModelID" }
+    AccessReceipt:
+      type: object
+      required: [changed, log_index]
+      properties:
+        changed: { type: boolean, description: False if it was so already. }
+        log_index: { type: integer }
+        token_id: { type: string }
+        subject: { type: string }
+    ApprovalState:
+      enum: [pending, approved, emergency, rejected, withdrawn, expired, dropped]
+    ApprovalReason:
+      type: object
+      additionalProperties: false
+      properties:
+        reason: { type: string, minLength: 1, maxLength: 512 }
+    Approval:
+      type: object
+      required: [id, state, summary, requested_by, requested_at]
+      properties:
+        id: { type: integer }
+        state: { $ref: "#/components/schemas/ApprovalState" }
+        summary: { type: string }
+        requested_by: { type: string }
+        requested_at: { type: string, format: date-time }
+        expires_at: { type: string, format: date-time, description: While it is pending. }
+        stale: { type: string, description: Why a pending request can't be approved any more. }
+        closed_by: { type: string }
+        closed_at: { type: string, format: date-time }
+        reason: { type: string }
+        version: { type: integer, description: Of what was changed. }
+        details:
+          description: Of a pending change of rules or lists.
+          type: object
+          properties:
+            rules: { type: string }
+            active_rules: { type: string }
+            comment: { type: string }
+            kind: { $ref: "#/components/schemas/ListKind" }
+            description: { type: string }
+            entries: { type: array, items: { type: string }, description: What the list has by this change. }
+            removed: { type: array, items: { type: string }, description: What it loses. }
+            reason: { type: string, description: Of the entries. }
+            until: { type: string, description: "Of the entries: a time, or never." }
     RuleVersion:
       type: object
       required: [version, active, author, comment]

@@ -14,6 +14,7 @@ package struct Redoubt: AsyncParsableCommand {
         subcommands: [
             NodeCommand.self, TokenCommand.self, ClusterCommand.self, VerifyCommand.self, ReplayCommand.self,
             LabelCommand.self, RulesCommand.self, ListsCommand.self, BudgetCommand.self, ModelCommand.self,
+            ApprovalsCommand.self,
             SimulateCommand.self, TrainCommand.self, EvaluateCommand.self, LearnCommand.self, BenchCommand.self,
             KafkaCommand.self, BackupCommand.self, RestoreCommand.self, RecoverCommand.self, ConsoleCommand.self,
         ])

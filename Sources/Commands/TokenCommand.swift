@@ -4,8 +4,10 @@ import Security
 struct TokenCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "token",
-        abstract: "Make tokens for clients.",
-        subcommands: [TokenMintCommand.self])
+        abstract: "Make tokens for clients, and revoke them.",
+        subcommands: [
+            TokenMintCommand.self, TokenRevokeCommand.self, TokenRevocationsCommand.self, TokenLiftCommand.self,
+        ])
 }
 
 enum TokenAlgorithm: String, ExpressibleByArgument, CaseIterable {

@@ -215,7 +215,8 @@ private struct ForwarderQueues: Sendable {
                     }
                 case .stream: .stream
                 case .labels, .reviews, .change: .detection
-                case .outbox: .outbox
+                // A revocation must not wait for the look-ups of labels.
+                case .outbox, .access: .outbox
                 case .verification, .upgrade: .repeatable
                 }
         }

@@ -10,6 +10,8 @@ package enum Proposal: Sendable {
     /// At least one.
     case reviews([ProposedReview])
     case change(author: String, RegistryChange, if: Precondition? = nil)
+    /// A revocation, or a step of four eyes.
+    case access(author: String, AccessChange)
     /// Changes of webhooks and deliveries; at least one. A condition goes with a single change of a webhook.
     case outbox(author: String, [OutboxChange], if: Precondition? = nil)
     /// An operator sets the offset at which a stream continues.
@@ -29,6 +31,8 @@ package enum ProposalOutcome: Sendable, Equatable {
     /// One for each review.
     case reviews([ReviewOutcome])
     case change(RegistryOutcome)
+    /// Also the answer to a change that has to wait for a second person.
+    case access(AccessOutcome)
     /// One for each change.
     case outbox([OutboxOutcome])
     case stream(StreamChangeOutcome)
@@ -68,6 +72,7 @@ extension Proposal {
         case .labels(let labels): labels.count * 320
         case .reviews(let reviews): reviews.reduce(0) { $0 + 1_280 + ($1.note?.count ?? 0) }
         case .change(_, let change, _): change.byteCount
+        case .access(_, let change): change.byteCount
         case .outbox(_, let changes, _): changes.reduce(256) { $0 + $1.byteCount }
         case .stream, .upgrade: 1_024
         case .verification: 64
@@ -80,6 +85,7 @@ extension Proposal {
         case .groups(let groups): groups.reduce(0) { $0 + $1.records.count + ($1.stream?.deadLetters.count ?? 0) }
         case .labels(let labels): labels.count
         case .reviews(let reviews): reviews.count
+        case .access: 0
         case .change, .outbox, .stream, .upgrade, .verification: 0
         }
     }
@@ -139,6 +145,7 @@ extension ProposalOutcome {
             return .labels(Array(outcomes.prefix(labels.count)))
         case (.reviews(let reviews), .reviews(let outcomes)): return reviews.count == outcomes.count ? self : nil
         case (.outbox(_, let changes, _), .outbox(let outcomes)): return changes.count == outcomes.count ? self : nil
+        case (.access, .access), (.change, .access): return self
         case (.change, .change), (.stream, .stream), (.upgrade, .nothing), (.verification, .nothing): return self
         default: return nil
         }
@@ -160,6 +167,8 @@ package enum CoordinatorMessage: Sendable {
         case forwardUpgrade
         /// Version 0.1 does not know these.
         case forwardConditionalChange, forwardConditionalOutbox
+        case forwardAccess = 20
+        case committedAccess = 23
     }
 
     package func encode() -> [UInt8] {
@@ -206,6 +215,7 @@ extension Proposal {
         case .groups: .forwardGroups
         case .labels: .forwardLabels
         case .reviews: .forwardReviews
+        case .access: .forwardAccess
         case .change(_, _, let precondition): precondition == nil ? .forwardChange : .forwardConditionalChange
         case .outbox(_, _, let precondition): precondition == nil ? .forwardOutbox : .forwardConditionalOutbox
         case .stream: .forwardStreamChange
@@ -227,6 +237,9 @@ extension Proposal {
             precondition?.encode(into: &writer)
             writer.writeString(author)
             writer.writeArray(changes)
+        case .access(let author, let change):
+            writer.writeString(author)
+            change.encode(into: &writer)
         case .stream(let author, let change):
             writer.writeString(author)
             change.encode(into: &writer)
@@ -245,6 +258,7 @@ extension Proposal {
         case .forwardLabels: self = .labels(try reader.readArray())
         case .forwardReviews: self = .reviews(try reader.readArray())
         case .forwardChange: self = .change(author: try author(), try RegistryChange(from: &reader))
+        case .forwardAccess: self = .access(author: try author(), try AccessChange(from: &reader))
         case .forwardOutbox: self = .outbox(author: try author(), try reader.readArray())
         case .forwardConditionalChange:
             let precondition = try Precondition(from: &reader)
@@ -268,6 +282,7 @@ extension ProposalOutcome {
         case .reviews: .committedReviews
         case .outbox: .committedOutbox
         case .change: .committedChange
+        case .access: .committedAccess
         case .stream: .committedStreamChange
         case .nothing: .committedVerification
         }
@@ -280,6 +295,7 @@ extension ProposalOutcome {
         case .reviews(let outcomes): writer.writeArray(outcomes)
         case .outbox(let outcomes): writer.writeArray(outcomes)
         case .change(let outcome): outcome.encode(into: &writer)
+        case .access(let outcome): outcome.encode(into: &writer)
         case .stream(let outcome): outcome.encode(into: &writer)
         case .nothing: break
         }
@@ -291,6 +307,7 @@ extension ProposalOutcome {
         case .committedLabels: self = .labels(try reader.readArray())
         case .committedReviews: self = .reviews(try reader.readArray())
         case .committedOutbox: self = .outbox(try reader.readArray())
+        case .committedAccess: self = .access(try AccessOutcome(from: &reader))
         case .committedChange: self = .change(try RegistryOutcome(from: &reader))
         case .committedStreamChange: self = .stream(try StreamChangeOutcome(from: &reader))
         default: self = .nothing

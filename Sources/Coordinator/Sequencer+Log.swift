@@ -71,6 +71,7 @@ extension Sequencer {
     /// Shows other threads what they need of the state without waiting.
     func publish() {
         if folded > .zero { publishedOutbox.withLock { $0 = state.outbox } }
+        if speculations.isEmpty { publishedAccess.withLock { $0.adopt(state, term: foldedTerm) } }
         // The log follows the version that is committed, because one that is only proposed may be undone.
         guard speculations.isEmpty, state.clusterVersion.rawValue != version.load(ordering: .relaxed) else { return }
         version.store(state.clusterVersion.rawValue, ordering: .releasing)
@@ -201,7 +202,8 @@ extension Command {
         case .transactions(_, let groups, _): groups.reduce(0) { $0 + $1.records.count + $1.deadLetters.count }
         case .labels(_, let labels): labels.count
         case .reviews(_, let reviews): reviews.count
-        case .change, .stream: 1
+        case .change, .stream, .access(_, _, .close(_, _, _, .some)): 1
+        case .access: 0
         case .verify, .outbox, .upgrade: 0
         }
     }

@@ -23,11 +23,14 @@ extension Sequencer {
         }
     }
 
-    /// Removes the entries of lists whose end has come, before the next payments are judged. A new leader does what the one
-    /// before it has not.
+    /// Removes the entries of lists, the revocations and the requests whose end has come, before the next payments are
+    /// judged. A new leader does what the one before it has not.
     private func removeEndedEntries(term: Term) {
         while speculations.count < limits.entriesAhead {
             let now = max(wallClockMicroseconds(), state.timeMicroseconds)
+            if state.hasEndedAccess(at: now) {
+                conclude(state.takeAccess(.expire, author: "redoubt", nowMicroseconds: now), [], term: term)
+            }
             guard let removal = state.registry.removalOfEnded(at: now) else { return }
             let taken = state.takeChange(removal, author: "redoubt", nowMicroseconds: now)
             guard taken.command != nil else { return }
@@ -64,8 +67,15 @@ extension Sequencer {
             try take(next, reviews, term: term)
         case .change(let author, let change, let precondition):
             waiting.removeFirst()
+            if let held = state.takeRequest(for: change, if: precondition, author: author, nowMicroseconds: now) {
+                return conclude(held, [(next.reply, .access(held.outcome))], term: term)
+            }
             let taken = state.takeChange(change, if: precondition, author: author, nowMicroseconds: now)
             conclude(taken, [(next.reply, .change(taken.outcome))], term: term)
+        case .access(let author, let change):
+            waiting.removeFirst()
+            let taken = state.takeAccess(change, author: author, nowMicroseconds: now)
+            conclude(taken, [(next.reply, .access(taken.outcome))], term: term)
         case .outbox(let author, let changes, let precondition):
             waiting.removeFirst()
             let taken = state.takeOutbox(changes, if: precondition, author: author, nowMicroseconds: now)

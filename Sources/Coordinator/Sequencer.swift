@@ -121,6 +121,8 @@ package final class Sequencer: @unchecked Sendable {
     let publishedIndex: Atomic<UInt64>
     /// For other threads, a leader's proposals included; nil: nothing is folded yet.
     let publishedOutbox = Mutex<Outbox?>(nil)
+    /// For other threads, as committed.
+    let publishedAccess = Mutex(PublishedAccess())
     /// Of the cluster, as committed; zero: not looked at yet.
     let version = Atomic<UInt8>(0)
 
@@ -162,6 +164,7 @@ package final class Sequencer: @unchecked Sendable {
         committed = fold.index
         judge = Judge(blindIndex: blindIndex, onFault: { [logger] fault in logger.critical("\(fault)") })
         schedule = CheckpointSchedule(last: fold.index, bytesBetween: limits.bytesPerCheckpoint)
+        publishedAccess.withLock { $0.adopt(fold.state, term: fold.term) }
     }
 
     // MARK: - From other threads

@@ -92,8 +92,10 @@ public final class AlertStream: Sendable {
 
     /// - Parameter position: the last alert that the client has seen; nil: the stream starts with the next new alert.
     /// - Parameter end: until when the client may listen. The stream ends soon after.
+    /// - Parameter isRevoked: the stream ends within two seconds once this is true.
     public func subscribe(
-        after position: OutboxPosition? = nil, until end: ContinuousClock.Instant = .now + .seconds(1 << 31)
+        after position: OutboxPosition? = nil, until end: ContinuousClock.Instant = .now + .seconds(1 << 31),
+        isRevoked: @escaping @Sendable () -> Bool = { false }
     ) throws(AlertStreamError) -> AlertSubscription {
         let outcome = state.withLock { state -> Result<Int, AlertStreamError> in
             guard !state.isClosed else { return .failure(.closed) }
@@ -105,7 +107,7 @@ public final class AlertStream: Sendable {
         }
         subscriberGauge.record(try outcome.get())
         demanded.yield()
-        let reader = AlertReader(self, after: position, until: end)
+        let reader = AlertReader(self, after: position, until: end, isRevoked: isRevoked)
         return AlertSubscription { try await reader.next() }
     }
 

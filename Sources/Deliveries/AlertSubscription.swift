@@ -15,17 +15,24 @@ actor AlertReader {
 
     /// Alerts in one piece.
     private static let pieceLimit = 64
+    /// How often a silent stream looks whether its token is revoked.
+    private static let revocationCheck = Duration.seconds(2)
 
     private let stream: AlertStream
     /// The last alert that the client has seen; nil: start with the next new alert.
     private let start: OutboxPosition?
     private let end: ContinuousClock.Instant
+    private let isRevoked: @Sendable () -> Bool
     private var phase = Phase.beginning
 
-    init(_ stream: AlertStream, after start: OutboxPosition?, until end: ContinuousClock.Instant) {
+    init(
+        _ stream: AlertStream, after start: OutboxPosition?, until end: ContinuousClock.Instant,
+        isRevoked: @escaping @Sendable () -> Bool
+    ) {
         self.stream = stream
         self.start = start
         self.end = end
+        self.isRevoked = isRevoked
     }
 
     deinit { stream.leave() }
@@ -58,6 +65,7 @@ actor AlertReader {
         let heartbeat = ContinuousClock.now + stream.options.heartbeat
         if ContinuousClock.now >= end { return finish("end", because: "token_expired", at: position) }
         while true {
+            if isRevoked() { return finish("end", because: "token_revoked", at: position) }
             var hasAll = false
             switch stream.look(after: position, limit: Self.pieceLimit) {
             case .closed: return finish("end", because: "stopping", at: position)
@@ -84,9 +92,9 @@ actor AlertReader {
                 return ServerSentEvent.heartbeat
             }
             if hasAll {
-                let last = position
+                let (last, limit) = (position, min(heartbeat - .now, Self.revocationCheck))
                 do {
-                    try await withTimeLimit(heartbeat - .now) { [stream] in try await stream.news.wait(beyond: last) }
+                    try await withTimeLimit(limit) { [stream] in try await stream.news.wait(beyond: last) }
                 } catch is TimeLimitExceeded {}
             } else {
                 try await Task.sleep(for: AlertStream.patience)

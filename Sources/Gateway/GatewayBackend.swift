@@ -15,6 +15,7 @@ public protocol GatewayBackend: Sendable {
 
     /// The replicated state.
     var ledger: any LedgerBackend { get }
+    var access: any AccessBackend { get }
 
     /// Every health check reads this, so it must be cheap.
     var health: NodeHealth { get }

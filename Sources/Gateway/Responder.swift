@@ -18,7 +18,7 @@ final class Responder: Sendable {
     /// Those of clients, not those that only ask for health and metrics.
     let connections: Connections
     let date = DateField()
-    private let verifier: TokenVerifier
+    let verifier: TokenVerifier
     private let registry: PrometheusRegistry
     private let logger: Logger
     private let requestMetrics: RequestMetrics
@@ -145,11 +145,15 @@ final class Responder: Sendable {
     }
 
     func verified(_ token: String) throws(Problem) -> Principal {
+        let principal: Principal
         do {
-            return try verifier.verify(bearer: token)
+            principal = try verifier.verify(bearer: token)
         } catch {
             throw .unauthorized(error.description, isTokenInvalid: true)
         }
+        // After the verifier's cache, so a revocation counts for cached tokens too.
+        if backend.access.isRevoked(principal) { throw .unauthorized("the token is revoked", isTokenInvalid: true) }
+        return principal
     }
 
     private func check(_ contentType: String?, _ accepted: [String]) throws(Problem) {

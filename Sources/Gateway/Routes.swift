@@ -171,6 +171,27 @@ final class Route: Sendable {
         Route(.POST, "/models/{id}/activate", .operator) { try await $0.change(.activateModel(try $1.modelID()), $1) },
         Route(.POST, "/models/{id}/shadow", .operator) { try await $0.change(.shadowModel(try $1.modelID()), $1) },
 
+        Route(.GET, "/approvals", .analyst, query: ["state", "limit", "consistency"]) { try await $0.approvals($1) },
+        Route(.PUT, "/approvals/setting", .operator, body: .json(4096)) { try await $0.putApprovalSetting($1) },
+        Route(.GET, "/approvals/{id}", .analyst, query: ["consistency"]) { try await $0.approval($1) },
+        Route(.POST, "/approvals/{id}/approve", .supervisor, body: .json(8192)) {
+            try await $0.closeApproval(.approve, $1)
+        },
+        Route(.POST, "/approvals/{id}/reject", .supervisor, body: .json(8192)) {
+            try await $0.closeApproval(.reject, $1)
+        },
+        Route(.POST, "/approvals/{id}/withdraw", .supervisor, body: .json(8192)) {
+            try await $0.closeApproval(.withdraw, $1)
+        },
+        Route(.POST, "/approvals/{id}/emergency", .operator, body: .json(8192)) {
+            try await $0.closeApproval(.emergency, $1)
+        },
+
+        Route(.GET, "/revocations", .operator, query: ["consistency"]) { try await $0.revocations($1) },
+        Route(.POST, "/revocations", .operator, body: .json(64 << 10)) { try await $0.revoke($1) },
+        Route(.DELETE, "/revocations/tokens/{id}", .operator) { try await $0.liftRevocation(.token, $1) },
+        Route(.DELETE, "/revocations/subjects/{name}", .operator) { try await $0.liftRevocation(.subject, $1) },
+
         Route(.GET, "/webhooks", .operator, query: ["consistency"]) {
             try .json(
                 WebhookCollection(

@@ -92,6 +92,8 @@ public enum Command: Sendable, Equatable {
     case reviews(timeMicroseconds: Int64, [LedgerReview])
     /// What leaves the cluster, and how far it has come. `author` likewise.
     case outbox(timeMicroseconds: Int64, author: String, [OutboxChange])
+    /// A revocation, or a step of four eyes. `author` likewise.
+    case access(timeMicroseconds: Int64, author: String, AccessChange)
     /// An operator sets where a stream goes on. `author` likewise.
     case stream(timeMicroseconds: Int64, author: String, StreamChange)
     /// From the next entry on, all nodes keep to this version. `author` likewise.
@@ -104,6 +106,7 @@ public enum Command: Sendable, Equatable {
 
     public var timeMicroseconds: Int64 {
         switch self {
+        case .access(let time, _, _): time
         case .transactions(let time, _, _), .verify(let time, _), .labels(let time, _), .change(let time, _, _),
             .reviews(let time, _), .outbox(let time, _, _), .stream(let time, _, _), .upgrade(let time, _, _):
             time
@@ -132,6 +135,7 @@ extension Command {
         case upgrade = 10
         /// As `observedTransactions`, with scores although no model judged: the rules' points competed for the budget.
         case chosenTransactions = 11
+        case access = 13
     }
 
     /// The payload of a log entry.
@@ -175,6 +179,10 @@ extension Command {
             begin(.outbox)
             writer.writeString(author)
             writer.writeArray(changes)
+        case .access(_, let author, let change):
+            begin(.access)
+            writer.writeString(author)
+            change.encode(into: &writer)
         case .stream(_, let author, let change):
             begin(.stream)
             writer.writeString(author)
@@ -193,6 +201,9 @@ extension Command {
         let time = bytes.withUnsafeBytes { $0.loadUnaligned(fromByteOffset: 2, as: Int64.self) }
         return (Int64(littleEndian: time), bytes[1] == Tag.verify.rawValue)
     }
+
+    /// Whether the payload is that of `access`.
+    public static func isAccess(_ bytes: [UInt8]) -> Bool { bytes.starts(with: [version, Tag.access.rawValue]) }
 
     /// Survives any bytes.
     public static func decode(_ bytes: [UInt8]) throws(MalformedBytes) -> Command {
@@ -230,6 +241,9 @@ extension Command {
         case .outbox:
             let author = try reader.readString(where: Self.isValid(author:))
             self = .outbox(timeMicroseconds: time, author: author, try reader.readArray())
+        case .access:
+            let author = try reader.readString(where: Self.isValid(author:))
+            self = .access(timeMicroseconds: time, author: author, try AccessChange(from: &reader))
         case .stream:
             let author = try reader.readString(where: Self.isValid(author:))
             self = .stream(timeMicroseconds: time, author: author, try StreamChange(from: &reader))
@@ -261,6 +275,7 @@ extension Command {
         case .labels(_, let labels):
             labels.reduce(64) { $0 + LedgerLabel.minimumByteCount + 96 + $1.body.count }
         case .change(_, _, let change): change.byteCount + 512
+        case .access(_, _, let change): change.byteCount
         case .stream, .upgrade: 1_024
         case .outbox(_, _, let changes): changes.reduce(512) { $0 + $1.byteCount }
         case .reviews(_, let reviews): reviews.reduce(64) { $0 + $1.byteCount }

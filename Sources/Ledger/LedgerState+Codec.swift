@@ -52,6 +52,8 @@ extension LedgerState {
             activity?.encode(into: &writer)
             outbox.encodeBackups(into: &writer)
             streams.encodeLastRecords(into: &writer)
+            revocations.encode(into: &writer)
+            approvals.encode(into: &writer)
         }
         return writer.bytes
     }
@@ -114,6 +116,8 @@ extension LedgerState {
             activity = try Activity(from: &reader)
             try outbox.decodeBackups(from: &reader)
             try streams.decodeLastRecords(from: &reader)
+            revocations = try Revocations(from: &reader)
+            approvals = try Approvals(from: &reader)
         }
         try reader.expectEnd()
     }

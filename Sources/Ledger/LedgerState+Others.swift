@@ -225,7 +225,7 @@ extension LedgerState {
     }
 
     /// Runs a change as the next proposal; `body` gives the answer and whether anything has changed.
-    private mutating func take<Outcome>(
+    mutating func take<Outcome>(
         _ command: Command, by author: String,
         _ body: (inout LedgerState, inout LedgerUndo) -> (outcome: Outcome, hasChanged: Bool)
     ) -> Taken<Outcome> {

@@ -39,6 +39,9 @@ public struct LedgerState: Sendable {
     /// What payments are judged by, a leader's proposals included.
     public internal(set) var registry = DetectionRegistry()
     var reports = ModelReports()
+    /// A leader's proposals included.
+    public internal(set) var revocations = Revocations()
+    public internal(set) var approvals = Approvals()
     /// Kept while the registry has an alert limit, a leader's proposals included.
     public internal(set) var budgets = AlertBudgets()
     /// Payments over time, a leader's proposals included. Nil before version 0.2.
@@ -167,6 +170,8 @@ public struct LedgerState: Sendable {
             }
             dropUnused()
             changes.note(registry.revision, at: index)
+        case .access(_, let author, let change):
+            guard fold(change, author: author, time, at: index) else { throw .impossibleChange(index: index) }
         case .outbox(_, let author, let changes):
             guard fold(changes, author: author, timeMicroseconds: time) else { throw .impossibleChange(index: index) }
         case .stream(_, _, let change):
@@ -267,6 +272,8 @@ public struct LedgerState: Sendable {
         budgets = undo.previousBudgets
         if let change = undo.activity { activity?.undo(change) }
         if let registry = undo.registry { self.registry = registry }
+        if let revocations = undo.revocations { self.revocations = revocations }
+        if let approvals = undo.approvals { self.approvals = approvals }
         if let outbox = undo.outbox { self.outbox = outbox }
         if let version = undo.clusterVersion {
             clusterVersion = version
@@ -297,6 +304,8 @@ public struct LedgerUndo: Sendable {
     var activity: Activity.Undo?
     /// What they were before, if they were changed.
     var outbox: Outbox?
+    var revocations: Revocations?
+    var approvals: Approvals?
     var registry: DetectionRegistry?
     var clusterVersion: ClusterVersion?
 }

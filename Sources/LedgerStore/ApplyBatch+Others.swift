@@ -63,6 +63,8 @@ extension ApplyBatch {
             let (time, author, change): (Int64, String, RegistryChange)
             switch entry.command {
             case .change(let at, let by, let made): (time, author, change) = (at, by, made)
+            // An approved change has the row that it would have without four eyes, under the name of who asked for it.
+            case .access(let at, _, .close(_, _, _, let made?)): (time, author, change) = (at, made.author, made.change)
             // The batch ends with it.
             case .upgrade(let at, let by, let version):
                 (time, author, change) = (at, by, .upgrade(version, isNew: isFirst))

@@ -97,7 +97,8 @@ struct ApplyBatch {
             deadLetters += groups.reduce(0) { $0 + $1.deadLetters.count }
             if groups.contains(where: { $0.source != nil }) { streamMoves += 1 }
         case .labels(_, let labels): self.labels += labels.count
-        case .change, .upgrade: changes += 1
+        case .change, .upgrade, .access(_, _, .close(_, _, _, .some)): changes += 1
+        case .access: break
         case .stream: streamMoves += 1
         case .reviews(_, let reviews):
             self.reviews += reviews.count

@@ -148,7 +148,8 @@ final class LearningService: Service {
                 step, coordinator.change(.shadowModel(id), author: Self.author), "model \(id) in the shadow")
         case .activate:
             guard let id = step.shadow.flatMap({ ModelID($0) }) else { return }
-            try await record(step, coordinator.change(.activateModel(id), author: Self.author), "model \(id) decides")
+            let receipt = try await coordinator.change(.activateModel(id), author: Self.author)
+            record(step, receipt, "model \(id) " + (receipt.approval.map { "waits in request \($0)" } ?? "decides"))
         case .drop:
             guard let id = step.shadow.flatMap({ ModelID($0) }) else { return }
             try await record(step, coordinator.change(.shadowModel(nil), author: Self.author), "model \(id) dropped")

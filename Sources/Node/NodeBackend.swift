@@ -42,6 +42,7 @@ struct NodeBackend: GatewayBackend {
     }
 
     var ledger: any LedgerBackend { coordinator }
+    var access: any AccessBackend { coordinator }
 
     var health: NodeHealth {
         let overview = replica.overview.current

@@ -62,6 +62,12 @@ struct NodeCore {
             installation: installation, sealer: sealer, blindIndex: blindIndex, fold: fold,
             options: configuration.coordinatorOptions(as: identity.node, in: directory), logger: logger,
             onFailure: { end.fail($0) })
+        var recalled = fold.index
+        while recalled < recovered.lastIndex {
+            let entries = try log.entries(from: recalled.next, through: recovered.lastIndex, maxBytes: 8 << 20)
+            coordinator.recallRevocations(in: entries)
+            recalled = entries.last?.index ?? recovered.lastIndex
+        }
     }
 
     /// The fold from the newest checkpoint that is whole.

@@ -27,6 +27,7 @@ enum NodeMetrics {
         let waiting = gauge("redoubt_intake_waiting", "Requests at this node that wait for the leader's answer.")
         let paused = gauge("redoubt_is_paused", "1 while a restored cluster leaves webhooks and Kafka alone, else 0.")
         backend.backups?.registerMetrics(in: registry)
+        AccessMetrics().register(in: registry, coordinator: coordinator)
         if backend.kafka != nil {
             for (name, help) in StreamMetrics.descriptions { registry.describe(name, help) }
         }

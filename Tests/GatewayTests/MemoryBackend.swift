@@ -88,6 +88,7 @@ final class MemoryBackend: GatewayBackend, LedgerBackend {
     var calls: [Call] { state.withLock { $0.calls } }
     var submissions: [Submission] { state.withLock { $0.submissions } }
     var ledger: any LedgerBackend { self }
+    let access: any AccessBackend = MemoryAccess()
 
     @discardableResult
     private func note(_ call: Call, _ author: String? = nil) throws(BackendError) -> State {

@@ -22,6 +22,10 @@ struct RoleTests {
         "GET /rules", "GET /rules/history", "POST /rules/validate", "GET /rules/backtest", "GET /rules/backtest/{id}",
         "GET /lists", "GET /lists/{name}", "GET /models", "GET /models/compare", "GET /models/{id}",
         "GET /models/{id}/artifact", "GET /cluster",
+        "GET /approvals", "GET /approvals/{id}",
+    ]
+    private static let supervisor: Set = [
+        "POST /approvals/{id}/approve", "POST /approvals/{id}/reject", "POST /approvals/{id}/withdraw",
     ]
     private static let `operator`: Set = [
         "PUT /alerts/budget", "PUT /rules", "POST /rules/rollback", "POST /rules/backtest",
@@ -31,6 +35,9 @@ struct RoleTests {
         "DELETE /lists/{name}/entries/{value}",
         "POST /models", "POST /models/rollback", "DELETE /models/shadow", "DELETE /models/{id}",
         "POST /models/{id}/activate", "POST /models/{id}/shadow",
+        "PUT /approvals/setting", "POST /approvals/{id}/emergency",
+        "GET /revocations", "POST /revocations", "DELETE /revocations/tokens/{id}",
+        "DELETE /revocations/subjects/{name}",
         "GET /webhooks", "GET /webhooks/{name}", "PUT /webhooks/{name}", "DELETE /webhooks/{name}",
         "POST /webhooks/{name}/test", "POST /webhooks/{name}/replay",
         "GET /pipeline", "POST /pipeline/pause", "POST /pipeline/resume", "POST /pipeline/reset",
@@ -43,12 +50,13 @@ struct RoleTests {
 
     private static func isAllowed(_ role: AccessRole, _ route: String) -> Bool {
         everybody.contains(route) || anyRole.contains(route) || role == .operator
+            || role == .supervisor && supervisor.contains(route)
             || role != .viewer && (role == .ingest ? ingest : analyst).contains(route)
     }
 
     @Test("The lists above have every route, and so has the description of the API")
     func complete() async throws {
-        let listed = [Self.everybody, Self.anyRole, Self.ingest, Self.analyst, Self.operator]
+        let listed = [Self.everybody, Self.anyRole, Self.ingest, Self.analyst, Self.supervisor, Self.operator]
         try await TestGateway.run { gateway in
             let description = try await gateway.request("GET", "/openapi.yaml").text
             for route in Gateway.routes {

@@ -124,6 +124,7 @@ struct TestDatabase {
                     userKey: before.userKey, body: before.body, judged: before.judged,
                     verdict: review.label?.verdict ?? before.verdict, alert: review.standing)
             }
+        case .access: break
         case .verify, .change, .stream, .outbox, .upgrade: break
         }
     }

@@ -177,6 +177,17 @@ tests:
           - { labels: '{alertname="RedoubtTopicStopped"}', value: 1 }
           - { labels: '{alertname="RedoubtPartitionsNotOpened"}', value: 1 }
 
+  - name: an emergency change in the tenth minute
+    interval: 1m
+    input_series:
+      - { series: 'redoubt_emergency_change_timestamp_seconds{node="1"}', values: "0x9 600x80" }
+    promql_expr_test:
+      - { expr: 'count(ALERTS{alertname="RedoubtEmergencyChange"})', eval_time: 5m, exp_samples: [] }
+      - expr: count(ALERTS{alertname="RedoubtEmergencyChange",alertstate="firing"})
+        eval_time: 15m
+        exp_samples: [{ labels: "{}", value: 1 }]
+      - { expr: 'count(ALERTS{alertname="RedoubtEmergencyChange"})', eval_time: 75m, exp_samples: [] }
+
   - name: backups that fail, in a cluster that nobody has resumed
     interval: 10s
     input_series:

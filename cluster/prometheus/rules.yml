@@ -182,6 +182,16 @@ groups:
           summary: The topic has records that are not payments.
           description: The dead-letter topic has each of them with its reason and offset.
 
+  - name: redoubt-approvals
+    rules:
+      # Not by the counter: a node that starts counts the emergencies of its log again.
+      - alert: RedoubtEmergencyChange
+        expr: time() - max(redoubt_emergency_change_timestamp_seconds > 0) < 3600
+        labels: { severity: warning }
+        annotations:
+          summary: An operator has made a change without a second person.
+          description: Review it. `redoubt approvals list --state emergency` has the reason.
+
   - name: redoubt-backups
     rules:
       - alert: RedoubtBackupBehind

@@ -81,12 +81,20 @@ export function ask(title, content, buttons) {
   })
 }
 
+/** Says so if the answer to a change is that it waits for a second person. */
+export function waitsForApproval({ status, data }) {
+  if (status !== 202 || !data.approval) return false
+  notify(`Not in effect yet: request ${data.approval} waits for a second person (redoubt approvals).`)
+  return true
+}
+
 /** Makes a change and says what is wrong with it. Returns the answer, or null if nothing was changed. */
 export async function change(method, path, body, options) {
   try {
-    const { data } = await call(method, path, { body, ...options })
+    const answer = await call(method, path, { body, ...options })
+    if (waitsForApproval(answer)) return null
     document.dispatchEvent(new Event('changed'))
-    return data
+    return answer.data
   } catch (problem) {
     const details = problem.errors.map(({ field, detail }) => (field ? `${field} ${detail}` : detail))
     notify(problem.status === 412 ? 'There is one of this name already.' : details.join('; ') || problem.message, {

@@ -4,7 +4,7 @@ import { call, get } from './api.js'
 import { backtest } from './backtest.js'
 import { differences } from './diff.js'
 import { count, h, loaded, name, number, percent, sheet, table, time } from './dom.js'
-import { ask, notify } from './messages.js'
+import { ask, notify, waitsForApproval } from './messages.js'
 import { isOperator } from './session.js'
 import { days, precision, statistics } from './statistics.js'
 
@@ -155,10 +155,11 @@ function content({ data: active, etag }, versions, signal, render) {
     const detail = [h('p', null, 'They decide on every payment from now on.'), differences(active.rules, text.value)]
     if (!(await ask('Activate these rules?', detail, [['yes', 'Activate']]))) return
     try {
-      await call('PUT', '/rules', {
+      const answer = await call('PUT', '/rules', {
         body: { rules: text.value, comment: comment.value || null },
         headers: { 'If-Match': etag ?? `"${active.version}"` },
       })
+      if (waitsForApproval(answer)) return
       notify('The rules are active on every node.')
       render()
     } catch (problem) {

@@ -23,6 +23,9 @@ package struct AdministrationOptions: ParsableArguments {
     func run(_ work: (ClusterClient) async throws -> some CommandResult) async throws {
         do {
             try format.print(try await work(try cluster.client()))
+        } catch let awaited as AwaitedApproval {
+            try format.print(awaited)
+            throw ExitCode(AwaitedApproval.exitStatus)
         } catch let failure as AdministrationFailure {
             StandardError.line("\(failure)")
             throw ExitCode(failure.exitStatus)

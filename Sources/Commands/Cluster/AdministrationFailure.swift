@@ -104,6 +104,12 @@ package enum AdministrationFailure: Error, Sendable, Equatable, CustomStringConv
         case "too-many-lists":
             "`redoubt lists` shows them; `redoubt lists delete` and `redoubt lists remove` make room."
         case "list-kind-differs": "Delete the list first (`redoubt lists delete`), or take another name."
+        case "approval-closed": "`redoubt approvals show` says what became of it."
+        case "approval-stale": "`redoubt approvals reject` or `redoubt approvals withdraw` closes it."
+        case "second-person-needed": "If nobody can be reached, see `redoubt approvals emergency --help`."
+        case "not-your-request": "`redoubt approvals reject` closes the request of somebody else."
+        case "too-many-approvals": "`redoubt approvals` shows them; `redoubt approvals reject` makes room."
+        case "too-many-revocations": "`redoubt token revocations` shows them; `redoubt token lift` makes room."
         case "too-many-webhooks": "GET /webhooks shows them; DELETE /webhooks/{name} makes room."
         case "too-many-streams": "GET /pipeline shows them; POST /pipeline/reset with \"forget\" makes room."
         case "alert-changed": "Look at GET /alerts/{id}, and send the review again if it is still right."

@@ -86,6 +86,7 @@ package struct ClusterClient: Sendable {
                 .mapError { Self.failure(of: $0) ?? AdministrationFailure.unknown($0.description) }.get()
         }
         guard response.isSuccess else { throw AdministrationFailure(response, endpoint) }
+        if let awaited = AwaitedApproval(response) { throw awaited }
         return try response.decoded()
     }
 

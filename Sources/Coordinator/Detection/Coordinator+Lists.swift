@@ -171,7 +171,7 @@ extension Coordinator {
         }
     }
 
-    private func open(_ sealed: [UInt8], _ key: UInt64) throws(BackendError) -> String {
+    func open(_ sealed: [UInt8], _ key: UInt64) throws(BackendError) -> String {
         var plain: [UInt8] = []
         do {
             try withUnsafeBytes(of: key.littleEndian) { associatedData in

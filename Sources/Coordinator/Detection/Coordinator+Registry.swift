@@ -53,7 +53,8 @@ public enum DetectionChange: Sendable, Equatable, CustomStringConvertible {
 
 extension Coordinator {
     /// Returns once the change is committed on a majority. Throws `conflict` (`preconditionFailed`, for rules
-    /// `rulesChanged`) if what it concerns does not meet the precondition.
+    /// `rulesChanged`) if what it concerns does not meet the precondition. With four eyes on, the receipt may name a
+    /// request instead.
     public func change(
         _ change: DetectionChange, if precondition: Precondition? = nil, author: String
     ) async throws(BackendError) -> ChangeReceipt {
@@ -63,6 +64,11 @@ extension Coordinator {
         if let refusal = change.refusal(in: clusterVersion) { throw Self.error(refusal, of: change) }
         let (index, answer) = try await carry(
             .change(author: Self.bounded(author: author), change, if: precondition))
+        if case .access(let outcome) = answer {
+            var receipt = ChangeReceipt(version: 0, changed: false, logIndex: index.rawValue)
+            receipt.approval = try Self.heldRequest(outcome)
+            return receipt
+        }
         guard case .change(let outcome) = answer else { throw .internal("no outcome for a change") }
         let (version, changed): (UInt64, Bool)
         switch outcome {

@@ -162,7 +162,9 @@ extension Responder {
         do throws(AlertStreamError) {
             return Reply(
                 stream: try stream.subscribe(
-                    after: position, until: .now + .seconds(min(seconds, 1 << 31))),
+                    after: position, until: .now + .seconds(min(seconds, 1 << 31)),
+                    isRevoked: { [access = backend.access, principal = request.principal] in access.isRevoked(principal)
+                    }),
                 contentType: "text/event-stream")
         } catch {
             throw error == .closed

@@ -8,23 +8,26 @@ import NIOCore
 extension Responder {
     /// Performs an operator's change of rules, lists or models, if the request's preconditions hold.
     func change(_ change: DetectionChange, _ request: Request) async throws -> Reply {
-        try .json(try await receipt(of: change, if: try request.precondition(), request))
+        try await perform(change, if: try request.precondition(), request) { try .json($0) }
     }
 
     /// Performs a change of what has a version of its own.
     private func changeVersion(_ change: DetectionChange, _ request: Request) async throws -> Reply {
-        let receipt = try await receipt(of: change, if: try request.precondition(), request)
-        return try .json(receipt).tagged(receipt.version)
+        try await perform(change, if: try request.precondition(), request) { try .json($0).tagged($0.version) }
     }
 
-    func receipt(
-        of change: DetectionChange, if precondition: Precondition?, _ request: Request
-    ) async throws -> ChangeReceipt {
+    /// - Parameter reply: the answer, unless the change has to wait for a second person.
+    func perform(
+        _ change: DetectionChange, if precondition: Precondition?, _ request: Request,
+        reply: (ChangeReceipt) throws -> Reply
+    ) async throws -> Reply {
         note(change, request)
         let isRepeatable = change.isRepeatable || precondition?.match != nil
-        return try await write(request, isRepeatable: isRepeatable) { () async throws(BackendError) in
+        let receipt = try await write(request, isRepeatable: isRepeatable) { () async throws(BackendError) in
             try await ledger.change(change, if: precondition, author: request.subject)
         }
+        if let id = receipt.approval { return try .pending(id) }
+        return try reply(receipt)
     }
 
     // MARK: Lists
@@ -64,9 +67,10 @@ extension Responder {
 
     func deleteList(_ request: Request) async throws -> Reply {
         let name = try request.name()
-        let receipt = try await receipt(of: .deleteList(name), if: try request.precondition(), request)
-        guard receipt.changed else { throw Problem(.notFound, "there is no list \"\(name)\"") }
-        return try .json(receipt)
+        return try await perform(.deleteList(name), if: try request.precondition(), request) { receipt in
+            guard receipt.changed else { throw Problem(.notFound, "there is no list \"\(name)\"") }
+            return try .json(receipt)
+        }
     }
 
     func addEntries(_ request: Request) async throws -> Reply {
@@ -130,10 +134,11 @@ extension Responder {
             throw Problem(.malformedDocument, "the body must be a model's artifact")
         }
         let change = DetectionChange.pushModel(Array(request.body.readableBytesView))
-        let receipt = try await receipt(of: change, if: try request.precondition(), request)
-        var reply = try Reply.json(receipt, receipt.changed ? .created : .ok)
-        reply.fields[.location] = "/models/\(receipt.model ?? "")"
-        return reply
+        return try await perform(change, if: try request.precondition(), request) { receipt in
+            var reply = try Reply.json(receipt, receipt.changed ? .created : .ok)
+            reply.fields[.location] = "/models/\(receipt.model ?? "")"
+            return reply
+        }
     }
 
     /// Without ids, compares the active model with the shadow model.

@@ -49,8 +49,7 @@ extension Responder {
     private func changeRules(
         _ change: DetectionChange, if precondition: Precondition?, _ request: Request
     ) async throws -> Reply {
-        let receipt = try await receipt(of: change, if: precondition, request)
-        return try .json(receipt).tagged(receipt.version)
+        try await perform(change, if: precondition, request) { try .json($0).tagged($0.version) }
     }
 
     func validateRules(_ request: Request) throws -> Reply {
