@@ -270,7 +270,7 @@ let package = Package(
                 "Backup", "Ledger", "Detection", "PeerTransport", logging,
             ]),
         .tests("Backup", ["Security", "Basics"]),
-        .tests("Security", ["COpenSSL"]),
+        .tests("Security", ["Basics", "COpenSSL"]),
         .tests(
             "Deliveries",
             [

@@ -15,3 +15,14 @@ public struct ConsoleSession: Codable, Equatable, Sendable {
         self.local = local
     }
 }
+
+/// Where the console sends people who sign on through the identity provider.
+public struct ConsoleSignOn: Codable, Equatable, Sendable {
+    public var authorizationEndpoint, clientID, scope: String
+
+    public init(authorizationEndpoint: String, clientID: String, scope: String) {
+        self.authorizationEndpoint = authorizationEndpoint
+        self.clientID = clientID
+        self.scope = scope
+    }
+}

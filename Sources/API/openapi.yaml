@@ -75,7 +75,7 @@ paths:
     get:
       tags: [transactions]
       operationId: listTransactions
-      summary: Lists transactions, newest occurrence first. Role analyst.
+      summary: Lists transactions, newest occurrence first. Role viewer.
       description: >-
         All conditions must hold. merchant_id, merchant, device_id and ip need an upgrade from 0.1 to be finished;
         until then they are a 409. Afterwards each node links its older payments in the background. A page that needs
@@ -196,7 +196,7 @@ paths:
     get:
       tags: [transactions]
       operationId: getTransaction
-      summary: Returns one transaction. Role analyst.
+      summary: Returns one transaction. Role viewer.
       parameters:
         - $ref: "#/components/parameters/TransactionID"
         - $ref: "#/components/parameters/Consistency"
@@ -294,7 +294,7 @@ paths:
     get:
       tags: [labels]
       operationId: getMerchantProfile
-      summary: Returns the profile of a merchant, by its id, or by its name if its payments have no id. Role analyst.
+      summary: Returns the profile of a merchant, by its id, or by its name if its payments have no id. Role viewer.
       parameters:
         - $ref: "#/components/parameters/ProfileID"
         - $ref: "#/components/parameters/Consistency"
@@ -389,7 +389,7 @@ paths:
     get:
       tags: [transactions]
       operationId: getActivity
-      summary: Counts the payments over time, by decision. Role analyst.
+      summary: Counts the payments over time, by decision. Role viewer.
       description: >-
         A payment counts at the time at which the cluster took it. In a cluster that was upgraded from 0.1, counting begins
         when the upgrade is finished; until then the answer is a 409.
@@ -426,7 +426,7 @@ paths:
     get:
       tags: [rules]
       operationId: getRules
-      summary: Returns the rules. Role analyst.
+      summary: Returns the rules. Role viewer.
       parameters:
         - name: version
           in: query
@@ -452,7 +452,7 @@ paths:
     put:
       tags: [rules]
       operationId: putRules
-      summary: Replaces the rules. Role operator.
+      summary: Replaces the rules. Role supervisor.
       description: >-
         The text is checked first. The problem urn:redoubt:problem:invalid-rules names line and column. At most
         256 KiB.
@@ -488,7 +488,7 @@ paths:
     get:
       tags: [rules]
       operationId: getRuleHistory
-      summary: Lists the versions of the rules, newest first, without their texts. Role analyst.
+      summary: Lists the versions of the rules, newest first, without their texts. Role viewer.
       parameters:
         - $ref: "#/components/parameters/Consistency"
       responses:
@@ -506,7 +506,7 @@ paths:
     post:
       tags: [rules]
       operationId: rollBackRules
-      summary: Makes the text of an earlier version the newest version. Role operator.
+      summary: Makes the text of an earlier version the newest version. Role supervisor.
       parameters:
         - $ref: "#/components/parameters/IfMatch"
         - $ref: "#/components/parameters/IfNoneMatch"
@@ -533,7 +533,7 @@ paths:
     post:
       tags: [rules]
       operationId: validateRules
-      summary: Checks rules without changing anything. Role analyst.
+      summary: Checks rules without changing anything. Role viewer.
       requestBody:
         required: true
         content:
@@ -559,7 +559,7 @@ paths:
     post:
       tags: [rules]
       operationId: startBacktest
-      summary: Runs rules on the stored history of the node that gets the request. Role operator.
+      summary: Runs rules on the stored history of the node that gets the request. Role supervisor.
       description: Without a body and a version the active rules are used. A node runs one backtest at a time.
       parameters:
         - name: version
@@ -602,7 +602,7 @@ paths:
     get:
       tags: [rules]
       operationId: listBacktests
-      summary: Lists the backtests that this node remembers. Role analyst.
+      summary: Lists the backtests that this node remembers. Role viewer.
       responses:
         "200":
           description: The backtests without their reports.
@@ -618,7 +618,7 @@ paths:
     get:
       tags: [rules]
       operationId: getBacktest
-      summary: Returns the progress and result of a backtest on this node. Role analyst.
+      summary: Returns the progress and result of a backtest on this node. Role viewer.
       parameters:
         - $ref: "#/components/parameters/BacktestID"
       responses:
@@ -636,7 +636,7 @@ paths:
     delete:
       tags: [rules]
       operationId: cancelBacktest
-      summary: Cancels a backtest. Role operator.
+      summary: Cancels a backtest. Role supervisor.
       parameters:
         - $ref: "#/components/parameters/BacktestID"
       responses:
@@ -656,7 +656,7 @@ paths:
     get:
       tags: [lists]
       operationId: getLists
-      summary: Returns the lists that rules may use, or those that have a value. Role analyst.
+      summary: Returns the lists that rules may use, or those that have a value. Role viewer.
       parameters:
         - name: contains
           in: query
@@ -709,7 +709,7 @@ paths:
     put:
       tags: [lists]
       operationId: putList
-      summary: Creates a list or replaces all its entries. Role operator.
+      summary: Creates a list or replaces all its entries. Role supervisor.
       parameters:
         - $ref: "#/components/parameters/Name"
         - $ref: "#/components/parameters/IfMatch"
@@ -735,7 +735,7 @@ paths:
     delete:
       tags: [lists]
       operationId: deleteList
-      summary: Deletes a list with its entries. Role operator.
+      summary: Deletes a list with its entries. Role supervisor.
       parameters:
         - $ref: "#/components/parameters/Name"
         - $ref: "#/components/parameters/IfMatch"
@@ -755,7 +755,7 @@ paths:
     post:
       tags: [lists]
       operationId: addEntries
-      summary: Adds entries to a list, or changes the reason and the end of existing ones. Role operator.
+      summary: Adds entries to a list, or changes the reason and the end of existing ones. Role supervisor.
       parameters:
         - $ref: "#/components/parameters/Name"
         - $ref: "#/components/parameters/IfMatch"
@@ -782,7 +782,7 @@ paths:
     delete:
       tags: [lists]
       operationId: removeEntries
-      summary: Removes entries from a list and ignores missing ones. Role operator.
+      summary: Removes entries from a list and ignores missing ones. Role supervisor.
       parameters:
         - $ref: "#/components/parameters/Name"
         - $ref: "#/components/parameters/IfMatch"
@@ -810,7 +810,7 @@ paths:
     post:
       tags: [lists]
       operationId: removeEntriesByPost
-      summary: Removes entries from a list, for clients that can't send a DELETE with a body. Role operator.
+      summary: Removes entries from a list, for clients that can't send a DELETE with a body. Role supervisor.
       parameters:
         - $ref: "#/components/parameters/Name"
         - $ref: "#/components/parameters/IfMatch"
@@ -838,7 +838,7 @@ paths:
     put:
       tags: [lists]
       operationId: addEntry
-      summary: Adds one entry to a list. Role operator.
+      summary: Adds one entry to a list. Role supervisor.
       parameters:
         - $ref: "#/components/parameters/Name"
         - $ref: "#/components/parameters/ListValue"
@@ -858,7 +858,7 @@ paths:
     delete:
       tags: [lists]
       operationId: removeEntry
-      summary: Removes one entry from a list. Role operator.
+      summary: Removes one entry from a list. Role supervisor.
       parameters:
         - $ref: "#/components/parameters/Name"
         - $ref: "#/components/parameters/ListValue"
@@ -879,7 +879,7 @@ paths:
     get:
       tags: [models]
       operationId: getModels
-      summary: Lists the models with their states and results. Role analyst.
+      summary: Lists the models with their states and results. Role viewer.
       parameters:
         - $ref: "#/components/parameters/Consistency"
       responses:
@@ -896,7 +896,7 @@ paths:
     post:
       tags: [models]
       operationId: pushModel
-      summary: Stores a model on every node without activating it. Role operator.
+      summary: Stores a model on every node without activating it. Role supervisor.
       description: A model file from `redoubt train`, at most 4 MiB. The cluster stores at most eight models.
       parameters:
         - $ref: "#/components/parameters/IfMatch"
@@ -933,7 +933,7 @@ paths:
     get:
       tags: [models]
       operationId: getModel
-      summary: Returns one model. Role analyst.
+      summary: Returns one model. Role viewer.
       parameters:
         - $ref: "#/components/parameters/ModelID"
         - $ref: "#/components/parameters/Consistency"
@@ -954,7 +954,7 @@ paths:
     delete:
       tags: [models]
       operationId: removeModel
-      summary: Deletes a model that is neither active nor in shadow. Role operator.
+      summary: Deletes a model that is neither active nor in shadow. Role supervisor.
       parameters:
         - $ref: "#/components/parameters/ModelID"
         - $ref: "#/components/parameters/IfMatch"
@@ -973,7 +973,7 @@ paths:
     get:
       tags: [models]
       operationId: getArtifact
-      summary: Returns the model file. Role analyst.
+      summary: Returns the model file. Role viewer.
       parameters:
         - $ref: "#/components/parameters/ModelID"
         - $ref: "#/components/parameters/Consistency"
@@ -997,7 +997,7 @@ paths:
     post:
       tags: [models]
       operationId: activateModel
-      summary: Activates a model, which then decides. Role operator.
+      summary: Activates a model, which then decides. Role supervisor.
       parameters:
         - $ref: "#/components/parameters/ModelID"
         - $ref: "#/components/parameters/IfMatch"
@@ -1017,7 +1017,7 @@ paths:
     post:
       tags: [models]
       operationId: shadowModel
-      summary: Starts scoring in shadow, beside the active model and without deciding. Role operator.
+      summary: Starts scoring in shadow, beside the active model and without deciding. Role supervisor.
       parameters:
         - $ref: "#/components/parameters/ModelID"
         - $ref: "#/components/parameters/IfMatch"
@@ -1036,7 +1036,7 @@ paths:
     delete:
       tags: [models]
       operationId: endShadow
-      summary: Ends scoring in shadow. Role operator.
+      summary: Ends scoring in shadow. Role supervisor.
       parameters:
         - $ref: "#/components/parameters/IfMatch"
         - $ref: "#/components/parameters/IfNoneMatch"
@@ -1054,7 +1054,7 @@ paths:
     post:
       tags: [models]
       operationId: rollBackModel
-      summary: Returns to the previously active model, or to rules alone if there was none. Role operator.
+      summary: Returns to the previously active model, or to rules alone if there was none. Role supervisor.
       parameters:
         - $ref: "#/components/parameters/IfMatch"
         - $ref: "#/components/parameters/IfNoneMatch"
@@ -1074,7 +1074,7 @@ paths:
     get:
       tags: [models]
       operationId: compareModels
-      summary: Compares two models. Role analyst.
+      summary: Compares two models. Role viewer.
       parameters:
         - name: a
           in: query
@@ -1101,7 +1101,7 @@ paths:
     get:
       tags: [alerts]
       operationId: listAlerts
-      summary: Lists the payments that were not approved. Role analyst.
+      summary: Lists the payments that were not approved. Role viewer.
       description: >-
         All conditions must hold. After an upgrade `rule`, `merchant`, `merchant_id`, `min_amount` and `currency` are a 409
         until the upgrade is finished, and then a 503 with the progress until the node has prepared its older alerts.
@@ -1189,7 +1189,7 @@ paths:
     get:
       tags: [alerts]
       operationId: getAlertStatistics
-      summary: Shows how long alerts wait, which reasons lead to them, and what the analysts decide. Role analyst.
+      summary: Shows how long alerts wait, which reasons lead to them, and what the analysts decide. Role viewer.
       description: After an upgrade a 409 or a 503, like the conditions of GET /alerts.
       parameters:
         - name: days
@@ -1248,7 +1248,7 @@ paths:
     get:
       tags: [alerts]
       operationId: getAlertCounts
-      summary: Counts the alerts in each state, up to 100,000 of each. Role analyst.
+      summary: Counts the alerts in each state, up to 100,000 of each. Role viewer.
       parameters:
         - $ref: "#/components/parameters/Consistency"
       responses:
@@ -1382,7 +1382,7 @@ paths:
     get:
       tags: [alerts]
       operationId: getAlertBudget
-      summary: Shows how many alerts the engine may choose, and the alerts of the last 24 hours. Role analyst.
+      summary: Shows how many alerts the engine may choose, and the alerts of the last 24 hours. Role viewer.
       parameters:
         - $ref: "#/components/parameters/Consistency"
       responses:
@@ -1401,7 +1401,7 @@ paths:
     put:
       tags: [alerts]
       operationId: putAlertBudget
-      summary: Sets how many alerts the engine may choose. Role operator.
+      summary: Sets how many alerts the engine may choose. Role supervisor.
       description: >-
         The engine sends the payments with the highest scores to review, and not more than this. Payments that a rule
         decides by itself, and blocked ones, come on top.
@@ -1436,7 +1436,7 @@ paths:
     get:
       tags: [alerts]
       operationId: getAlert
-      summary: Returns the alert of a transaction and its reviews. Role analyst.
+      summary: Returns the alert of a transaction and its reviews. Role viewer.
       parameters:
         - $ref: "#/components/parameters/TransactionID"
         - $ref: "#/components/parameters/Consistency"
@@ -2035,7 +2035,7 @@ paths:
     get:
       tags: [cluster]
       operationId: getCluster
-      summary: Returns the state of the cluster as seen by this node. Role analyst.
+      summary: Returns the state of the cluster as seen by this node. Role viewer.
       responses:
         "200":
           description: Members, roles, indexes and PostgreSQL states.
@@ -2440,6 +2440,26 @@ paths:
         "304": { description: The file has not changed. }
         "404": { $ref: "#/components/responses/Problem" }
         "429": { $ref: "#/components/responses/RetryLater" }
+  /console/sign-on:
+    get:
+      tags: [console]
+      operationId: getConsoleSignOn
+      summary: Where a sign-on at the identity provider begins.
+      security: []
+      responses:
+        "200":
+          description: For a request of an authorization code with PKCE.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [authorization_endpoint, client_id, scope]
+                properties:
+                  authorization_endpoint: { type: string }
+                  client_id: { type: string }
+                  scope: { type: string }
+        "204": { description: "The console has no provider, or this node has not reached it yet." }
+        "429": { $ref: "#/components/responses/RetryLater" }
   /console/session:
     get:
       tags: [console]
@@ -2455,7 +2475,7 @@ paths:
                 required: [subject, roles, local]
                 properties:
                   subject: { type: string }
-                  roles: { type: array, items: { enum: [ingest, analyst, operator] } }
+                  roles: { type: array, items: { enum: [ingest, viewer, analyst, supervisor, operator] } }
                   local:
                     type: boolean
                     description: The token came in the Authorization header, so there is nothing to log out of.
@@ -2474,9 +2494,12 @@ paths:
           application/json:
             schema:
               type: object
-              required: [token]
+              description: Either `token`, or the three fields of a sign-on at the identity provider.
               properties:
                 token: { type: string, maxLength: 4089 }
+                code: { type: string, description: The authorization code. }
+                code_verifier: { type: string }
+                redirect_uri: { type: string }
       responses:
         "204":
           description: The cookie ends with the token.
@@ -2489,6 +2512,7 @@ paths:
         "415": { $ref: "#/components/responses/Problem" }
         "422": { $ref: "#/components/responses/Problem" }
         "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
     delete:
       tags: [console]
       operationId: logOut
@@ -2538,8 +2562,11 @@ components:
       scheme: bearer
       bearerFormat: JWT
       description: >-
-        A JWT signed with HS256 or ES256, at most 4096 bytes, with `sub`, `exp` and `roles`, a list of ingest,
-        analyst and operator. The role operator includes the others.
+        A JWT signed with HS256, RS256, PS256, ES256 or EdDSA, with `sub`, `exp`, `iss` and `roles`, or a token of the
+        configured identity provider. At most 4096 bytes, or 12288 with a provider. The roles are ingest, viewer,
+        analyst, supervisor and operator. From viewer on, each includes those before it; operator includes all. A viewer
+        gets "***" for `user_id`, `location`, notes and the texts of reasons, gets no `device_id` and `ip`, and gets
+        status 403 for the parameters `user_id`, `device_id`, `ip` and `contains`.
     console:
       type: apiKey
       in: cookie

@@ -1,4 +1,4 @@
-import ArgumentParser
+public import ArgumentParser
 import Security
 
 struct TokenCommand: AsyncParsableCommand {
@@ -10,10 +10,7 @@ struct TokenCommand: AsyncParsableCommand {
         ])
 }
 
-enum TokenAlgorithm: String, ExpressibleByArgument, CaseIterable {
-    case hs256
-    case es256
-}
+extension TokenAlgorithm: ExpressibleByArgument {}
 
 struct TokenMintCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -21,7 +18,7 @@ struct TokenMintCommand: AsyncParsableCommand {
         abstract: "Sign a token and print it.",
         discussion: """
             The key is the HS256 secret that the nodes share (.redoubt/keys/token.secret in the local cluster), or \
-            a P-256 private key in PEM form whose public half the nodes have.
+            a private key in PEM form whose public half the nodes have.
 
               redoubt token mint --subject till-7 --role ingest --lifetime 30d --key .redoubt/keys/token.secret
             """)
@@ -31,7 +28,7 @@ struct TokenMintCommand: AsyncParsableCommand {
 
     @Option(
         name: .long,
-        help: ArgumentHelp("A role of the client: ingest, analyst or operator. May be repeated.", valueName: "role"))
+        help: ArgumentHelp("ingest, viewer, analyst, supervisor or operator. May be repeated.", valueName: "role"))
     var role: [String]
 
     @Option(
@@ -42,21 +39,27 @@ struct TokenMintCommand: AsyncParsableCommand {
     @Option(name: .long, help: ArgumentHelp("The signing key; its mode must be 0600 or 0400.", valueName: "file"))
     var key: String
 
-    @Option(name: .long, help: ArgumentHelp("hs256 or es256.", valueName: "name"))
+    @Option(name: .long, help: ArgumentHelp("The kind of signature.", valueName: "name"))
     var algorithm = TokenAlgorithm.hs256
 
     @Option(name: .long, help: ArgumentHelp("The issuer that the nodes expect.", valueName: "name"))
     var issuer = "redoubt"
 
+    @Option(name: .long, help: ArgumentHelp("The audience that the nodes expect, if any.", valueName: "name"))
+    var audience: String?
+
+    @Option(
+        name: .long,
+        help: ArgumentHelp("The name of the key's file at the nodes, without its ending.", valueName: "name"))
+    var kid: String?
+
     func run() async throws {
         let roles = try parsedRoles()
         let seconds = try parsedLifetime()
-        let mint =
-            switch algorithm {
-            case .hs256: try await TokenMint.hs256(secretPath: key)
-            case .es256: try await TokenMint.es256(privateKeyPath: key)
-            }
-        print(try await mint.mint(subject: subject, roles: roles, lifetimeSeconds: seconds, issuer: issuer))
+        print(
+            try await TokenMint(algorithm, keyPath: key).mint(
+                subject: subject, roles: roles, lifetimeSeconds: seconds, issuer: issuer, audience: audience, keyID: kid
+            ))
     }
 
     private func parsedRoles() throws -> Set<AccessRole> {

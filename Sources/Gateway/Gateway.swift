@@ -24,7 +24,7 @@ public final class Gateway: Service {
     /// - Parameter onListening: called once with the port that accepts connections.
     public init(
         configuration: GatewayConfiguration, backend: any GatewayBackend, verifier: TokenVerifier,
-        registry: PrometheusRegistry,
+        provider: IdentityProvider? = nil, registry: PrometheusRegistry,
         logger: Logger, onListening: @escaping @Sendable (_ port: Int) -> Void = { _ in }
     ) throws(GatewayError) {
         self.configuration = configuration
@@ -32,7 +32,8 @@ public final class Gateway: Service {
         self.onListening = onListening
         tls = try Self.loadTLS(configuration)
         responder = Responder(
-            configuration: configuration, backend: backend, verifier: verifier, registry: registry, logger: logger)
+            configuration: configuration, backend: backend, verifier: verifier, provider: provider, registry: registry,
+            logger: logger)
     }
 
     /// Serves until the task is cancelled or a graceful shutdown begins; then finishes the current requests.

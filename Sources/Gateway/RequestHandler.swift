@@ -166,17 +166,31 @@ final class RequestHandler: ChannelDuplexHandler, RemovableChannelHandler {
     }
 
     /// Admits or refuses a request before its body comes.
-    private func begin(_ request: Request, _ context: ChannelHandlerContext) {
+    private func begin(_ request: Request, _ context: ChannelHandlerContext, mayWait: Bool = true) {
         var request = request
         do throws(Problem) {
             try responder.admit(&request, connection.refusal)
         } catch {
+            if mayWait, let refresh = responder.keyRefresh(after: error, of: request) {
+                return begin(request, after: refresh, context)
+            }
             return refuse(request, error, context)
         }
         connection.noteUse(isBusy: request.route?.access.needsToken == true)
         state = .reading(request)
         guard request.expectsContinue else { return }
         context.writeAndFlush(wrapOutboundOut(ByteBuffer(staticString: "HTTP/1.1 100 Continue\r\n\r\n")), promise: nil)
+    }
+
+    /// Meanwhile the body waits like a request that is sent ahead.
+    private func begin(_ request: Request, after refresh: Task<Void, Never>, _ context: ChannelHandlerContext) {
+        state = .responding
+        context.eventLoop.makeFutureWithTask { await refresh.value }.assumeIsolated().whenComplete { [self] _ in
+            guard case .responding = state, let context = self.context else { return }
+            begin(request, context, mayWait: false)
+            advance(context)
+            beginDeadline(context)
+        }
     }
 
     /// Replies at once, and reads what is still to come of the body: a client that sends everything before it reads would

@@ -19,6 +19,7 @@ final class Responder: Sendable {
     let connections: Connections
     let date = DateField()
     let verifier: TokenVerifier
+    let provider: IdentityProvider?
     private let registry: PrometheusRegistry
     private let logger: Logger
     private let requestMetrics: RequestMetrics
@@ -29,11 +30,12 @@ final class Responder: Sendable {
 
     init(
         configuration: GatewayConfiguration, backend: any GatewayBackend, verifier: TokenVerifier,
-        registry: PrometheusRegistry, logger: Logger
+        provider: IdentityProvider?, registry: PrometheusRegistry, logger: Logger
     ) {
         self.configuration = configuration
         self.backend = backend
         self.verifier = verifier
+        self.provider = provider
         self.registry = registry
         self.logger = logger
         parser = TransactionParser(maxDocumentBytes: configuration.maxDocumentBytes)
@@ -154,6 +156,12 @@ final class Responder: Sendable {
         // After the verifier's cache, so a revocation counts for cached tokens too.
         if backend.access.isRevoked(principal) { throw .unauthorized("the token is revoked", isTokenInvalid: true) }
         return principal
+    }
+
+    /// What a refused request should wait for before it is checked again: its token's key may be new.
+    func keyRefresh(after problem: Problem, of request: Request) -> Task<Void, Never>? {
+        guard let provider, problem.kind.status == .unauthorized, let token = try? request.token() else { return nil }
+        return provider.refresh(for: token)
     }
 
     private func check(_ contentType: String?, _ accepted: [String]) throws(Problem) {

@@ -74,29 +74,29 @@ final class Route: Sendable {
 
     static let all: [Route] = [
         Route(
-            .GET, "/transactions", .analyst,
+            .GET, "/transactions", .viewer,
             query: page.union(["merchant_id", "merchant", "device_id", "ip", "decision"])
         ) {
             try await $0.transactions($1)
         },
         Route(.POST, "/transactions", .ingest, body: .transaction) { try await $0.postTransaction($1) },
         Route(.POST, "/transactions/batch", .ingest, body: .lines) { try await $0.postBatch($1) },
-        Route(.GET, "/transactions/{id}", .analyst, query: ["consistency"]) { try await $0.transaction($1) },
+        Route(.GET, "/transactions/{id}", .viewer, query: ["consistency"]) { try await $0.transaction($1) },
         Route(.POST, "/transactions/{id}/label", .analyst, body: .json(4096)) { try await $0.postLabel($1) },
         Route(.POST, "/labels", .analyst, body: .lines) { try await $0.postLabels($1) },
         Route(.GET, "/users/{id}/profile", .analyst, query: ["consistency"]) { try await $0.userProfile($1) },
-        Route(.GET, "/merchants/{id}/profile", .analyst, query: ["consistency"]) { try await $0.merchantProfile($1) },
+        Route(.GET, "/merchants/{id}/profile", .viewer, query: ["consistency"]) { try await $0.merchantProfile($1) },
         Route(.GET, "/links", .analyst, query: ["user_id", "device_id", "ip", "consistency"]) {
             try await $0.links($1)
         },
-        Route(.GET, "/activity", .analyst, query: ["step", "consistency"]) {
+        Route(.GET, "/activity", .viewer, query: ["step", "consistency"]) {
             let step = try $1.query.value("step", "must be \"minute\" or \"hour\"") { Activity.Step(rawValue: $0) }
             return try .json(
                 try await $0.ledger.activity(per: step ?? .minute, consistency: try $1.query.consistency()))
         },
 
         Route(
-            .GET, "/alerts", .analyst,
+            .GET, "/alerts", .viewer,
             query: page.union([
                 "state", "decision", "min_score", "assignee", "older_than_minutes", "rule", "merchant", "merchant_id",
                 "min_amount", "currency", "sort",
@@ -104,10 +104,10 @@ final class Route: Sendable {
         ) {
             try await $0.alerts($1)
         },
-        Route(.GET, "/alerts/counts", .analyst, query: ["consistency"]) {
+        Route(.GET, "/alerts/counts", .viewer, query: ["consistency"]) {
             try .json(try await $0.ledger.alertCounts(for: $1.subject, consistency: try $1.query.consistency()))
         },
-        Route(.GET, "/alerts/statistics", .analyst, query: ["days", "consistency"]) {
+        Route(.GET, "/alerts/statistics", .viewer, query: ["days", "consistency"]) {
             let days = try $1.query.number("days", in: 1...366) ?? 30
             return try .json(
                 try await $0.ledger.alertStatistics(days: days, consistency: try $1.query.consistency()))
@@ -115,61 +115,63 @@ final class Route: Sendable {
         Route(.POST, "/alerts/next", .analyst) { try await $0.assignNextAlert($1) },
         Route(.POST, "/alerts/reviews", .analyst, body: .json(4 << 20)) { try await $0.postReviews($1) },
         Route(.GET, "/alerts/stream", .analyst, query: ["last_event_id"]) { try $0.alertStream($1) },
-        Route(.GET, "/alerts/budget", .analyst, query: ["consistency"]) {
+        Route(.GET, "/alerts/budget", .viewer, query: ["consistency"]) {
             let budget = try await $0.ledger.alertBudget(consistency: try $1.query.consistency())
             return try .json(budget).tagged(budget.version)
         },
-        Route(.PUT, "/alerts/budget", .operator, body: .json(4096)) { try await $0.putAlertBudget($1) },
-        Route(.GET, "/alerts/{id}", .analyst, query: ["consistency"]) { try await $0.alert($1) },
+        Route(.PUT, "/alerts/budget", .supervisor, body: .json(4096)) { try await $0.putAlertBudget($1) },
+        Route(.GET, "/alerts/{id}", .viewer, query: ["consistency"]) { try await $0.alert($1) },
         Route(.POST, "/alerts/{id}/review", .analyst, body: .json(64 << 10)) { try await $0.postReview($1) },
 
-        Route(.GET, "/rules", .analyst, query: ["version", "consistency"]) { try await $0.rules($1) },
-        Route(.PUT, "/rules", .operator, query: ["comment"], body: .rules) { try await $0.putRules($1) },
-        Route(.GET, "/rules/history", .analyst, query: ["consistency"]) {
+        Route(.GET, "/rules", .viewer, query: ["version", "consistency"]) { try await $0.rules($1) },
+        Route(.PUT, "/rules", .supervisor, query: ["comment"], body: .rules) { try await $0.putRules($1) },
+        Route(.GET, "/rules/history", .viewer, query: ["consistency"]) {
             try .json(try await $0.ledger.ruleHistory(consistency: try $1.query.consistency()))
         },
-        Route(.POST, "/rules/rollback", .operator, body: .json(4096)) { try await $0.rollBackRules($1) },
-        Route(.POST, "/rules/validate", .analyst, body: .rules) { try $0.validateRules($1) },
-        Route(.GET, "/rules/backtest", .analyst) { r, _ in try .json(await r.ledger.allBacktests()) },
-        Route(.POST, "/rules/backtest", .operator, query: ["version", "from", "to"], body: .rules) {
+        Route(.POST, "/rules/rollback", .supervisor, body: .json(4096)) { try await $0.rollBackRules($1) },
+        Route(.POST, "/rules/validate", .viewer, body: .rules) { try $0.validateRules($1) },
+        Route(.GET, "/rules/backtest", .viewer) { r, _ in try .json(await r.ledger.allBacktests()) },
+        Route(.POST, "/rules/backtest", .supervisor, query: ["version", "from", "to"], body: .rules) {
             try await $0.postBacktest($1)
         },
-        Route(.GET, "/rules/backtest/{id}", .analyst) {
+        Route(.GET, "/rules/backtest/{id}", .viewer) {
             try .json(try await $0.ledger.backtest(String($1.parameter)))
         },
-        Route(.DELETE, "/rules/backtest/{id}", .operator) {
+        Route(.DELETE, "/rules/backtest/{id}", .supervisor) {
             try $1.checkPreconditionWithoutTag()
             return try .json(try await $0.ledger.cancelBacktest(String($1.parameter)))
         },
 
-        Route(.GET, "/lists", .analyst, query: ["contains", "kind", "consistency"]) { try await $0.lists($1) },
+        Route(.GET, "/lists", .viewer, query: ["contains", "kind", "consistency"]) { try await $0.lists($1) },
         Route(.GET, "/lists/{name}", .analyst, query: ["offset", "limit", "consistency"]) { try await $0.list($1) },
-        Route(.PUT, "/lists/{name}", .operator, body: .json(4 << 20)) { try await $0.putList($1) },
-        Route(.DELETE, "/lists/{name}", .operator) { try await $0.deleteList($1) },
-        Route(.POST, "/lists/{name}/entries", .operator, body: .json(4 << 20)) { try await $0.addEntries($1) },
-        Route(.DELETE, "/lists/{name}/entries", .operator, body: .json(4 << 20)) { try await $0.removeEntries($1) },
-        Route(.POST, "/lists/{name}/entries/remove", .operator, body: .json(4 << 20)) {
+        Route(.PUT, "/lists/{name}", .supervisor, body: .json(4 << 20)) { try await $0.putList($1) },
+        Route(.DELETE, "/lists/{name}", .supervisor) { try await $0.deleteList($1) },
+        Route(.POST, "/lists/{name}/entries", .supervisor, body: .json(4 << 20)) { try await $0.addEntries($1) },
+        Route(.DELETE, "/lists/{name}/entries", .supervisor, body: .json(4 << 20)) { try await $0.removeEntries($1) },
+        Route(.POST, "/lists/{name}/entries/remove", .supervisor, body: .json(4 << 20)) {
             try await $0.removeEntries($1)
         },
-        Route(.PUT, "/lists/{name}/entries/{value}", .operator) { try await $0.addEntries($1) },
-        Route(.DELETE, "/lists/{name}/entries/{value}", .operator) { try await $0.removeEntries($1) },
+        Route(.PUT, "/lists/{name}/entries/{value}", .supervisor) { try await $0.addEntries($1) },
+        Route(.DELETE, "/lists/{name}/entries/{value}", .supervisor) { try await $0.removeEntries($1) },
 
-        Route(.GET, "/models", .analyst, query: ["consistency"]) {
+        Route(.GET, "/models", .viewer, query: ["consistency"]) {
             try .json(try await $0.ledger.models(consistency: try $1.query.consistency()))
         },
-        Route(.POST, "/models", .operator, body: .model) { try await $0.pushModel($1) },
-        Route(.GET, "/models/compare", .analyst, query: ["a", "b", "consistency"]) { try await $0.compareModels($1) },
-        Route(.POST, "/models/rollback", .operator) { try await $0.change(.rollBackModel, $1) },
-        Route(.DELETE, "/models/shadow", .operator) { try await $0.change(.shadowModel(nil), $1) },
-        Route(.GET, "/models/{id}", .analyst, query: ["consistency"]) { try await $0.model($1) },
-        Route(.DELETE, "/models/{id}", .operator) { try await $0.change(.removeModel(try $1.modelID()), $1) },
-        Route(.GET, "/models/{id}/artifact", .analyst, query: ["consistency"]) {
+        Route(.POST, "/models", .supervisor, body: .model) { try await $0.pushModel($1) },
+        Route(.GET, "/models/compare", .viewer, query: ["a", "b", "consistency"]) { try await $0.compareModels($1) },
+        Route(.POST, "/models/rollback", .supervisor) { try await $0.change(.rollBackModel, $1) },
+        Route(.DELETE, "/models/shadow", .supervisor) { try await $0.change(.shadowModel(nil), $1) },
+        Route(.GET, "/models/{id}", .viewer, query: ["consistency"]) { try await $0.model($1) },
+        Route(.DELETE, "/models/{id}", .supervisor) { try await $0.change(.removeModel(try $1.modelID()), $1) },
+        Route(.GET, "/models/{id}/artifact", .viewer, query: ["consistency"]) {
             let id = try $1.modelID()
             let artifact = try await $0.ledger.modelArtifact(id, consistency: try $1.query.consistency())
             return $1.reply(Reply(.ok, artifact, contentType: "application/octet-stream"), of: id.rawValue)
         },
-        Route(.POST, "/models/{id}/activate", .operator) { try await $0.change(.activateModel(try $1.modelID()), $1) },
-        Route(.POST, "/models/{id}/shadow", .operator) { try await $0.change(.shadowModel(try $1.modelID()), $1) },
+        Route(.POST, "/models/{id}/activate", .supervisor) {
+            try await $0.change(.activateModel(try $1.modelID()), $1)
+        },
+        Route(.POST, "/models/{id}/shadow", .supervisor) { try await $0.change(.shadowModel(try $1.modelID()), $1) },
 
         Route(.GET, "/approvals", .analyst, query: ["state", "limit", "consistency"]) { try await $0.approvals($1) },
         Route(.PUT, "/approvals/setting", .operator, body: .json(4096)) { try await $0.putApprovalSetting($1) },
@@ -209,7 +211,7 @@ final class Route: Sendable {
         Route(.POST, "/pipeline/reset", .operator, body: .json(4096)) { try await $0.resetStream($1) },
         Route(.GET, "/pipeline/dead-letters", .operator, query: ["after", "limit"]) { try await $0.deadLetters($1) },
 
-        Route(.GET, "/cluster", .analyst) { r, _ in try .json(r.backend.status) },
+        Route(.GET, "/cluster", .viewer) { r, _ in try .json(r.backend.status) },
         Route(.POST, "/cluster/verify", .operator) { r, _ in try await r.postVerify() },
         Route(.GET, "/cluster/digest/{index}", .operator) { try await $0.digest($1) },
         Route(.GET, "/cluster/history", .operator, query: ["limit"]) {
@@ -237,8 +239,9 @@ final class Route: Sendable {
         Route(.GET, "/console", .visitor) { _, _ in .redirect(to: "/console/") },
         Route(.GET, "/console/", .visitor) { try $0.consoleFile("index.html", $1) },
         Route(.GET, "/console/session", .anyRole) { try $0.consoleSession($1) },
-        Route(.POST, "/console/session", .visitor, body: .json(8192)) { try $0.logIn($1) },
+        Route(.POST, "/console/session", .visitor, body: .json(8192)) { try await $0.logIn($1) },
         Route(.DELETE, "/console/session", .visitor) { try $0.logOut($1) },
+        Route(.GET, "/console/sign-on", .visitor) { r, _ in try r.consoleSignOn() },
         Route(.GET, "/console/{file}", .visitor) { try $0.consoleFile(try $1.name(), $1) },
 
         Route(.GET, "/health/live", .open) { _, _ in .health("live") },

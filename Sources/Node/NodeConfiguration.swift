@@ -29,12 +29,6 @@ public struct NodeConfiguration: Sendable {
         public var authorityPath: String
     }
 
-    public struct Tokens: Sendable {
-        public var hs256SecretPath: String?
-        public var es256PublicKeyPath: String?
-        public var issuer: String
-    }
-
     public struct Consensus: Sendable {
         public var heartbeatMilliseconds = 50
         /// The shortest time without a leader before the node starts an election. The longest is a third longer.
@@ -82,7 +76,7 @@ public struct NodeConfiguration: Sendable {
     public var tls: PeerTLS
     public var postgres: String
     public var sealingKeyPath: String
-    public var tokens: Tokens
+    var tokens: TokenSettings
     public var consensus: Consensus
     public var limits: Limits
     public var logLevel: Logger.Level
@@ -135,16 +129,7 @@ public struct NodeConfiguration: Sendable {
         }
         postgres = try root.string("postgres")
         sealingKeyPath = try root.string("sealing_key")
-        tokens = try root.section("tokens") { section in
-            let tokens = Tokens(
-                hs256SecretPath: try section.optionalString("hs256_secret"),
-                es256PublicKeyPath: try section.optionalString("es256_public_key"),
-                issuer: try section.string("issuer"))
-            guard tokens.hs256SecretPath != nil || tokens.es256PublicKeyPath != nil else {
-                throw section.error("hs256_secret", "or es256_public_key must be given")
-            }
-            return tokens
-        }
+        tokens = try root.section("tokens", TokenSettings.init)
         consensus = try root.optionalSection("raft", Consensus.init) ?? Consensus()
         limits = try root.optionalSection("limits", Limits.init) ?? Limits()
         kafka = try root.optionalSection("kafka", Self.kafka)

@@ -22,9 +22,7 @@ public enum NodeService {
     public static func check(configurationPath: String) async throws {
         let configuration = try NodeConfiguration.load(path: configurationPath)
         _ = try SealingKey.load(path: configuration.sealingKeyPath)
-        _ = try await TokenKeys.load(
-            hs256SecretPath: configuration.tokens.hs256SecretPath,
-            es256PublicKeyPath: configuration.tokens.es256PublicKeyPath)
+        _ = try TokenKeyWatch(configuration.tokens, logger: Logger(label: "check") { _ in SwiftLogNoOpLogHandler() })
         _ = try configuration.backup?.archive(of: configuration.clusterID)
         try PeerTransport.check(configuration.transport(as: configuration.nodeID, knowing: .none))
         try Gateway.check(configuration.gatewayConfiguration)
@@ -160,15 +158,14 @@ public enum NodeService {
         // Before the first request.
         _ = backend.health
         NodeMetrics.register(in: metrics, backend: backend, coordinator: coordinator)
-        let keys = try await TokenKeys.load(
-            hs256SecretPath: configuration.tokens.hs256SecretPath,
-            es256PublicKeyPath: configuration.tokens.es256PublicKeyPath)
+        let tokens = try TokenKeyWatch(configuration.tokens, logger: logger)
+        tokens.registerMetrics(in: metrics)
         var gatewayConfiguration = configuration.gatewayConfiguration
         gatewayConfiguration.maxConnections = OpenFiles.makeRoom(
             forConnections: gatewayConfiguration.maxConnections, logger: logger)
         let gateway = try Gateway(
             configuration: gatewayConfiguration, backend: backend,
-            verifier: TokenVerifier(keys: keys, policy: TokenPolicy(issuer: configuration.tokens.issuer)),
+            verifier: tokens.verifier, provider: tokens.provider,
             registry: metrics, logger: logger)
 
         let clocks = [
@@ -191,6 +188,7 @@ public enum NodeService {
             },
         ]
         var services = clocks.map { ServiceGroupConfiguration.ServiceConfiguration(service: $0) }
+        services.append(.init(service: tokens))
         if let backups { services.append(.init(service: backups)) }
         if let kafka { services.append(.init(service: kafka)) }
         return services + [

@@ -4,7 +4,7 @@ import COpenSSL
 struct SignatureAlgorithm: Sendable {
     /// The header's `alg`.
     let name: String
-    /// The usual name of the kind of key.
+    /// The usual name of the kind of key, with its article.
     let keyName: String
     /// OpenSSL's names of the kind of key, its curve and the digest.
     let keyType: String
@@ -12,9 +12,24 @@ struct SignatureAlgorithm: Sendable {
     let digest: String?
     /// The size of each of the two numbers in an ECDSA signature (section 3.4). Nil if signatures need no conversion.
     let numberByteCount: Int?
+    /// OpenSSL's settings for the padding.
+    var options: KeyValuePairs<String, String> = [:]
 
     static let es256 = SignatureAlgorithm(
-        name: "ES256", keyName: "P-256", keyType: "EC", curve: "prime256v1", digest: "SHA256", numberByteCount: 32)
+        name: "ES256", keyName: "a P-256", keyType: "EC", curve: "prime256v1", digest: "SHA256", numberByteCount: 32)
+    static let rs256 = SignatureAlgorithm(
+        name: "RS256", keyName: "a 2048-bit or larger RSA", keyType: "RSA", curve: nil, digest: "SHA256",
+        numberByteCount: nil)
+    static let ps256 = SignatureAlgorithm(
+        name: "PS256", keyName: rs256.keyName, keyType: "RSA", curve: nil, digest: "SHA256", numberByteCount: nil,
+        options: ["rsa_padding_mode": "pss", "rsa_pss_saltlen": "digest"])
+    static let edDSA = SignatureAlgorithm(
+        name: "EdDSA", keyName: "an Ed25519", keyType: "ED25519", curve: nil, digest: nil, numberByteCount: nil)
+    static let all = [es256, rs256, ps256, edDSA]
+
+    fileprivate func configure(_ context: OpaquePointer?) -> Bool {
+        options.allSatisfy { EVP_PKEY_CTX_ctrl_str(context, $0.key, $0.value) > 0 }
+    }
 }
 
 /// A public or private key and its only algorithm.
@@ -24,8 +39,7 @@ final class SignatureKey: @unchecked Sendable {
     private let key: OpaquePointer
 
     /// Nil if the text has no key of the algorithm's kind. Private keys may be in PKCS#8 or SEC 1 form.
-    init?(pem: [UInt8], _ algorithm: SignatureAlgorithm, isPrivate: Bool) {
-        defer { ERR_clear_error() }
+    convenience init?(pem: [UInt8], _ algorithm: SignatureAlgorithm, isPrivate: Bool) {
         let key = pem.withUnsafeBytes { pem in
             let source = BIO_new_mem_buf(pem.baseAddress, Int32(pem.count))
             defer { BIO_free(source) }
@@ -35,10 +49,26 @@ final class SignatureKey: @unchecked Sendable {
                 ? PEM_read_bio_PrivateKey(source, nil, { _, _, _, _ in -1 }, nil)
                 : PEM_read_bio_PUBKEY(source, nil, { _, _, _, _ in -1 }, nil)
         }
+        self.init(owning: key, algorithm)
+    }
+
+    /// Nil if the SubjectPublicKeyInfo has no key of the algorithm's kind.
+    convenience init?(der: [UInt8], _ algorithm: SignatureAlgorithm) {
+        let key = der.withUnsafeBufferPointer { bytes in
+            var start = bytes.baseAddress
+            return d2i_PUBKEY(nil, &start, bytes.count)
+        }
+        self.init(owning: key, algorithm)
+    }
+
+    private init?(owning key: OpaquePointer?, _ algorithm: SignatureAlgorithm) {
+        defer { ERR_clear_error() }
         guard let key else { return nil }
         self.key = key
         self.algorithm = algorithm
         guard EVP_PKEY_is_a(key, algorithm.keyType) == 1 else { return nil }
+        // RFC 7518, section 3.3.
+        guard algorithm.keyType != "RSA" || EVP_PKEY_get_bits(key) >= 2048 else { return nil }
         if let curve = algorithm.curve {
             var name = [CChar](repeating: 0, count: 64)
             guard EVP_PKEY_get_group_name(key, &name, name.count, nil) == 1, name.starts(with: curve.utf8CString) else {
@@ -54,9 +84,10 @@ final class SignatureKey: @unchecked Sendable {
         let context = EVP_MD_CTX_new()
         defer { EVP_MD_CTX_free(context) }
         var count = 0
+        var settings: OpaquePointer?
         var done =
-            EVP_DigestSignInit_ex(context, nil, algorithm.digest, nil, nil, key, nil) == 1
-            && EVP_DigestSign(context, nil, &count, text, text.count) == 1
+            EVP_DigestSignInit_ex(context, &settings, algorithm.digest, nil, nil, key, nil) == 1
+            && algorithm.configure(settings) && EVP_DigestSign(context, nil, &count, text, text.count) == 1
         var signature = [UInt8](repeating: 0, count: count)
         done = done && EVP_DigestSign(context, &signature, &count, text, text.count) == 1
         precondition(done, "a private key signs")
@@ -75,7 +106,9 @@ final class SignatureKey: @unchecked Sendable {
             EVP_MD_CTX_free(context)
             ERR_clear_error()
         }
-        return EVP_DigestVerifyInit_ex(context, nil, algorithm.digest, nil, nil, key, nil) == 1
+        var settings: OpaquePointer?
+        return EVP_DigestVerifyInit_ex(context, &settings, algorithm.digest, nil, nil, key, nil) == 1
+            && algorithm.configure(settings)
             && EVP_DigestVerify(context, signature, signature.count, text, text.count) == 1
     }
 

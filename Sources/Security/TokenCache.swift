@@ -13,6 +13,7 @@ final class TokenCache: Sendable {
     private struct Generations {
         var young: [String: Entry] = [:]
         var old: [String: Entry] = [:]
+        var epoch = 0
     }
 
     private let generationCapacity: Int
@@ -32,8 +33,15 @@ final class TokenCache: Sendable {
         }
     }
 
-    func insert(_ principal: Principal, for token: String, validUntilSeconds: Int64) {
+    /// The number of times that it was emptied.
+    var epoch: Int { generations.withLock { $0.epoch } }
+
+    func removeAll() { generations.withLock { $0 = Generations(epoch: $0.epoch + 1) } }
+
+    /// - Parameter epoch: from before the token's check. The key may have been withdrawn during it.
+    func insert(_ principal: Principal, for token: String, validUntilSeconds: Int64, epoch: Int) {
         generations.withLock { generations in
+            guard generations.epoch == epoch else { return }
             if generations.young.count >= generationCapacity {
                 generations.old = generations.young
                 generations.young = [:]

@@ -1,22 +1,18 @@
 package import FoundationEssentials
 
-/// The claims of a token. All are optional here, so that an error can name the missing one.
-struct TokenClaims: Codable {
+/// The claims that all tokens have in the same form. All are optional here, so that an error can name the missing one.
+struct TokenClaims: Decodable {
     var sub: String?
-    var roles: [String]?
     /// Seconds since 1970.
     var exp: Double?
     var nbf: Double?
     var iat: Double?
     var iss: String?
     var aud: Audience?
-    var jti: String?
 
     /// One audience, or several.
-    struct Audience: Codable {
+    struct Audience: Decodable {
         let values: [String]
-
-        init(_ values: [String]) { self.values = values }
 
         init(from decoder: any Decoder) throws {
             let container = try decoder.singleValueContainer()
@@ -26,20 +22,45 @@ struct TokenClaims: Codable {
                 values = try container.decode([String].self)
             }
         }
-
-        func encode(to encoder: any Encoder) throws {
-            var container = encoder.singleValueContainer()
-            if values.count == 1 { try container.encode(values[0]) } else { try container.encode(values) }
-        }
     }
 }
 
 /// The header fields that decide how a token is checked.
 struct TokenHeader: Decodable {
     var alg: String?
-    /// The key's name. It is ignored, because each algorithm has only one key, but it must be a string.
+    /// The key's name.
     var kid: String?
     var crit: [String]?
+}
+
+/// The parts of a token. Nothing of it is verified.
+struct SignedToken {
+    let header: TokenHeader
+    /// JSON.
+    let claims: Data
+    let signature: [UInt8]
+    /// What the signature covers.
+    let text: [UInt8]
+
+    /// Refuses tokens with critical extensions.
+    init(_ token: String) throws(TokenError) {
+        let parts = token[...].utf8.split(separator: UInt8(ascii: "."), omittingEmptySubsequences: false)
+        guard parts.count == 3 else { throw .malformed("it does not have three parts") }
+        guard let json = Base64URL.decode(parts[0]), let claims = Base64URL.decode(parts[1]),
+            let signature = Base64URL.decode(parts[2])
+        else { throw .malformed("a part of it is not base64url") }
+        guard let header = try? JSONDecoder().decode(TokenHeader.self, from: json) else {
+            throw .malformed("its header is not a JSON object")
+        }
+        guard header.crit == nil else { throw .malformed("its header has critical extensions") }
+        self.header = header
+        self.claims = claims
+        self.signature = [UInt8](signature)
+        text = [UInt8](token.utf8[..<parts[1].endIndex])
+    }
+
+    /// Decides whose keys check the signature.
+    var issuer: String? { (try? JSONDecoder().decode(TokenClaims.self, from: claims))?.iss }
 }
 
 /// Unpadded base64url (RFC 4648, section 5).

@@ -6,6 +6,10 @@ public enum TokenError: Error, Sendable, Equatable, CustomStringConvertible {
     case malformed(String)
     /// The header has no algorithm, `none`, or one without a configured key.
     case algorithmNotAccepted(String)
+    /// No key of the token's issuer has its `kid`.
+    case unknownKey(String)
+    /// The identity provider has not given its keys since the node started.
+    case providerAway
     /// The signature does not match the configured key.
     case signatureInvalid
     case missingClaim(String)
@@ -23,6 +27,8 @@ public enum TokenError: Error, Sendable, Equatable, CustomStringConvertible {
         case .tooLong(let limit): "the token is longer than \(limit) bytes"
         case .malformed(let reason): "the token is malformed: \(reason)"
         case .algorithmNotAccepted(let name): "the token's algorithm \"\(name)\" is not accepted"
+        case .unknownKey(let id): "the token's key \"\(id)\" is not known"
+        case .providerAway: "this node could not get the keys of the token's issuer yet"
         case .signatureInvalid: "the token's signature is not valid"
         case .missingClaim(let name): "the token lacks the claim \"\(name)\""
         case .invalidClaim(let name, let reason): "the token's claim \"\(name)\" \(reason)"

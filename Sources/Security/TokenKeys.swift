@@ -1,25 +1,48 @@
 import Basics
 import COpenSSL
 
-/// The keys that tokens are checked with: an HS256 secret, an ES256 public key, or both.
+/// The keys that the tokens of one issuer are checked with.
 public struct TokenKeys: Sendable {
-    private let keys: [TokenKey]
-
-    /// - Parameters:
-    ///   - hs256SecretPath: a file of at least 32 bytes without access for group and others. A line end at its end is
-    ///     ignored.
-    ///   - es256PublicKeyPath: a PEM file with a P-256 public key.
-    public static func load(hs256SecretPath: String?, es256PublicKeyPath: String?) async throws(TokenError) -> TokenKeys
-    {
-        var keys: [TokenKey] = []
-        if let path = hs256SecretPath { keys.append(try .readSecret(path)) }
-        if let path = es256PublicKeyPath { keys.append(try .readKeyPair(path, .es256, isPrivate: false)) }
-        guard !keys.isEmpty else { throw .noKeyConfigured }
-        return TokenKeys(keys: keys)
+    struct Entry: Sendable {
+        /// The `kid`. A key without one is tried for every token.
+        let id: String?
+        /// The file or URL that it is from.
+        let path: String
+        let key: TokenKey
     }
 
-    /// The key for the algorithm in a header, if one is configured.
-    func key(for algorithm: String?) -> TokenKey? { keys.first { $0.algorithm == algorithm } }
+    /// Bounds the work for a token without `kid`, for which every key is tried.
+    static let maxCount = 32
+
+    let entries: [Entry]
+
+    init(_ entries: [Entry]) { self.entries = entries }
+
+    /// Reads the files once. `TokenKeyFiles` describes them.
+    public static func load(hs256SecretPath: String?, es256PublicKeyPath: String?) async throws(TokenError) -> TokenKeys
+    {
+        let (keys, faults) = TokenKeyFiles(hs256SecretPath: hs256SecretPath, es256PublicKeyPath: es256PublicKeyPath)
+            .read()
+        if let fault = faults.first { throw fault }
+        guard keys.count > 0 else { throw .noKeyConfigured }
+        return keys
+    }
+
+    /// An RSA key counts once, although it may have an entry for each of two algorithms.
+    public var count: Int { Set(entries.map { [$0.path, $0.id] }).count }
+
+    /// The header can only choose among these keys and their algorithms.
+    func check(_ signature: [UInt8], of text: [UInt8], _ header: TokenHeader) throws(TokenError) {
+        let fitting = entries.filter { $0.key.algorithm == header.alg }
+        guard !fitting.isEmpty else { throw .algorithmNotAccepted(Self.printable(header.alg, atMost: 16)) }
+        let named = fitting.filter { $0.id == nil || header.kid == nil || $0.id == header.kid }
+        guard !named.isEmpty else { throw .unknownKey(Self.printable(header.kid, atMost: 64)) }
+        guard named.contains(where: { $0.key.accepts(signature, of: text) }) else { throw .signatureInvalid }
+    }
+
+    private static func printable(_ text: String?, atMost count: Int) -> String {
+        String((text ?? "").unicodeScalars.filter { $0.isASCII }.prefix(count).map(Character.init))
+    }
 }
 
 /// A key that signs tokens or checks signatures. Each key has one algorithm regardless of the header, so a public key
@@ -50,9 +73,20 @@ enum TokenKey: Sendable {
         let pem = (try? TypedText.utf8(of: bytes)) ?? []
         guard let key = SignatureKey(pem: pem, algorithm, isPrivate: isPrivate) else {
             let kind = isPrivate ? "private" : "public"
-            throw .key(path: path, reason: "is not a \(algorithm.keyName) \(kind) key in PEM form")
+            throw .key(path: path, reason: "is not \(algorithm.keyName) \(kind) key in PEM form")
         }
         return .keyPair(key)
+    }
+
+    /// Reads a public key in PEM form, once for each algorithm of its kind.
+    static func readPublicKey(_ path: String) throws(TokenError) -> [TokenKey] {
+        let bytes = try read(path, isSecret: false)
+        let pem = (try? TypedText.utf8(of: bytes)) ?? []
+        let keys = SignatureAlgorithm.all.compactMap { SignatureKey(pem: pem, $0, isPrivate: false) }
+        guard !keys.isEmpty else {
+            throw .key(path: path, reason: "is not a P-256, Ed25519 or 2048-bit or larger RSA public key in PEM form")
+        }
+        return keys.map { .keyPair($0) }
     }
 
     private static func read(_ path: String, isSecret: Bool) throws(TokenError) -> [UInt8] {

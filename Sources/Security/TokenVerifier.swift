@@ -1,5 +1,6 @@
 import FoundationEssentials
 import Glibc
+import Synchronization
 
 /// The requirements for a token besides its signature.
 public struct TokenPolicy: Sendable {
@@ -7,6 +8,8 @@ public struct TokenPolicy: Sendable {
     public var issuer: String?
     /// Must be among `aud`; nil accepts any.
     public var audience: String?
+    /// For the tokens of a second issuer. `issuer` and `audience` don't apply to them.
+    public var provider: ProviderPolicy?
     /// The greatest difference between the clocks.
     public var leewaySeconds: Int64
     /// The most verified tokens that are cached.
@@ -15,26 +18,30 @@ public struct TokenPolicy: Sendable {
     public var cacheSeconds: Int64
 
     public init(
-        issuer: String? = nil, audience: String? = nil, leewaySeconds: Int64 = 30, cacheCapacity: Int = 10_000,
+        issuer: String? = nil, audience: String? = nil, provider: ProviderPolicy? = nil, leewaySeconds: Int64 = 30,
+        cacheCapacity: Int = 10_000,
         cacheSeconds: Int64 = 300
     ) {
         self.issuer = issuer
         self.audience = audience
+        self.provider = provider
         self.leewaySeconds = leewaySeconds
         self.cacheCapacity = cacheCapacity
         self.cacheSeconds = cacheSeconds
     }
 }
 
-/// Checks bearer tokens: JWT signed with HS256 or ES256 (RFC 7519, RFC 8725).
+/// Checks bearer tokens: JWT (RFC 7519, RFC 8725) that are signed with the cluster's own keys or an identity provider's.
 ///
 /// Verified tokens are cached for a limited time, because verifying one costs more than handling a request. Failures
 /// are never cached.
 public final class TokenVerifier: Sendable {
     public static let maxTokenBytes = 4096
+    /// With a provider, whose tokens may list 200 groups.
+    static let maxProviderTokenBytes = 12_288
     static let maxSubjectBytes = 256
 
-    private let keys: TokenKeys
+    private let keySets: Mutex<(own: TokenKeys, provider: TokenKeys?)>
     private let policy: TokenPolicy
     private let cache: TokenCache
     private let clock: @Sendable () -> Int64
@@ -45,7 +52,7 @@ public final class TokenVerifier: Sendable {
         clock: @escaping @Sendable () -> Int64 =
             TokenVerifier.wallClockSeconds
     ) {
-        self.keys = keys
+        keySets = Mutex((keys, nil))
         self.policy = policy
         self.clock = clock
         cache = TokenCache(capacity: policy.cacheCapacity)
@@ -62,72 +69,98 @@ public final class TokenVerifier: Sendable {
         cache.principal(for: token, nowSeconds: clock())
     }
 
+    public var keys: TokenKeys { keySets.withLock { $0.own } }
+    /// Nil until the provider has given them.
+    public var providerKeys: TokenKeys? { keySets.withLock { $0.provider } }
+
+    /// When this returns, tokens of withdrawn keys are refused.
+    public func replace(keys: TokenKeys) {
+        keySets.withLock { $0.own = keys }
+        cache.removeAll()
+    }
+
+    public func replace(providerKeys: TokenKeys) {
+        keySets.withLock { $0.provider = providerKeys }
+        cache.removeAll()
+    }
+
+    /// Whether the token claims to be the provider's and names none of its known keys.
+    public func mayLackProviderKey(for token: String) -> Bool {
+        guard let provider = policy.provider, let token = try? parts(of: token), token.issuer == provider.issuer else {
+            return false
+        }
+        return providerKeys?.entries.contains { $0.id != nil && $0.id == token.header.kid } != true
+    }
+
     /// Verifies a token, or returns its cached principal.
     public func verify(bearer token: String) throws(TokenError) -> Principal {
         if let principal = cachedPrincipal(bearer: token) { return principal }
-        guard token.utf8.count <= Self.maxTokenBytes else { throw .tooLong(limit: Self.maxTokenBytes) }
-        let claims = try claims(of: token)
+        let epoch = cache.epoch
+        let signed = try parts(of: token)
+        let provider = policy.provider.flatMap { $0.issuer == signed.issuer ? $0 : nil }
+        guard let keys = provider == nil ? keys : providerKeys else { throw .providerAway }
+        do throws(TokenError) {
+            try keys.check(signed.signature, of: signed.text, signed.header)
+        } catch {
+            // With two issuers, a token of a third one fails here, and this is the cause.
+            guard policy.provider != nil, provider == nil, let issuer = signed.issuer, issuer != policy.issuer else {
+                throw error
+            }
+            throw .wrongIssuer
+        }
         let now = clock()
-        let (principal, expiry) = try check(claims, of: token, nowSeconds: now)
-        let validUntil = min(expiry, now + policy.cacheSeconds)
-        if validUntil > now { cache.insert(principal, for: token, validUntilSeconds: validUntil) }
+        let principal = try principal(of: signed, provider, nowSeconds: now)
+        let validUntil = min(principal.validUntilSeconds - policy.leewaySeconds, now + policy.cacheSeconds)
+        if validUntil > now { cache.insert(principal, for: token, validUntilSeconds: validUntil, epoch: epoch) }
         return principal
     }
 
-    /// The claims of a token with a valid signature. The header can only choose among the configured algorithms. Tokens
-    /// with critical extensions are refused.
-    private func claims(of token: String) throws(TokenError) -> TokenClaims {
-        let parts = token[...].utf8.split(separator: UInt8(ascii: "."), omittingEmptySubsequences: false)
-        guard parts.count == 3 else { throw .malformed("it does not have three parts") }
-        guard let json = Base64URL.decode(parts[0]), let content = Base64URL.decode(parts[1]),
-            let signature = Base64URL.decode(parts[2])
-        else { throw .malformed("a part of it is not base64url") }
-        guard let header = try? JSONDecoder().decode(TokenHeader.self, from: json) else {
-            throw .malformed("its header is not a JSON object")
-        }
-        guard header.crit == nil else { throw .malformed("its header has critical extensions") }
-        guard let key = keys.key(for: header.alg) else {
-            throw .algorithmNotAccepted(
-                String((header.alg ?? "").unicodeScalars.filter { $0.isASCII }.prefix(16).map(Character.init)))
-        }
-        guard key.accepts([UInt8](signature), of: [UInt8](token.utf8[..<parts[1].endIndex])) else {
-            throw .signatureInvalid
-        }
-        guard let claims = try? JSONDecoder().decode(TokenClaims.self, from: content) else {
-            throw .malformed("its claims are not a JSON object of the expected types")
-        }
-        return claims
+    private func parts(of token: String) throws(TokenError) -> SignedToken {
+        let limit = policy.provider == nil ? Self.maxTokenBytes : Self.maxProviderTokenBytes
+        guard token.utf8.count <= limit else { throw .tooLong(limit: limit) }
+        return try SignedToken(token)
     }
 
-    private func check(
-        _ claims: TokenClaims, of token: String, nowSeconds: Int64
-    ) throws(TokenError) -> (Principal, expiry: Int64) {
+    /// Checks the claims of a token with a valid signature.
+    private func principal(
+        of token: SignedToken, _ provider: ProviderPolicy?, nowSeconds: Int64
+    ) throws(TokenError) -> Principal {
+        let malformed = TokenError.malformed("its claims are not a JSON object of the expected types")
+        guard let claims = try? JSONDecoder().decode(TokenClaims.self, from: token.claims),
+            let all = try? JSONDecoder().decode(ClaimValue.self, from: token.claims)
+        else { throw malformed }
         guard let exp = claims.exp else { throw .missingClaim("exp") }
         guard let expiry = Int64(exactly: exp.rounded(.down)), expiry > 0, expiry < 1 << 53 else {
             throw .invalidClaim(name: "exp", reason: "is not a time")
         }
         guard nowSeconds < expiry + policy.leewaySeconds else { throw .expired }
         if let nbf = claims.nbf, !(nbf <= Double(nowSeconds + policy.leewaySeconds)) { throw .notYetValid }
-        if let issuer = policy.issuer {
+        if let issuer = provider?.issuer ?? policy.issuer {
             guard let iss = claims.iss else { throw .missingClaim("iss") }
             guard iss == issuer else { throw .wrongIssuer }
         }
-        if let audience = policy.audience {
+        if let audiences = provider?.audiences ?? policy.audience.map({ [$0] }) {
             guard let aud = claims.aud else { throw .missingClaim("aud") }
-            guard aud.values.contains(audience) else { throw .wrongAudience }
+            guard aud.values.contains(where: audiences.contains) else { throw .wrongAudience }
         }
-        guard let subject = claims.sub else { throw .missingClaim("sub") }
+        let subjectClaim = provider?.subjectClaim ?? "sub"
+        guard let subject = all.value(at: subjectClaim)?.text else { throw .missingClaim(subjectClaim) }
         guard !subject.isEmpty, subject.utf8.count <= Self.maxSubjectBytes else {
-            throw .invalidClaim(name: "sub", reason: "must have 1 to \(Self.maxSubjectBytes) bytes")
+            throw .invalidClaim(name: subjectClaim, reason: "must have 1 to \(Self.maxSubjectBytes) bytes")
         }
-        guard let names = claims.roles else { throw .missingClaim("roles") }
-        let id = claims.jti.flatMap { (1...256).contains($0.utf8.count) ? $0 : nil }
-        let signed = Array(token.utf8[..<(token.utf8.lastIndex(of: UInt8(ascii: ".")) ?? token.endIndex)])
-        // Unknown roles of later versions grant nothing and do not invalidate the token.
-        let principal = Principal(
-            subject: subject, roles: Set(names.compactMap(AccessRole.init(rawValue:))),
-            validUntilSeconds: expiry + policy.leewaySeconds, tokenID: id ?? SHA256Digest(of: signed).description,
+        let roles: Set<AccessRole>
+        if let provider {
+            roles = try provider.roles(in: all)
+        } else {
+            guard let claim = all["roles"] else { throw .missingClaim("roles") }
+            guard let names = claim.texts else { throw malformed }
+            // Unknown roles of later versions grant nothing and do not invalidate the token.
+            roles = Set(names.compactMap(AccessRole.init(rawValue:)))
+        }
+        let id = all["jti"]?.text.flatMap { (1...256).contains($0.utf8.count) ? $0 : nil }
+        return Principal(
+            subject: subject, roles: roles, validUntilSeconds: expiry + policy.leewaySeconds,
+            tokenID: id ?? SHA256Digest(of: token.text).description,
             issuedAtSeconds: claims.iat.flatMap { Int64(exactly: $0.rounded(.down)) })
-        return (principal, expiry)
     }
 }

@@ -7,27 +7,26 @@ import Testing
 @Suite("Every route takes its role, by token and by the console's cookie alike", .serialized)
 struct RoleTests {
     /// Without a token.
-    private static let everybody: Set = [
+    static let everybody: Set = [
         "GET /console", "GET /console/", "GET /console/{file}", "POST /console/session", "DELETE /console/session",
+        "GET /console/sign-on",
         "GET /health/live", "GET /health/ready", "GET /health/leader", "GET /metrics", "GET /openapi.yaml",
     ]
     private static let anyRole: Set = ["GET /console/session"]
     private static let ingest: Set = ["POST /transactions", "POST /transactions/batch"]
-    private static let analyst: Set = [
-        "GET /transactions", "GET /transactions/{id}", "POST /transactions/{id}/label", "POST /labels",
-        "GET /users/{id}/profile", "GET /merchants/{id}/profile", "GET /links", "GET /activity",
-        "GET /alerts", "GET /alerts/stream", "GET /alerts/budget", "GET /alerts/counts",
-        "GET /alerts/statistics", "GET /alerts/{id}",
-        "POST /alerts/next", "POST /alerts/reviews", "POST /alerts/{id}/review",
+    private static let viewer: Set = [
+        "GET /transactions", "GET /transactions/{id}", "GET /merchants/{id}/profile", "GET /activity",
+        "GET /alerts", "GET /alerts/budget", "GET /alerts/counts", "GET /alerts/statistics", "GET /alerts/{id}",
         "GET /rules", "GET /rules/history", "POST /rules/validate", "GET /rules/backtest", "GET /rules/backtest/{id}",
-        "GET /lists", "GET /lists/{name}", "GET /models", "GET /models/compare", "GET /models/{id}",
+        "GET /lists", "GET /models", "GET /models/compare", "GET /models/{id}",
         "GET /models/{id}/artifact", "GET /cluster",
-        "GET /approvals", "GET /approvals/{id}",
+    ]
+    private static let analyst: Set = [
+        "POST /transactions/{id}/label", "POST /labels", "GET /users/{id}/profile", "GET /links",
+        "GET /alerts/stream", "POST /alerts/next", "POST /alerts/reviews", "POST /alerts/{id}/review",
+        "GET /lists/{name}", "GET /approvals", "GET /approvals/{id}",
     ]
     private static let supervisor: Set = [
-        "POST /approvals/{id}/approve", "POST /approvals/{id}/reject", "POST /approvals/{id}/withdraw",
-    ]
-    private static let `operator`: Set = [
         "PUT /alerts/budget", "PUT /rules", "POST /rules/rollback", "POST /rules/backtest",
         "DELETE /rules/backtest/{id}",
         "PUT /lists/{name}", "DELETE /lists/{name}", "POST /lists/{name}/entries", "DELETE /lists/{name}/entries",
@@ -35,6 +34,9 @@ struct RoleTests {
         "DELETE /lists/{name}/entries/{value}",
         "POST /models", "POST /models/rollback", "DELETE /models/shadow", "DELETE /models/{id}",
         "POST /models/{id}/activate", "POST /models/{id}/shadow",
+        "POST /approvals/{id}/approve", "POST /approvals/{id}/reject", "POST /approvals/{id}/withdraw",
+    ]
+    private static let `operator`: Set = [
         "PUT /approvals/setting", "POST /approvals/{id}/emergency",
         "GET /revocations", "POST /revocations", "DELETE /revocations/tokens/{id}",
         "DELETE /revocations/subjects/{name}",
@@ -49,14 +51,22 @@ struct RoleTests {
     ]
 
     private static func isAllowed(_ role: AccessRole, _ route: String) -> Bool {
-        everybody.contains(route) || anyRole.contains(route) || role == .operator
-            || role == .supervisor && supervisor.contains(route)
-            || role != .viewer && (role == .ingest ? ingest : analyst).contains(route)
+        let own: Set<String> =
+            switch role {
+            case .ingest: ingest
+            case .viewer: viewer
+            case .analyst: viewer.union(analyst)
+            case .supervisor: viewer.union(analyst).union(supervisor)
+            case .operator: [route]
+            }
+        return everybody.contains(route) || anyRole.contains(route) || own.contains(route)
     }
 
     @Test("The lists above have every route, and so has the description of the API")
     func complete() async throws {
-        let listed = [Self.everybody, Self.anyRole, Self.ingest, Self.analyst, Self.supervisor, Self.operator]
+        let listed = [
+            Self.everybody, Self.anyRole, Self.ingest, Self.viewer, Self.analyst, Self.supervisor, Self.operator,
+        ]
         try await TestGateway.run { gateway in
             let description = try await gateway.request("GET", "/openapi.yaml").text
             for route in Gateway.routes {

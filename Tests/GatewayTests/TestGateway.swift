@@ -18,7 +18,7 @@ struct TestGateway {
 
     /// Runs `body` against a gateway, and stops it.
     static func run(
-        configure: (inout GatewayConfiguration) -> Void = { _ in },
+        audience: String? = nil, configure: (inout GatewayConfiguration) -> Void = { _ in },
         _ body: (TestGateway) async throws -> Void
     ) async throws {
         let material = try await TestMaterial.shared()
@@ -35,7 +35,8 @@ struct TestGateway {
         logger.logLevel = .critical
         let gateway = try Gateway(
             configuration: configuration, backend: backend,
-            verifier: TokenVerifier(keys: keys, policy: TokenPolicy(issuer: TestMaterial.issuer)), registry: registry,
+            verifier: TokenVerifier(keys: keys, policy: TokenPolicy(issuer: TestMaterial.issuer, audience: audience)),
+            registry: registry,
             logger: logger, onListening: { listening.yield($0) })
         let services = ServiceGroup(services: [gateway], logger: logger)
         let server = Task { try await services.run() }

@@ -13,7 +13,7 @@ import { kinds } from './payments.js'
 import * as profile from './profile.js'
 import * as queue from './queue.js'
 import * as rules from './rules.js'
-import { logOut, session } from './session.js'
+import { finishSignOn, logOut, may, session } from './session.js'
 import * as webhooks from './webhooks.js'
 
 const pages = {
@@ -27,12 +27,14 @@ const pages = {
   payments: payment,
   ...Object.fromEntries(Object.keys(kinds).map(kind => [kind, profile])),
 }
-/** The navigation, in groups: the title of each page, and the role that it needs if analysts may not see it. */
+/** The navigation, in groups: the title of each page, and the role that it needs if viewers may not see it. */
 const titles = [
-  { queue: ['Queue'], overview: ['Overview'] },
-  { rules: ['Rules'], lists: ['Lists'], models: ['Models'] },
+  { queue: ['Queue', 'analyst'], overview: ['Overview'] },
+  { rules: ['Rules'], lists: ['Lists', 'analyst'], models: ['Models'] },
   { cluster: ['Cluster'], webhooks: ['Webhooks', 'operator'] },
 ]
+/** The others show personal data. */
+const viewersPages = ['overview', 'rules', 'models', 'cluster']
 
 const main = document.querySelector('#main')
 let shown = new AbortController()
@@ -49,9 +51,10 @@ async function route() {
       return part
     }
   })
+  const start = may('analyst') ? 'queue' : 'overview'
   for (const link of document.querySelectorAll('#nav a')) {
     link.toggleAttribute('aria-current', false)
-    if (link.hash !== `#/${page || 'queue'}`) continue
+    if (link.hash !== `#/${page || start}`) continue
     link.setAttribute('aria-current', 'page')
     // A phone shows some of them.
     link.scrollIntoView({ block: 'nearest' })
@@ -60,8 +63,10 @@ async function route() {
   scrollTo(0, 0)
   try {
     if (page && !Object.hasOwn(pages, page)) throw Object.assign(new Error('There is no such page.'), { status: 404 })
+    if (page && !may('analyst') && !viewersPages.includes(page))
+      throw Object.assign(new Error('This page takes the role "analyst".'), { status: 403 })
     main.focus({ preventScroll: true })
-    await pages[page || 'queue'].show(main, { page, id, query: new URLSearchParams(query), signal })
+    await pages[page || start].show(main, { page, id, query: new URLSearchParams(query), signal })
   } catch (error) {
     if (signal.aborted) return
     if (!('status' in error)) console.error(error)
@@ -118,16 +123,18 @@ document.querySelector('#help').onclick = showKeys
 document.querySelector('#logout').onclick = logOut
 bind({ '?': ['Show this list', showKeys] }, new AbortController().signal)
 
+await finishSignOn()
 Object.assign(session, await get('/console/session'))
 document.querySelector('#subject').textContent = session.subject
 document.querySelector('#logout').hidden = session.local
+document.querySelector('#search').hidden = !may('analyst')
 document.querySelector('#nav').append(
   ...titles.map(group =>
     h(
       'span',
       null,
       Object.entries(group)
-        .filter(([, [, role]]) => !role || session.roles.includes(role))
+        .filter(([, [, role]]) => !role || may(role))
         .map(([page, [title]]) => h('a', { href: `#/${page}` }, title)),
     ),
   ),

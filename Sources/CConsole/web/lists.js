@@ -4,7 +4,7 @@ import { get, path } from './api.js'
 import { count, date, h, loaded, name, number, sheet, table, time } from './dom.js'
 import { ask, change, notify } from './messages.js'
 import { link } from './payments.js'
-import { isOperator } from './session.js'
+import { isSupervisor } from './session.js'
 
 const kinds = ['user', 'merchant', 'device', 'country', 'currency']
 /** The page of an entry, by the kind of its list. */
@@ -79,7 +79,7 @@ function showLists(main, signal) {
           loaded(signal, () => allLists(signal), listTable),
         ),
       ),
-      isOperator() && h('div', null, sheet('New list', create)),
+      isSupervisor() && h('div', null, sheet('New list', create)),
     ),
   )
 }
@@ -137,7 +137,7 @@ function showList(main, id, query, signal) {
                 pager(id, offset, entries.length, next_offset),
               ),
             ),
-            isOperator() &&
+            isSupervisor() &&
               h('div', null, sheet('New entries', addForm(list, render)), !list.isNew && h('p', null, remove(list))),
           ),
         ],
@@ -190,14 +190,14 @@ const removeEntry = async (list, value) =>
 const entryTable = (list, entries, render) =>
   table(
     'Entries',
-    ['Entry', 'Reason', 'Until', 'Added', 'By', isOperator() && ''],
+    ['Entry', 'Reason', 'Until', 'Added', 'By', isSupervisor() && ''],
     entries.map(entry => [
       pages[list.kind] ? link(pages[list.kind], entry.value) : name(entry.value),
       entry.reason && name(entry.reason),
       entry.until ? time(entry.until) : '',
       time(entry.added_at),
       name(entry.added_by),
-      isOperator() &&
+      isSupervisor() &&
         h(
           'button',
           {
@@ -290,7 +290,7 @@ export function listsWith(kind, value, signal) {
     box.replaceChildren(
       loaded(
         signal,
-        () => Promise.all([get('/lists', { contains: value, kind }, signal), isOperator() && allLists(signal)]),
+        () => Promise.all([get('/lists', { contains: value, kind }, signal), isSupervisor() && allLists(signal)]),
         ([{ lists }, all]) => [
           lists.length ? h('ul', { class: 'entries' }, lists.map(entryOf)) : h('p', null, 'On no list.'),
           all && addTo(all.filter(list => list.kind === kind && !lists.some(other => other.name === list.name))),
@@ -306,7 +306,7 @@ export function listsWith(kind, value, signal) {
       ' ',
       h('small', null, 'by ', name(list.entry.added_by), `, ${date(list.entry.added_at)}`),
       list.entry.reason && h('div', null, name(list.entry.reason)),
-      isOperator() &&
+      isSupervisor() &&
         h(
           'button',
           {

@@ -3,7 +3,7 @@
 import { get, path } from './api.js'
 import { date, facts, h, loaded, name, number, percent, sheet, table, time } from './dom.js'
 import { ask, change } from './messages.js'
-import { isOperator } from './session.js'
+import { isSupervisor } from './session.js'
 
 const known = (value, write) => (value === undefined ? '–' : write(value))
 const drift = psi => (psi > 0.25 ? h('strong', { class: 'bad' }, psi.toFixed(2)) : psi.toFixed(2))
@@ -52,7 +52,7 @@ const content = all =>
           'Precision: the share of frauds among the labelled payments that the model sent to review or blocked. ',
           'Recall: the share of the labelled frauds that it found. Drift: how much its scores have shifted; above 0.25 is a lot.',
         ),
-        isOperator() && all.active && rollBack(all),
+        isSupervisor() && all.active && rollBack(all),
       ),
       sheet(
         'All models',
@@ -101,7 +101,7 @@ function list(models) {
   ]
   return table(
     'All models',
-    ['Model', 'State', 'Created', 'Precision', 'Recall', 'Drift', isOperator() && ''],
+    ['Model', 'State', 'Created', 'Precision', 'Recall', 'Drift', isSupervisor() && ''],
     models.map(model => [
       [name(model.name), ' ', h('small', null, model.id)],
       model.state === 'active' ? h('b', null, 'active') : model.state,

@@ -5,7 +5,7 @@ import { backtest } from './backtest.js'
 import { differences } from './diff.js'
 import { count, h, loaded, name, number, percent, sheet, table, time } from './dom.js'
 import { ask, notify, waitsForApproval } from './messages.js'
-import { isOperator } from './session.js'
+import { isSupervisor } from './session.js'
 import { days, precision, statistics } from './statistics.js'
 
 /** The text that somebody was writing when they left the page, and the version it is based on. */
@@ -34,7 +34,7 @@ function content({ data: active, etag }, versions, signal, render) {
     wrap: 'off',
     spellcheck: 'false',
     'aria-label': 'Rules',
-    readonly: !isOperator(),
+    readonly: !isSupervisor(),
   })
   const result = h('div', { id: 'check', role: 'status' })
   const comment = h('input', {
@@ -217,7 +217,7 @@ function content({ data: active, etag }, versions, signal, render) {
           'Changes',
           h('p', { class: 'buttons' }, 'Compared with', base),
           changes,
-          isOperator() && [comment, h('p', { class: 'buttons' }, save, tryIt)],
+          isSupervisor() && [comment, h('p', { class: 'buttons' }, save, tryIt)],
           trial,
         ),
         sheet(

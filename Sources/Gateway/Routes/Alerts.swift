@@ -13,6 +13,7 @@ import Security
 /// Routes of alerts and their reviews.
 extension Responder {
     func alerts(_ request: Request) async throws -> Reply {
+        try request.checkSearch()
         let query = request.query
         let state = try query.value("state", "must be \"open\", \"assigned\", \"confirmed\" or \"dismissed\"") {
             AlertState(name: $0)
@@ -57,7 +58,7 @@ extension Responder {
         var json = JSONWriter(capacity: 64 + page.records.count * 768)
         json.object { json in
             json.name("alerts")
-            json.array(page.records) { json, alert in json.object { $0.writeFields(of: alert) } }
+            json.array(page.records) { json, alert in json.object { $0.writeFields(of: request.shown(alert)) } }
             json.field("next_cursor", nullable: page.next?.description)
         }
         return Reply(.ok, json.bytes)
@@ -68,10 +69,10 @@ extension Responder {
         guard let (alert, reviews) = try await ledger.alert(id, consistency: try request.query.consistency()) else {
             throw Problem(.notFound, "there is no alert \(id)")
         }
-        let encodedReviews = try JSONDocument.encode(reviews)
+        let encodedReviews = try JSONDocument.encode(request.shown(reviews))
         var json = JSONWriter(capacity: 1024 + encodedReviews.count)
         json.object { json in
-            json.writeFields(of: alert)
+            json.writeFields(of: request.shown(alert))
             json.name("reviews")
             json.json(encodedReviews)
         }
@@ -144,7 +145,7 @@ extension Responder {
         return Reply(.ok, alert.document)
     }
 
-    /// A live stream. It ends when the token expires.
+    /// A live stream. It ends when the token expires or is no longer accepted.
     func alertStream(_ request: Request) throws -> Reply {
         // A browser that reconnects repeats its first query, so the header has the newer position.
         var position: OutboxPosition?
@@ -159,17 +160,29 @@ extension Responder {
         }
         let stream = try backend.alertStream
         let seconds = max(0, request.principal.validUntilSeconds - wallClockMicroseconds() / 1_000_000)
+        let token = try request.token()
         do throws(AlertStreamError) {
             return Reply(
                 stream: try stream.subscribe(
                     after: position, until: .now + .seconds(min(seconds, 1 << 31)),
-                    isRevoked: { [access = backend.access, principal = request.principal] in access.isRevoked(principal)
+                    isRevoked: { [self, principal = request.principal] in
+                        backend.access.isRevoked(principal) || isKeyWithdrawn(of: token)
                     }),
                 contentType: "text/event-stream")
         } catch {
             throw error == .closed
                 ? BackendError.unavailable(reason: "\(error)", retryAfterSeconds: 2)
                 : BackendError.overloaded(reason: "\(error)", retryAfterSeconds: 10)
+        }
+    }
+
+    /// For a token that was valid before.
+    private func isKeyWithdrawn(of token: String) -> Bool {
+        do throws(TokenError) {
+            _ = try verifier.verify(bearer: token)
+            return false
+        } catch {
+            return error != .expired
         }
     }
 }

@@ -21,17 +21,39 @@ extension Responder {
     }
 
     /// Puts a valid token into the cookie.
-    func logIn(_ request: Request) throws(Problem) -> Reply {
+    func logIn(_ request: Request) async throws -> Reply {
         try request.checkOrigin()
         var fields = try DocumentFields(request.body)
-        // A copied token may have line breaks.
-        let token = (fields.string("token") ?? "").filter { !$0.isWhitespace }
+        let token = try await token(in: &fields)
         // Browsers ignore longer cookies.
         let limit = 4096 - ConsoleSession.cookie.utf8.count
         if token.utf8.count > limit { fields.note("token", "must have at most \(limit) bytes to fit into a cookie") }
         try fields.finish()
         let seconds = try verified(token).validUntilSeconds - TokenVerifier.wallClockSeconds()
         return .cookie(token, maxAgeSeconds: max(0, seconds))
+    }
+
+    /// The token of a login: the given one, or the provider's for an authorization code.
+    private func token(in fields: inout DocumentFields) async throws -> String {
+        let tokens: [String]
+        if let provider, let code = fields.optionalString("code") {
+            let (codeVerifier, redirectURI) = (fields.string("code_verifier"), fields.string("redirect_uri"))
+            try fields.finish()
+            tokens = try await provider.redeem(code: code, codeVerifier: codeVerifier!, redirectURI: redirectURI!)
+        } else {
+            // A copied token may have line breaks.
+            tokens = [(fields.string("token") ?? "").filter { !$0.isWhitespace }]
+        }
+        for token in tokens { await provider?.refresh(for: token)?.value }
+        // An access token may be opaque, or for another application. Then the ID token counts.
+        return tokens.dropLast().first { (try? verified($0))?.roles.isEmpty == false } ?? tokens[tokens.count - 1]
+    }
+
+    func consoleSignOn() throws -> Reply {
+        guard let signOn = provider?.signOn else {
+            return Reply(.noContent, completeFields: [.cacheControl: "no-store"], body: ByteBuffer())
+        }
+        return try .json(signOn)
     }
 
     func logOut(_ request: Request) throws(Problem) -> Reply {

@@ -33,6 +33,7 @@ extension Responder {
     // MARK: Lists
 
     func lists(_ request: Request) async throws -> Reply {
+        try request.checkSearch()
         let kind = try request.query.value("kind", ListKind.fault) { ListKind(name: $0) }
         let value = try request.query.text("contains", atMost: ListedValue.maximumLength)
         let consistency = try request.query.consistency()

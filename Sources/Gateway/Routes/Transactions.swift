@@ -90,11 +90,12 @@ extension Responder {
             throw Problem(.notFound, "there is no transaction \(id)")
         }
         var json = JSONWriter(capacity: 768)
-        json.write(view)
+        json.write(request.shown(view))
         return Reply(.ok, json.bytes)
     }
 
     func transactions(_ request: Request) async throws -> Reply {
+        try request.checkSearch()
         let query = request.query
         let decision = try query.value("decision", "must be \"approve\", \"review\" or \"block\"") {
             Decision(name: $0)
@@ -109,7 +110,7 @@ extension Responder {
         var json = JSONWriter(capacity: 64 + page.records.count * 512)
         json.object { json in
             json.name("transactions")
-            json.array(page.records) { $0.write($1) }
+            json.array(page.records) { $0.write(request.shown($1)) }
             json.field("next_cursor", nullable: page.next?.description)
         }
         return Reply(.ok, json.bytes)

@@ -1,0 +1,219 @@
+import API
+import Basics
+import Coordinator
+import HTTPSClient
+package import Logging
+import NIOCore
+import NIOSSL
+package import Security
+import Synchronization
+
+/// Keeps the keys of an OpenID provider up to date in a verifier, and redeems the codes of the console's sign-on.
+public final class IdentityProvider: Sendable {
+    /// From the provider's discovery document.
+    private struct Endpoints: Decodable {
+        let issuer, jwksUri: String
+        let authorizationEndpoint, tokenEndpoint: String?
+    }
+
+    private struct State {
+        var client: HTTPSClient
+        var endpoints: Endpoints?
+        var keySet: [UInt8]?
+        var fault: String?
+        var refresh: Task<Void, Never>?
+        var due = ContinuousClock.now
+        var nextDemand = ContinuousClock.now
+        var signOns = 0
+    }
+
+    /// Anybody can send a token with an unknown key, so such tokens cause at most one refresh in this time.
+    private static let demandPause = Duration.seconds(5)
+    private static let retryPause = Duration.seconds(10)
+    private static let maxDocumentBytes = 1 << 20
+    private static let maxSignOns = 16
+
+    private let settings: ProviderSettings
+    private let verifier: TokenVerifier
+    private let logger: Logger
+    private let state: Mutex<State>
+
+    /// Reads the files that the settings name, and asks nobody.
+    package init(_ settings: ProviderSettings, verifier: TokenVerifier, logger: Logger) throws {
+        self.settings = settings
+        self.verifier = verifier
+        self.logger = logger
+        state = Mutex(State(client: try settings.client()))
+        _ = try settings.console?.secret()
+        if case .file(let path) = settings.keys { try take(Self.keySet(inFile: path), from: path) }
+    }
+
+    /// The last attempt to get the keys has failed.
+    package var hasFault: Bool { state.withLock { $0.fault != nil } }
+
+    /// Starts a refresh if one is due. Call it every few seconds.
+    @discardableResult
+    package func refreshIfDue() -> Task<Void, Never>? {
+        state.withLock { state in
+            if state.refresh == nil, state.due <= .now { state.refresh = Task { await self.refresh() } }
+            return state.refresh
+        }
+    }
+
+    /// The refresh after which a refused token may be valid; nil if there is none to wait for.
+    func refresh(for token: String) -> Task<Void, Never>? {
+        guard verifier.mayLackProviderKey(for: token) else { return nil }
+        state.withLock { state in
+            guard state.refresh == nil, state.nextDemand <= .now else { return }
+            (state.due, state.nextDemand) = (.now, .now + Self.demandPause)
+        }
+        return refreshIfDue()
+    }
+
+    private func refresh() async {
+        var fault: String?
+        do {
+            try await readKeys()
+        } catch {
+            fault = "\(error)"
+        }
+        let pause = fault == nil ? settings.refreshPause : min(settings.refreshPause, Self.retryPause)
+        let earlier = state.withLock { [fault] state in
+            defer { (state.fault, state.refresh, state.due) = (fault, nil, .now + pause) }
+            return state.fault
+        }
+        guard let fault, fault != earlier else { return }
+        logger.warning(
+            "the identity provider's keys cannot be read; the last ones stay", metadata: ["error": "\(fault)"])
+    }
+
+    private func readKeys() async throws {
+        var address: ProviderURL?
+        switch settings.keys {
+        case .file(let path): return try take(Self.keySet(inFile: path), from: path)
+        case .url(let url): address = url
+        case .discovered: break
+        }
+        // The file of its authority may have changed.
+        let client = try settings.client()
+        state.withLock { $0.client = client }
+        if let address { try take(try await get(address), from: "\(address)") }
+        guard address == nil || settings.console != nil else { return }
+        let endpoints = try await discover()
+        guard address == nil else { return }
+        try take(try await get(url(endpoints.jwksUri)), from: endpoints.jwksUri)
+    }
+
+    private func discover() async throws -> Endpoints {
+        let issuer = settings.policy.issuer
+        let address = try url((issuer.hasSuffix("/") ? issuer : issuer + "/") + ".well-known/openid-configuration")
+        guard let endpoints = try? JSONDocument.decode(Endpoints.self, from: try await get(address)) else {
+            throw ProviderFault("\(address) has no issuer and jwks_uri")
+        }
+        guard endpoints.issuer == issuer else {
+            throw ProviderFault("\(address) names another issuer: \(endpoints.issuer.prefix(200))")
+        }
+        state.withLock { $0.endpoints = endpoints }
+        return endpoints
+    }
+
+    /// A provider that uses TLS must use it everywhere.
+    private func url(_ text: String) throws -> ProviderURL {
+        guard let url = ProviderURL(text), url.endpoint.isEncrypted || settings.policy.issuer.hasPrefix("http:") else {
+            throw ProviderFault("the provider names \(text.prefix(200)), which is not an https URL")
+        }
+        return url
+    }
+
+    private static func keySet(inFile path: String) throws -> [UInt8] {
+        guard let bytes = try FileSystem.contents(of: path, count: maxDocumentBytes) else {
+            throw TokenError.key(path: path, reason: "does not exist")
+        }
+        return try TypedText.utf8(of: bytes)
+    }
+
+    /// A set without a usable key counts too: the provider may have withdrawn its keys.
+    private func take(_ keySet: [UInt8], from origin: String) throws {
+        guard state.withLock({ $0.keySet != keySet }) else { return }
+        let keys = try TokenKeys(webKeySet: keySet, origin: origin)
+        verifier.replace(providerKeys: keys)
+        state.withLock { $0.keySet = keySet }
+        logger.log(
+            level: keys.count == 0 ? .warning : .info, "read the identity provider's keys",
+            metadata: ["keys": "\(keys.count)"])
+    }
+
+    private func get(_ url: ProviderURL) async throws -> [UInt8] {
+        let response = try await send(HTTPSRequest("GET", url.target, token: nil), to: url, body: nil)
+        guard response.status == 200 else { throw ProviderFault("\(url) answers with status \(response.status)") }
+        return Array(response.body.readableBytesView)
+    }
+
+    private func send(_ request: HTTPSRequest, to url: ProviderURL, body: ByteBuffer?) async throws -> HTTPSResponse {
+        let client = state.withLock { $0.client }
+        let response = try await client.request(request, to: url.endpoint, body: body, timeout: .seconds(5))
+        guard response.body.readableBytes <= Self.maxDocumentBytes else {
+            throw ProviderFault("\(url) answers with more than \(Self.maxDocumentBytes) bytes")
+        }
+        return response
+    }
+
+    // MARK: Sign-on
+
+    /// Nil if the console has no client, or the provider has not answered yet.
+    var signOn: ConsoleSignOn? {
+        guard let console = settings.console, let text = state.withLock({ $0.endpoints?.authorizationEndpoint }),
+            (try? url(text)) != nil
+        else { return nil }
+        return ConsoleSignOn(authorizationEndpoint: text, clientID: console.clientID, scope: console.scope)
+    }
+
+    /// The access token and the ID token for an authorization code (RFC 6749, section 4.1.3; RFC 7636).
+    func redeem(code: String, codeVerifier: String, redirectURI: String) async throws -> [String] {
+        struct Answer: Decodable { let accessToken, idToken, error: String? }
+        guard let console = settings.console, let text = state.withLock({ $0.endpoints?.tokenEndpoint }) else {
+            throw Problem.unauthorized("this node knows no provider for the console")
+        }
+        let count = state.withLock { state in
+            state.signOns += 1
+            return state.signOns
+        }
+        defer { state.withLock { $0.signOns -= 1 } }
+        guard count <= Self.maxSignOns else {
+            throw Problem(.overloaded, "\(Self.maxSignOns) sign-ons are in work on this node", retryAfterSeconds: 1)
+        }
+        let answer: Answer
+        do {
+            let fields: [String: String?] = [
+                "grant_type": "authorization_code", "code": code, "code_verifier": codeVerifier,
+                "redirect_uri": redirectURI, "client_id": console.clientID, "client_secret": try console.secret(),
+            ]
+            let form = fields.compactMap { name, value in value.map { "\(name)=\(HTTPSRequest.escaped($0))" } }
+            let address = try url(text)
+            let request = HTTPSRequest(
+                "POST", address.target, token: nil, contentType: "application/x-www-form-urlencoded")
+            let response = try await send(request, to: address, body: ByteBuffer(string: form.joined(separator: "&")))
+            answer = try JSONDocument.decode(Answer.self, from: response.body.readableBytesView)
+        } catch {
+            logger.warning("a sign-on has failed", metadata: ["error": "\(error)"])
+            throw BackendError.unavailable(reason: "the identity provider gives no answer", retryAfterSeconds: 2)
+        }
+        let tokens = [answer.accessToken, answer.idToken].compactMap(\.self)
+        guard !tokens.isEmpty else {
+            throw Problem.unauthorized("the identity provider refuses the code: \((answer.error ?? "").shortened)")
+        }
+        return tokens
+    }
+}
+
+private struct ProviderFault: Error, CustomStringConvertible {
+    let description: String
+
+    init(_ description: String) { self.description = description }
+}
+
+extension ProviderSettings {
+    fileprivate func client() throws -> HTTPSClient {
+        try authorityPath.map { try HTTPSClient(authorityPath: $0) } ?? HTTPSClient(.makeClientConfiguration())
+    }
+}

@@ -1,0 +1,63 @@
+import API
+import Coordinator
+import HTTPTypes
+import Ledger
+import Security
+
+/// What a viewer gets instead of personal data. Analysts and higher roles get everything.
+extension Request {
+    private static let mask = "***"
+    private static let personalParameters = ["user_id", "device_id", "ip", "contains"]
+
+    private var seesPersonalData: Bool { principal.may(.analyst) }
+
+    /// A search would show whom the masked results belong to.
+    func checkSearch() throws(Problem) {
+        guard !seesPersonalData, let name = Self.personalParameters.first(where: { query[$0] != nil }) else { return }
+        throw Problem(
+            .forbidden, "a search by \"\(name)\" takes the role \"analyst\"",
+            fields: [.wwwAuthenticate: "Bearer realm=\"redoubt\", error=\"insufficient_scope\""])
+    }
+
+    func shown(_ view: TransactionView) -> TransactionView {
+        guard !seesPersonalData else { return view }
+        // Built from the fields that may be shown, so that a new field is hidden unless it is added here.
+        let whole = view.transaction
+        let transaction = Transaction(
+            userID: Self.mask, amount: whole.amount, merchant: whole.merchant, location: Self.mask,
+            merchantID: whole.merchantID, channel: whole.channel, occurredAtMicroseconds: whole.occurredAtMicroseconds)
+        let decision = ScoredDecision(
+            decision: view.decision.decision, score: view.decision.score, reasons: Self.masked(view.decision.reasons))
+        return TransactionView(
+            id: view.id, transaction: transaction, acceptedAtMicroseconds: view.acceptedAtMicroseconds,
+            logIndex: view.logIndex, decision: decision, scores: view.scores, label: view.label)
+    }
+
+    func shown(_ alert: AlertView) -> AlertView {
+        guard !seesPersonalData else { return alert }
+        return AlertView(
+            position: alert.position, createdAtMicroseconds: alert.createdAtMicroseconds, userKey: 0,
+            standing: alert.standing, transaction: shown(alert.transaction))
+    }
+
+    func shown(_ reviews: [AlertReview]) -> [AlertReview] {
+        guard !seesPersonalData else { return reviews }
+        return reviews.map { review in
+            var review = review
+            if review.note != nil { review.note = Self.mask }
+            return review
+        }
+    }
+
+    /// The text of any reason may name places and habits.
+    private static func masked(_ reasons: [UInt8]) -> [UInt8] {
+        struct Item: Codable {
+            let code: String
+            var text: String
+            let points: Double
+        }
+        var items = (try? JSONDocument.decode([Item].self, from: reasons)) ?? []
+        for place in items.indices { items[place].text = mask }
+        return (try? JSONDocument.encode(items)) ?? []
+    }
+}

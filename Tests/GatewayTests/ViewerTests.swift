@@ -1,0 +1,66 @@
+import API
+import Coordinator
+import Detection
+import Foundation
+import Ledger
+import LedgerStore
+import Security
+import Synchronization
+import Testing
+
+@Suite("A viewer reads without personal data", .serialized)
+struct ViewerTests {
+    private static let personal = ["customer-7", "phone-7", "192.0.2.7", "Berlin", "called her"]
+
+    @Test("Payments and alerts have none of it, and keep the rest")
+    func masks() async throws {
+        let id = AlertRouteTests.id
+        let payment = TransactionView(
+            id: id,
+            transaction: Transaction(
+                userID: "customer-7", amount: try AlertRouteTests.alert().transaction.transaction.amount,
+                merchant: "Bakery", location: "Berlin, DE", deviceID: "phone-7", ip: "192.0.2.7",
+                occurredAtMicroseconds: 1), acceptedAtMicroseconds: 1, logIndex: 1,
+            decision: ScoredDecision(
+                decision: .review, score: 0.5,
+                reasons: Array(#"[{"code":"far_away","text":"\"Berlin\" is new","points":0.125}]"#.utf8)))
+        let alert = AlertView(
+            position: AlertRouteTests.position, createdAtMicroseconds: 1, userKey: 7, standing: .new,
+            transaction: payment)
+        let review = AlertReview(
+            revision: 1, reviewedAt: "2025-11-22T13:45:00Z", author: "ada", action: "note", state: "open",
+            assignee: nil, note: "called her", logIndex: 2)
+        try await TestGateway.run { (gateway: TestGateway) async throws -> Void in
+            gateway.backend.state.withLock {
+                $0.transactions[id] = payment
+                $0.page = Page([payment], next: nil)
+                $0.alerts = Page([alert], next: nil)
+                $0.histories[id] = (alert, [review])
+            }
+            for path in ["/transactions", "/transactions/\(id)", "/alerts", "/alerts/\(id)"] {
+                let text = try await gateway.request("GET", path, token: .roles([.viewer, .ingest])).text
+                #expect(Self.personal.filter { text.contains($0) } == [], "\(path)")
+                for kept in ["Bakery", "42.50", #"[{"code":"far_away","points":0.125,"text":"***"}]"#] {
+                    #expect(text.contains(kept), "\(path)")
+                }
+            }
+            let whole = try await gateway.request("GET", "/alerts/\(id)", token: .roles([.analyst])).text
+            #expect(Self.personal.allSatisfy { whole.contains($0) })
+        }
+    }
+
+    @Test("A search by it is refused")
+    func searches() async throws {
+        try await TestGateway.run { gateway in
+            for target in [
+                "/transactions?user_id=u", "/transactions?device_id=d", "/transactions?ip=192.0.2.7",
+                "/alerts?user%5Fid=u", "/lists?contains=u",
+            ] {
+                let refusal = try await gateway.request("GET", target, token: .roles([.viewer]))
+                #expect(refusal.status == 403, "\(target)")
+                #expect(try await gateway.request("GET", target, token: .roles([.analyst])).status == 200, "\(target)")
+            }
+            #expect(try await gateway.request("GET", "/alerts?merchant=m", token: .roles([.viewer])).status == 200)
+        }
+    }
+}
