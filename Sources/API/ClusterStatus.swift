@@ -155,6 +155,8 @@ public struct NodeDigest: Codable, Equatable, Sendable {
     /// Two nodes have equal digests exactly if they have equal content.
     public var digest: String
     public var transactions: UInt64
+    /// Nil before version 0.2 of the cluster.
+    public var audit: AuditFindings?
 
     public init(node: UInt64, index: UInt64, digest: String, transactions: UInt64) {
         self.node = node

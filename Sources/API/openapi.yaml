@@ -22,6 +22,7 @@ tags:
   - name: access
   - name: webhooks
   - name: pipeline
+  - name: audit
   - name: cluster
   - name: console
   - name: health
@@ -2031,6 +2032,52 @@ paths:
         "422": { $ref: "#/components/responses/Problem" }
         "429": { $ref: "#/components/responses/RetryLater" }
         "503": { $ref: "#/components/responses/RetryLater" }
+  /audit:
+    get:
+      tags: [audit]
+      operationId: getAuditRecords
+      summary: Searches the audit log. Role supervisor.
+      description: >-
+        All parameters that are given must hold. A page may have fewer records than the limit, or none, although more
+        follow: go on until there is no cursor. A read is in the log about a second after its answer.
+      parameters:
+        - { name: from, in: query, description: Inclusive., schema: { type: string, format: date-time } }
+        - { name: to, in: query, description: Exclusive., schema: { type: string, format: date-time } }
+        - { name: subject, in: query, description: The subject of a token., schema: { type: string, maxLength: 256 } }
+        - { name: kind, in: query, schema: { enum: [change, read, login, refusal, gap] } }
+        - { name: user_id, in: query, description: Records that name this customer., schema: { type: string } }
+        - { name: device_id, in: query, description: Records that name this device., schema: { type: string } }
+        - { name: ip, in: query, description: Records that name this address of a customer., schema: { type: string } }
+        - { name: sort, in: query, schema: { enum: [newest, oldest], default: newest } }
+        - { name: format, in: query, schema: { enum: [json, ndjson], default: json } }
+        - $ref: "#/components/parameters/Limit"
+        - { name: cursor, in: query, description: The next_cursor of the previous page., schema: { type: string } }
+        - $ref: "#/components/parameters/Consistency"
+      responses:
+        "200":
+          description: One page.
+          headers:
+            Redoubt-Next-Cursor:
+              description: With format=ndjson, unless this is the last page.
+              schema: { type: string }
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [records, next_cursor]
+                properties:
+                  records:
+                    type: array
+                    items: { $ref: "#/components/schemas/AuditRecord" }
+                  next_cursor: { type: [string, "null"], description: Null on the last page. }
+            application/x-ndjson:
+              schema: { $ref: "#/components/schemas/AuditRecord" }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
   /cluster:
     get:
       tags: [cluster]
@@ -2085,6 +2132,14 @@ paths:
                   index: { type: integer }
                   digest: { type: string, pattern: "^[0-9a-f]+$" }
                   transactions: { type: integer }
+                  audit:
+                    type: object
+                    description: Absent until the cluster's upgrade is finished.
+                    required: [records, head, faults]
+                    properties:
+                      records: { type: integer }
+                      head: { type: string, description: The hash of the last record. }
+                      faults: { type: array, items: { type: string }, description: Missing and altered records. }
         "202":
           description: The digest is not computed yet.
           content:
@@ -3617,6 +3672,24 @@ components:
             next_offset: { type: integer }
         changed: { type: boolean, description: It was not so already. }
         log_index: { type: integer }
+    AuditRecord:
+      type: object
+      required: [number, time, node, kind, count, customers, devices, addresses, hash]
+      properties:
+        number: { type: integer, description: "From 1, without gaps." }
+        time: { type: string, format: date-time }
+        node: { type: integer }
+        kind: { enum: [change, read, login, refusal, gap] }
+        subject: { type: string }
+        client: { type: string, description: The IP address that the request came from. }
+        action: { type: string, description: Method and route. }
+        detail: { type: string }
+        status: { type: integer, description: The status of the answer. }
+        count: { type: integer, description: How many refusals or lost records this one counts. }
+        customers: { type: array, items: { type: string }, description: Keyed hashes. }
+        devices: { type: array, items: { type: string }, description: Keyed hashes. }
+        addresses: { type: array, items: { type: string }, description: Keyed hashes. }
+        hash: { type: string, description: SHA-256 of the previous record's hash and this record. }
     DeadLetter:
       type: object
       required: [position, topic, partition, offset, created_at, reason, detail, content]

@@ -23,7 +23,7 @@ public enum ClusterVersion: UInt8, ByteCodable, CaseIterable, Comparable, Sendab
                 .kafkaEnvelope: 1, .sealedBody: 1,
             ]
         // The state names its version. The log differs in its number alone: 0.1 refuses to open it.
-        case .v0_2: [.log: 3, .state: 3, .schema: 4, .backup: 1]
+        case .v0_2: [.log: 3, .state: 3, .snapshot: 4, .schema: 4, .backup: 1]
         }
     }
 

@@ -17,6 +17,7 @@ package struct Redoubt: AsyncParsableCommand {
             ApprovalsCommand.self,
             SimulateCommand.self, TrainCommand.self, EvaluateCommand.self, LearnCommand.self, BenchCommand.self,
             KafkaCommand.self, BackupCommand.self, RestoreCommand.self, RecoverCommand.self, ConsoleCommand.self,
+            AuditCommand.self,
         ])
 
     package init() {}

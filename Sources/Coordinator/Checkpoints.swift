@@ -176,7 +176,7 @@ package final class FoldDigests: Sendable {
     private static let kept = 16
 
     private struct Content {
-        var digests: [LogIndex: SHA256Digest] = [:]
+        var digests: [LogIndex: (digest: SHA256Digest, audit: AuditChain)] = [:]
         /// Holds a whole state in memory, as the running one does.
         var next: (state: LedgerState, index: LogIndex)?
         var isRunning = false
@@ -204,12 +204,15 @@ package final class FoldDigests: Sendable {
         guard let next else { return false }
         let digest = next.state.digest()
         content.withLock { content in
-            content.digests[next.index] = digest
+            content.digests[next.index] = (digest, next.state.audit)
             if content.digests.count > Self.kept { content.digests[content.digests.keys.min()!] = nil }
         }
         return true
     }
 
     /// Nil: not computed yet, or not at all.
-    package func digest(at index: LogIndex) -> SHA256Digest? { content.withLock { $0.digests[index] } }
+    package func digest(at index: LogIndex) -> SHA256Digest? { content.withLock { $0.digests[index]?.digest } }
+
+    /// The end of the audit log at that index; nil likewise.
+    func audit(at index: LogIndex) -> AuditChain? { content.withLock { $0.digests[index]?.audit } }
 }

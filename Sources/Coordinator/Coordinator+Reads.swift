@@ -105,10 +105,12 @@ extension Coordinator {
             let content = try await store.digest(at: index, deadline: deadline)
             // Every entry that PostgreSQL applies also wakes the fold's thread.
             while true {
-                if let fold = sequencer.digests.digest(at: index) {
-                    return NodeDigest(
+                if let fold = sequencer.digests.digest(at: index), let chain = sequencer.digests.audit(at: index) {
+                    var digest = NodeDigest(
                         node: node.number, index: index.rawValue, digest: content.text(with: fold),
                         transactions: UInt64(content.transactions))
+                    digest.audit = content.audit.map { AuditFindings($0, chain) }
+                    return digest
                 }
                 guard ContinuousClock.now < deadline else { return nil }
                 try await Task.sleep(for: .milliseconds(10))

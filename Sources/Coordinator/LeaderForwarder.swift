@@ -199,6 +199,8 @@ private struct ForwarderQueues: Sendable {
         case repeatable
         /// Batches of streams, which must keep their order, and changes of streams.
         case stream
+        /// Records of the audit log.
+        case audit
         /// Changes of the outbox.
         case outbox
         /// Labels, reviews of alerts, and changes of rules, lists and models.
@@ -213,6 +215,7 @@ private struct ForwarderQueues: Sendable {
                     } else {
                         groups.contains { $0.mayBeKnown || $0.key != nil } ? .repeatable : .new
                     }
+                case .audit: .audit
                 case .stream: .stream
                 case .labels, .reviews, .change: .detection
                 // A revocation must not wait for the look-ups of labels.

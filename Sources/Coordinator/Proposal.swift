@@ -14,6 +14,8 @@ package enum Proposal: Sendable {
     case access(author: String, AccessChange)
     /// Changes of webhooks and deliveries; at least one. A condition goes with a single change of a webhook.
     case outbox(author: String, [OutboxChange], if: Precondition? = nil)
+    /// Records for the audit log. From version 0.2 on.
+    case audit(AuditBatch)
     /// An operator sets the offset at which a stream continues.
     case stream(author: String, StreamChange)
     /// All nodes are to keep to this version. Every member must know it.
@@ -36,7 +38,7 @@ package enum ProposalOutcome: Sendable, Equatable {
     /// One for each change.
     case outbox([OutboxOutcome])
     case stream(StreamChangeOutcome)
-    /// The answer to an upgrade or a verification.
+    /// The answer to an upgrade, a verification or audit records.
     case nothing
 }
 
@@ -71,6 +73,7 @@ extension Proposal {
         // The leader adds the payments' bodies.
         case .labels(let labels): labels.count * 320
         case .reviews(let reviews): reviews.reduce(0) { $0 + 1_280 + ($1.note?.count ?? 0) }
+        case .audit(let batch): batch.byteCount
         case .change(_, let change, _): change.byteCount
         case .access(_, let change): change.byteCount
         case .outbox(_, let changes, _): changes.reduce(256) { $0 + $1.byteCount }
@@ -84,6 +87,7 @@ extension Proposal {
         switch self {
         case .groups(let groups): groups.reduce(0) { $0 + $1.records.count + ($1.stream?.deadLetters.count ?? 0) }
         case .labels(let labels): labels.count
+        case .audit: 0
         case .reviews(let reviews): reviews.count
         case .access: 0
         case .change, .outbox, .stream, .upgrade, .verification: 0
@@ -143,6 +147,7 @@ extension ProposalOutcome {
             guard outcomes.count >= labels.count else { return nil }
             self = .labels(Array(outcomes.dropFirst(labels.count)))
             return .labels(Array(outcomes.prefix(labels.count)))
+        case (.audit, .nothing): return self
         case (.reviews(let reviews), .reviews(let outcomes)): return reviews.count == outcomes.count ? self : nil
         case (.outbox(_, let changes, _), .outbox(let outcomes)): return changes.count == outcomes.count ? self : nil
         case (.access, .access), (.change, .access): return self
@@ -167,6 +172,7 @@ package enum CoordinatorMessage: Sendable {
         case forwardUpgrade
         /// Version 0.1 does not know these.
         case forwardConditionalChange, forwardConditionalOutbox
+        case forwardAudit = 19
         case forwardAccess = 20
         case committedAccess = 23
     }
@@ -214,6 +220,7 @@ extension Proposal {
         switch self {
         case .groups: .forwardGroups
         case .labels: .forwardLabels
+        case .audit: .forwardAudit
         case .reviews: .forwardReviews
         case .access: .forwardAccess
         case .change(_, _, let precondition): precondition == nil ? .forwardChange : .forwardConditionalChange
@@ -228,6 +235,7 @@ extension Proposal {
         switch self {
         case .groups(let groups): writer.writeArray(groups)
         case .labels(let labels): writer.writeArray(labels)
+        case .audit(let batch): batch.encode(into: &writer)
         case .reviews(let reviews): writer.writeArray(reviews)
         case .change(let author, let change, let precondition):
             precondition?.encode(into: &writer)
@@ -256,6 +264,7 @@ extension Proposal {
         switch kind {
         case .forwardGroups: self = .groups(try reader.readArray())
         case .forwardLabels: self = .labels(try reader.readArray())
+        case .forwardAudit: self = .audit(try AuditBatch(from: &reader))
         case .forwardReviews: self = .reviews(try reader.readArray())
         case .forwardChange: self = .change(author: try author(), try RegistryChange(from: &reader))
         case .forwardAccess: self = .access(author: try author(), try AccessChange(from: &reader))

@@ -201,6 +201,7 @@ extension Command {
         switch self {
         case .transactions(_, let groups, _): groups.reduce(0) { $0 + $1.records.count + $1.deadLetters.count }
         case .labels(_, let labels): labels.count
+        case .audit: 1
         case .reviews(_, let reviews): reviews.count
         case .change, .stream, .access(_, _, .close(_, _, _, .some)): 1
         case .access: 0

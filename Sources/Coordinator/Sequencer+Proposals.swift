@@ -80,6 +80,9 @@ extension Sequencer {
             waiting.removeFirst()
             let taken = state.takeOutbox(changes, if: precondition, author: author, nowMicroseconds: now)
             conclude(taken, [(next.reply, .outbox(taken.outcome))], term: term)
+        case .audit(let batch):
+            waiting.removeFirst()
+            conclude(state.takeAudit(batch, nowMicroseconds: now), [(next.reply, .nothing)], term: term)
         case .stream(let author, let change):
             waiting.removeFirst()
             logger.notice(

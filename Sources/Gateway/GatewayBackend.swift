@@ -15,6 +15,7 @@ public protocol GatewayBackend: Sendable {
 
     /// The replicated state.
     var ledger: any LedgerBackend { get }
+    var audit: AuditRecorder { get }
     var access: any AccessBackend { get }
 
     /// Every health check reads this, so it must be cheap.
@@ -113,6 +114,7 @@ public protocol LedgerBackend: Sendable {
     func startVerification() async throws(BackendError) -> LogIndex
     func digest(at index: LogIndex) async throws(BackendError) -> NodeDigest?
     func resume() async throws(BackendError) -> ResumeReceipt
+    func auditRecords(_ query: AuditQuery) async throws(BackendError) -> AuditPage
 
     func alerts(_ query: AlertQuery) async throws(BackendError) -> Page<AlertView, AlertCursor>
     func alert(_ id: TransactionID, consistency: ReadConsistency)

@@ -26,6 +26,8 @@ struct Request: Sendable {
     /// Set before the route's handler runs, except for routes without authentication.
     var principal = Principal(subject: "", roles: [])
     var query = QueryParameters()
+    /// For the handler; nil if the audit log does not record the request.
+    var notes: AuditNotes?
 
     init(_ head: HTTPRequestHead, startNanoseconds: Int64) {
         self.head = head

@@ -35,6 +35,7 @@ final class RequestHandler: ChannelDuplexHandler, RemovableChannelHandler {
     private let responder: Responder
     private let connection: Connection
     private let executor: LoopTaskExecutor
+    private var audit: RequestAudit
     private var context: ChannelHandlerContext?
     private var state = State.idle
     /// Closes the connection if the request is still incomplete, or if the client does not close its side.
@@ -52,6 +53,7 @@ final class RequestHandler: ChannelDuplexHandler, RemovableChannelHandler {
         self.responder = responder
         self.connection = connection
         executor = LoopTaskExecutor(connection.channel.eventLoop)
+        audit = RequestAudit(responder, client: connection.channel.remoteAddress?.ipAddress)
     }
 
     func handlerAdded(context: ChannelHandlerContext) { self.context = context }
@@ -176,6 +178,7 @@ final class RequestHandler: ChannelDuplexHandler, RemovableChannelHandler {
             }
             return refuse(request, error, context)
         }
+        audit.admitted(request)
         connection.noteUse(isBusy: request.route?.access.needsToken == true)
         state = .reading(request)
         guard request.expectsContinue else { return }
@@ -197,6 +200,7 @@ final class RequestHandler: ChannelDuplexHandler, RemovableChannelHandler {
     /// otherwise find its connection reset, and no reply.
     private func refuse(_ request: Request, _ problem: Problem, _ context: ChannelHandlerContext) {
         let reply = problem.reply
+        audit.refused(request, problem)
         let isKeptAlive = goesOn(after: request) && connection.refusal == nil && !request.expectsContinue
         state = .discarding(isKeptAlive: isKeptAlive)
         write(reply, to: request.head, isKeptAlive: isKeptAlive, context)
@@ -211,8 +215,8 @@ final class RequestHandler: ChannelDuplexHandler, RemovableChannelHandler {
         state = .responding
         let handler = NIOLoopBound(self, eventLoop: context!.eventLoop)
         connection.begin(
-            Task(executorPreference: executor) { [responder] in
-                let reply = await responder.respond(to: request)
+            Task(executorPreference: executor) { [audit] in
+                let reply = await audit.respond(to: request)
                 handler.value.finish(reply, to: request)
             })
     }

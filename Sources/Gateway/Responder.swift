@@ -200,6 +200,7 @@ final class Responder: Sendable {
 
     /// Logs an operator's change before it is attempted.
     func note(_ change: some CustomStringConvertible, _ request: Request) {
+        request.notes?.describe(change)
         logger.notice(
             "administration", metadata: ["subject": "\(request.subject)", "change": "\(change)"])
     }

@@ -59,6 +59,10 @@ final class Route: Sendable {
     /// Nil if a body is ignored.
     let body: Body?
     let handler: Handler
+    /// What the audit log calls its requests; nil if it does not record them.
+    let auditKind: AuditRecord.Kind?
+    /// Those in the path, without their braces.
+    let parameterNames: [String]
 
     private init(
         _ method: HTTPMethod, _ path: String, _ access: Access, query: Set<String> = [], body: Body? = nil,
@@ -70,6 +74,10 @@ final class Route: Sendable {
         self.query = query
         self.body = body
         self.handler = handler
+        auditKind = Self.auditKind(method, path, access)
+        parameterNames = path.split(separator: "/").filter { $0.hasPrefix("{") }.map {
+            String($0.dropFirst().dropLast())
+        }
     }
 
     static let all: [Route] = [
@@ -210,6 +218,13 @@ final class Route: Sendable {
         Route(.POST, "/pipeline/resume", .operator) { try $0.pausePipeline(false, $1) },
         Route(.POST, "/pipeline/reset", .operator, body: .json(4096)) { try await $0.resetStream($1) },
         Route(.GET, "/pipeline/dead-letters", .operator, query: ["after", "limit"]) { try await $0.deadLetters($1) },
+
+        Route(
+            .GET, "/audit", .supervisor,
+            query: page.union(["subject", "kind", "device_id", "ip", "sort", "format"])
+        ) {
+            try await $0.auditRecords($1)
+        },
 
         Route(.GET, "/cluster", .viewer) { r, _ in try .json(r.backend.status) },
         Route(.POST, "/cluster/verify", .operator) { r, _ in try await r.postVerify() },

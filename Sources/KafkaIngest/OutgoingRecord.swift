@@ -3,7 +3,7 @@ public import Ledger
 public import Logging
 public import Security
 
-/// The records that alerts and dead letters become. docs/kafka.md lists the headers.
+/// The records that alerts, dead letters and the audit log become. docs/kafka.md lists the headers.
 public enum OutgoingRecord {
     public enum Header {
         /// The same for all copies of an alert.
@@ -24,6 +24,12 @@ public enum OutgoingRecord {
         KafkaRecord(
             topic: topic, key: Array(String(userKey, radix: 16).utf8), value: json,
             headers: [KafkaHeader(Header.alertID, id), KafkaHeader(Header.position, "\(position)")])
+    }
+
+    /// `json` is the record as `GET /audit` shows it. All have one key, so that they stay in order.
+    public static func audit(position: OutboxPosition, json: [UInt8], topic: String) -> KafkaRecord {
+        KafkaRecord(
+            topic: topic, key: Array("audit".utf8), value: json, headers: [KafkaHeader(Header.position, "\(position)")])
     }
 
     /// The value stays encrypted, as in the ledger.

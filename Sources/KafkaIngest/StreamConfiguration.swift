@@ -22,6 +22,8 @@ public struct StreamConfiguration: Sendable, Equatable {
     public var alertsTopic: String?
     /// Gets the records that are not payments; nil: only the ledger keeps them.
     public var deadLetterTopic: String?
+    /// Gets the audit log; nil: only the ledger keeps it.
+    public var auditTopic: String?
     public var whenUnavailable = WhenUnavailable.refuse
     public var start = StreamStart.earliest
     public var compression = KafkaProducerConfiguration.Compression.lz4
@@ -68,7 +70,9 @@ public struct StreamConfiguration: Sendable, Equatable {
     public func validate() throws(KafkaError) {
         _ = try producer.properties()
         _ = try consumer(memberID: "node-1").properties()
-        for (name, field) in [(alertsTopic, "alertsTopic"), (deadLetterTopic, "deadLetterTopic")] {
+        for (name, field) in [
+            (alertsTopic, "alertsTopic"), (deadLetterTopic, "deadLetterTopic"), (auditTopic, "auditTopic"),
+        ] {
             guard let name else { continue }
             guard KafkaTopicName.isValid(name) else {
                 throw .invalid(field, "\"\(name)\" is not a topic's name: 1 to 249 letters, digits, dots, _ and -")

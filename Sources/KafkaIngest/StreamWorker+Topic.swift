@@ -59,7 +59,8 @@ extension StreamWorker {
 
     /// Runs until it is cancelled. A deleted topic has no partitions that could stop, so this raises its alarm.
     func watchTopics() async {
-        let outgoing = [configuration.alertsTopic, configuration.deadLetterTopic].compactMap(\.self)
+        let outgoing = [configuration.alertsTopic, configuration.deadLetterTopic, configuration.auditTopic].compactMap(
+            \.self)
         var unknownSince: ContinuousClock.Instant?
         while !Task.isCancelled {
             try? await storeStart()

@@ -96,6 +96,8 @@ public enum Command: Sendable, Equatable {
     case access(timeMicroseconds: Int64, author: String, AccessChange)
     /// An operator sets where a stream goes on. `author` likewise.
     case stream(timeMicroseconds: Int64, author: String, StreamChange)
+    /// Records of the audit log. From version 0.2 on.
+    case audit(timeMicroseconds: Int64, AuditBlock)
     /// From the next entry on, all nodes keep to this version. `author` likewise.
     case upgrade(timeMicroseconds: Int64, author: String, to: ClusterVersion)
 
@@ -106,6 +108,7 @@ public enum Command: Sendable, Equatable {
 
     public var timeMicroseconds: Int64 {
         switch self {
+        case .audit(let time, _): time
         case .access(let time, _, _): time
         case .transactions(let time, _, _), .verify(let time, _), .labels(let time, _), .change(let time, _, _),
             .reviews(let time, _), .outbox(let time, _, _), .stream(let time, _, _), .upgrade(let time, _, _):
@@ -135,6 +138,7 @@ extension Command {
         case upgrade = 10
         /// As `observedTransactions`, with scores although no model judged: the rules' points competed for the budget.
         case chosenTransactions = 11
+        case audit = 12
         case access = 13
     }
 
@@ -179,6 +183,9 @@ extension Command {
             begin(.outbox)
             writer.writeString(author)
             writer.writeArray(changes)
+        case .audit(_, let block):
+            begin(.audit)
+            block.encode(into: &writer)
         case .access(_, let author, let change):
             begin(.access)
             writer.writeString(author)
@@ -237,6 +244,7 @@ extension Command {
         case .change:
             let author = try reader.readString(where: Self.isValid(author:))
             self = .change(timeMicroseconds: time, author: author, try RegistryChange(from: &reader))
+        case .audit: self = .audit(timeMicroseconds: time, try AuditBlock(from: &reader))
         case .reviews: self = .reviews(timeMicroseconds: time, try reader.readArray())
         case .outbox:
             let author = try reader.readString(where: Self.isValid(author:))
@@ -274,6 +282,7 @@ extension Command {
             }
         case .labels(_, let labels):
             labels.reduce(64) { $0 + LedgerLabel.minimumByteCount + 96 + $1.body.count }
+        case .audit(_, let block): block.links.count + 64
         case .change(_, _, let change): change.byteCount + 512
         case .access(_, _, let change): change.byteCount
         case .stream, .upgrade: 1_024

@@ -54,6 +54,7 @@ extension LedgerState {
             streams.encodeLastRecords(into: &writer)
             revocations.encode(into: &writer)
             approvals.encode(into: &writer)
+            audit.encode(into: &writer)
         }
         return writer.bytes
     }
@@ -118,6 +119,7 @@ extension LedgerState {
             try streams.decodeLastRecords(from: &reader)
             revocations = try Revocations(from: &reader)
             approvals = try Approvals(from: &reader)
+            audit = try AuditChain(from: &reader)
         }
         try reader.expectEnd()
     }

@@ -48,6 +48,8 @@ public struct LedgerState: Sendable {
     public internal(set) var activity: Activity?
     /// How far each stream has been taken, a leader's proposals included.
     public internal(set) var streams = StreamOffsets()
+    /// The end of the audit log, a leader's proposals included.
+    public internal(set) var audit = AuditChain()
     /// Of the registry, without what is pending.
     public internal(set) var changes = SettledChanges()
     /// What leaves the cluster, and how far it has come, a leader's proposals included.
@@ -170,6 +172,8 @@ public struct LedgerState: Sendable {
             }
             dropUnused()
             changes.note(registry.revision, at: index)
+        case .audit(_, let block):
+            guard audit.append(block) else { throw .impossibleChange(index: index) }
         case .access(_, let author, let change):
             guard fold(change, author: author, time, at: index) else { throw .impossibleChange(index: index) }
         case .outbox(_, let author, let changes):
@@ -271,6 +275,7 @@ public struct LedgerState: Sendable {
         reports = undo.previousReports
         budgets = undo.previousBudgets
         if let change = undo.activity { activity?.undo(change) }
+        if let audit = undo.audit { self.audit = audit }
         if let registry = undo.registry { self.registry = registry }
         if let revocations = undo.revocations { self.revocations = revocations }
         if let approvals = undo.approvals { self.approvals = approvals }
@@ -303,6 +308,7 @@ public struct LedgerUndo: Sendable {
     var streams: [StreamOffsets.Undo] = []
     var activity: Activity.Undo?
     /// What they were before, if they were changed.
+    var audit: AuditChain?
     var outbox: Outbox?
     var revocations: Revocations?
     var approvals: Approvals?

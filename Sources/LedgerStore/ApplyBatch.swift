@@ -45,6 +45,7 @@ struct ApplyBatch {
     private(set) var labels = 0
     private(set) var changes = 0
     private(set) var deadLetters = 0
+    private var auditBlocks = 0
     private(set) var alerts = 0
     private(set) var reviews = 0
     /// Entries that move streams.
@@ -97,6 +98,7 @@ struct ApplyBatch {
             deadLetters += groups.reduce(0) { $0 + $1.deadLetters.count }
             if groups.contains(where: { $0.source != nil }) { streamMoves += 1 }
         case .labels(_, let labels): self.labels += labels.count
+        case .audit: auditBlocks += 1
         case .change, .upgrade, .access(_, _, .close(_, _, _, .some)): changes += 1
         case .access: break
         case .stream: streamMoves += 1
@@ -144,6 +146,7 @@ extension ApplyBatch {
         }
         try upsertKeys(connection)
         if labels > 0 { try insertLabels(connection) }
+        if auditBlocks > 0 { try insertAuditBlocks(connection) }
         if changes > 0 { try insertChanges(isFirst: position.transactions + inserted == 0, connection) }
         if alerts > 0 { try insertAlerts(way, connection) }
         if reviews > 0 { try writeReviews(andSearch: hasSearch, connection) }

@@ -1,5 +1,6 @@
 import Basics
 import Dispatch
+package import Ledger
 import Logging
 import Postgres
 public import Raft
@@ -16,6 +17,8 @@ public struct ContentDigest: Equatable, Sendable {
     /// SHA-256 over all rows of all tables (`LedgerTable`), each in its order, in PostgreSQL's binary COPY format; 64
     /// hexadecimal digits.
     public let sha256: String
+    /// Of a verification, if the schema has an audit log.
+    package let audit: AuditCheck?
 
     /// The digest of a whole node, with that of its replicated state at the same entry.
     public func text(with state: SHA256Digest) -> String { "\(sha256)-\(state)" }
@@ -24,12 +27,14 @@ public struct ContentDigest: Equatable, Sendable {
 extension ContentDigest {
     /// Reads all tables, in a transaction that sees them at `index`, and ends it.
     init(
-        _ connection: PostgresConnection, at index: LogIndex, verifyID: UInt64 = 0, pace: Pace = .unlimited
+        _ connection: PostgresConnection, at index: LogIndex, verifyID: UInt64 = 0, pace: Pace = .unlimited,
+        checksAudit: Bool = false
     ) throws(PostgresError) {
         let hash = SHA256Stream()
         var rows: [LedgerTable: Int] = [:]
         var unpaidBytes = 0
-        for table in LedgerTable.allCases {
+        let tables = LedgerTable.all(inSchema: try LedgerSchema.foundVersion(connection))
+        for table in tables {
             rows[table] = try connection.copyOut(
                 """
                 COPY (SELECT \(table.columnList) FROM \(table.rawValue) ORDER BY \(table.order)) \
@@ -41,10 +46,11 @@ extension ContentDigest {
                 if unpaidBytes >= 64 << 10 { pace.spend(exchange(&unpaidBytes, with: 0)) }
             }
         }
+        let audit = checksAudit && tables.contains(.auditLog) ? try connection.checkAuditLog() : nil
         try connection.rollBack()
         self.init(
             index: index, verifyID: verifyID, transactions: rows[.transactions]!,
-            idempotencyKeys: rows[.idempotencyKeys]!, sha256: hash.finish().description)
+            idempotencyKeys: rows[.idempotencyKeys]!, sha256: hash.finish().description, audit: audit)
     }
 }
 
@@ -129,7 +135,8 @@ final class DigestWorker: Sendable {
         guard let next else { return }
         defer { state.withLock { $0.running = nil } }
         do throws(PostgresError) {
-            finish(next.index, .success(try ContentDigest(next.connection, at: next.index, verifyID: next.verifyID)))
+            let digest = try ContentDigest(next.connection, at: next.index, verifyID: next.verifyID, checksAudit: true)
+            finish(next.index, .success(digest))
         } catch {
             fail(next.index, error.description)
         }

@@ -279,6 +279,18 @@ package enum LedgerSchema {
                     ON alert_search (merchant_id_key, created_at, log_index, position);
                 CREATE INDEX alert_search_user_key ON alert_search (user_key, created_at, log_index, position);
 
+                -- The audit records of each entry: see `AuditBlock`.
+                CREATE TABLE audit_log (
+                    log_index bigint PRIMARY KEY,
+                    -- The earliest and the latest time of a record.
+                    first_at timestamptz NOT NULL,
+                    last_at timestamptz NOT NULL,
+                    records bytea NOT NULL
+                );
+                ALTER TABLE audit_log ALTER COLUMN records SET STORAGE EXTERNAL;
+                CREATE INDEX audit_log_first_at ON audit_log (first_at);
+                CREATE INDEX audit_log_last_at ON audit_log (last_at);
+
                 CREATE TABLE background_steps (
                     name text COLLATE "C" PRIMARY KEY,
                     -- The last entry applied before the step began. What later entries bring is complete.
@@ -352,7 +364,7 @@ package enum LedgerSchema {
         return found
     }
 
-    private static func foundVersion(_ connection: PostgresConnection) throws(PostgresError) -> Int {
+    static func foundVersion(_ connection: PostgresConnection) throws(PostgresError) -> Int {
         Int(try connection.query("SELECT coalesce(max(version), 0) FROM schema_migrations").int4(0, 0))
     }
 

@@ -9,7 +9,7 @@ public import Raft
 /// One file. Numbers are little-endian:
 ///
 ///     0  magic, "RDBTSNAP"
-///     8  version, 3, 4 bytes
+///     8  version, 4 bytes: 3 with schema 3, 4 with schema 4
 ///    12  blocks
 ///
 /// A block:
@@ -32,6 +32,7 @@ public import Raft
 ///     8  dead letters, likewise
 ///     9  alerts, likewise
 ///    10  reviews of alerts, likewise
+///    13  the audit log, likewise; from version 4 on
 ///    11  row counts: one block; rows of each table in the order above, 8 bytes each
 ///    12  end: one block; SHA-256 of all bytes of the file before this block, 32 bytes; nothing follows
 public struct LedgerSnapshot: Equatable, Sendable {
@@ -77,7 +78,7 @@ public struct LedgerSnapshot: Equatable, Sendable {
         guard checkpoint.clusterID == header.clusterID, checkpoint.index == header.index,
             checkpoint.term == header.term, checkpoint.membership == header.membership
         else { throw FileError.damaged(path: path, reason: "its checkpoint is another than its header says") }
-        for table in LedgerTable.allCases { try read(table.section) { _ in } }
+        for table in reader.tables { try read(table.section) { _ in } }
         let rows = try reader.finish()
         return LedgerSnapshot(header: header, checkpoint: checkpoint, rows: rows, byteCount: reader.offset)
     }
@@ -157,7 +158,6 @@ public struct LedgerSnapshotHeader: Equatable, Sendable {
         guard clusterID == expected else {
             throw FileError.otherCluster(path: path, found: clusterID, expected: expected)
         }
-        // The tables in a snapshot are the same in all these versions.
         guard LedgerSchema.firstVersion...LedgerSchema.latestVersion ~= schemaVersion else {
             throw LedgerSnapshotError.otherSchema(
                 path: path, found: schemaVersion, expected: LedgerSchema.latestVersion)

@@ -13,6 +13,10 @@ enum LedgerTable: String, CaseIterable {
     case deadLetters = "dead_letters"
     case alerts
     case alertReviews = "alert_reviews"
+    case auditLog = "audit_log"
+
+    /// The tables that this version of the schema has.
+    static func all(inSchema version: Int) -> [LedgerTable] { allCases.filter { $0 != .auditLog || version >= 4 } }
 
     var columnList: String {
         switch self {
@@ -32,6 +36,7 @@ enum LedgerTable: String, CaseIterable {
             "id, log_index, position, user_key, decision, score, created_at, state, assignee, revision, last_review"
         case .alertReviews:
             "log_index, position, transaction_id, revision, reviewed_at, author, action, state, assignee, number, note"
+        case .auditLog: "log_index, first_at, last_at, records"
         }
     }
 
@@ -41,7 +46,7 @@ enum LedgerTable: String, CaseIterable {
         case .transactions: "id"
         case .idempotencyKeys: "key"
         case .labels: "log_index, position"
-        case .detectionChanges: "log_index"
+        case .detectionChanges, .auditLog: "log_index"
         case .streamOffsets: "topic, partition"
         case .deadLetters, .alerts, .alertReviews: "log_index, position"
         }

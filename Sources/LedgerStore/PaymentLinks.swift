@@ -4,7 +4,7 @@ import Glibc
 import Ledger
 import Postgres
 import Raft
-import Security
+package import Security
 
 /// Blind keys of what a payment can share with others: user, merchant id, merchant's name, device, address, in this
 /// order. Zero: the payment has none; in a search: any will do.
@@ -12,7 +12,7 @@ typealias LinkKeys = SIMD8<UInt64>
 
 extension BlindIndex {
     /// Equal for all spellings of an address, and for an IPv4 address in IPv6's form.
-    func address(_ text: String) -> UInt64 {
+    package func address(_ text: String) -> UInt64 {
         guard let address = in6_addr(text) else { return index(text, in: .address) }
         return withUnsafeBytes(of: address) { index($0, in: .address) }
     }

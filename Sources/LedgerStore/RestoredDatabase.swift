@@ -50,8 +50,8 @@ package struct RestoredDatabase: Sendable {
         try checkIsFree(orOwn: true)
         let connection = try connect()
         try connection.execute("SET lock_timeout = '2s'; SELECT pg_advisory_lock(\(ApplySession.advisoryLock))")
-        _ = try LedgerSchema.emptyDerivedTables(connection)
-        try connection.execute("TRUNCATE \(LedgerTable.allCases.map(\.rawValue).joined(separator: ", "))")
+        let tables = LedgerTable.all(inSchema: try LedgerSchema.emptyDerivedTables(connection))
+        try connection.execute("TRUNCATE \(tables.map(\.rawValue).joined(separator: ", "))")
     }
 
     private func connect() throws -> PostgresConnection {

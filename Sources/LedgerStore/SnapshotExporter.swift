@@ -172,9 +172,10 @@ final class SnapshotExporter: Sendable {
     private func connect(_ interrupter: PostgresInterrupter) throws -> PostgresConnection {
         let connection = try PostgresConnection(configuration, interrupter: interrupter)
         try connection.begin(.readOnlySnapshot)
-        // Before the snapshot is taken: an installation's TRUNCATE would empty the tables under it.
-        try connection.execute(
-            "LOCK TABLE ledger, \(LedgerTable.allCases.map(\.rawValue).joined(separator: ", ")) IN ACCESS SHARE MODE")
+        // Before the snapshot is taken: an installation's TRUNCATE would empty the tables under it. It begins with
+        // those that every schema has.
+        let tables = LedgerTable.all(inSchema: LedgerSchema.firstVersion).map(\.rawValue).joined(separator: ", ")
+        try connection.execute("LOCK TABLE ledger, \(tables) IN ACCESS SHARE MODE")
         return connection
     }
 
@@ -183,20 +184,22 @@ final class SnapshotExporter: Sendable {
         _ interrupter: PostgresInterrupter, output: @escaping ([UInt8]) throws -> Void
     ) throws -> LedgerSnapshot {
         let (header, recorded) = try header(path, checkpoint, id, connection)
-        let writer = try SnapshotWriter(output: output)
+        let version = ClusterVersion.allCases.first { $0.version(of: .schema) == header.schemaVersion } ?? .latest
+        let tables = LedgerTable.all(inSchema: header.schemaVersion)
+        let writer = try SnapshotWriter(version: version, output: output)
         try writer.append(header.encode(), to: .header)
         try checkpoint.forEachPiece { piece in
             if let reason = state.withLock({ $0.stopReason }) { throw reason }
             try writer.append(piece, to: .checkpoint)
         }
         var counts: [LedgerTable: Int] = [:]
-        for table in LedgerTable.allCases { counts[table] = try copy(table, connection, to: writer, interrupter) }
+        for table in tables { counts[table] = try copy(table, connection, to: writer, interrupter) }
         // What is wrong here must not spread.
         guard counts[.transactions] == recorded else {
             throw LedgerSnapshotError.rowsMiscounted(counted: counts[.transactions]!, recorded: recorded)
         }
-        var rowCounts = ByteWriter(reservingCapacity: 8 * LedgerTable.allCases.count)
-        for table in LedgerTable.allCases { rowCounts.write(UInt64(counts[table]!)) }
+        var rowCounts = ByteWriter(reservingCapacity: 8 * tables.count)
+        for table in tables { rowCounts.write(UInt64(counts[table]!)) }
         try writer.append(rowCounts.bytes, to: .rowCounts)
         try writer.finish()
         logger.info(

@@ -3,8 +3,8 @@ internal import CChecksum
 import Glibc
 import Security
 
-/// What a block of a snapshot file is part of; `LedgerSnapshot` has the layout. The sections follow each other in this
-/// order, and none is missing.
+/// What a block of a snapshot file is part of; `LedgerSnapshot` has the layout. No section of the file's format
+/// is missing.
 enum SnapshotSection: UInt8 {
     /// One block.
     case header = 1
@@ -15,20 +15,21 @@ enum SnapshotSection: UInt8 {
     case rowCounts
     /// One block: the digest.
     case end
+    /// From format 4 on, after the other tables.
+    case auditLog
 
-    /// Whether a block of `self` may come after one of `previous`.
-    func mayFollow(_ previous: SnapshotSection?) -> Bool {
+    /// Whether a block of `self` may come after one of `previous`, in a file with these tables.
+    func mayFollow(_ previous: SnapshotSection?, tables: [LedgerTable]) -> Bool {
         guard let previous else { return self == .header }
-        if rawValue == previous.rawValue + 1 { return true }
-        switch self {
-        case .header, .rowCounts, .end: return false
-        default: return self == previous
-        }
+        if self == previous { return self != .header && self != .rowCounts && self != .end }
+        let order: [SnapshotSection] = [.header, .checkpoint] + tables.map(\.section) + [.rowCounts, .end]
+        return zip(order, order.dropFirst()).contains { $0 == previous && $1 == self }
     }
 }
 
 extension LedgerTable {
     var section: SnapshotSection {
+        if self == .auditLog { return .auditLog }
         let position = UInt8(Self.allCases.firstIndex(of: self)!)
         return SnapshotSection(rawValue: SnapshotSection.transactions.rawValue + position)!
     }
@@ -36,7 +37,6 @@ extension LedgerTable {
 
 private enum Format {
     static let magic = Array("RDBTSNAP".utf8)
-    static let version: UInt32 = 3
     /// Magic and version.
     static let prefixBytes = 12
     /// Length, section, checksum.
@@ -61,13 +61,14 @@ final class SnapshotWriter {
 
     private(set) var byteCount = 0
 
-    init(output: @escaping ([UInt8]) throws -> Void) throws {
+    /// - Parameter version: of the cluster, whose schema the tables have.
+    init(version: ClusterVersion, output: @escaping ([UInt8]) throws -> Void) throws {
         self.output = output
         block = []
         block.reserveCapacity(Format.headBytes + Format.contentLimit)
         var prefix = ByteWriter(reservingCapacity: Format.prefixBytes)
         prefix.append(Format.magic)
-        prefix.write(Format.version)
+        prefix.write(UInt32(version.version(of: .snapshot)))
         digest.update(prefix.bytes)
         try write(prefix.bytes)
         beginBlock()
@@ -136,6 +137,8 @@ final class SnapshotReader {
     /// The block read last has been given out.
     private var isTaken = true
     private(set) var offset = 0
+    /// Those that the file's format has.
+    private(set) var tables: [LedgerTable] = []
 
     /// Reads the prefix.
     init(path: String) throws(FileError) {
@@ -149,9 +152,11 @@ final class SnapshotReader {
             throw damage(at: 0, "no snapshot begins like this")
         }
         let version = number(at: Format.magic.count)
-        guard version == Format.version else {
-            throw .unknownVersion(path: path, found: version, known: Format.version)
+        guard let writer = ClusterVersion.allCases.first(where: { $0.version(of: .snapshot) == version }) else {
+            let known = UInt32(ClusterVersion.latest.version(of: .snapshot))
+            throw .unknownVersion(path: path, found: version, known: known)
         }
+        tables = LedgerTable.all(inSchema: writer.version(of: .schema))
         digest.update(UnsafeRawBufferPointer(rebasing: UnsafeRawBufferPointer(buffer).prefix(offset)))
     }
 
@@ -187,11 +192,11 @@ final class SnapshotReader {
     /// rows of each table.
     func finish() throws(FileError) -> [LedgerTable: Int] {
         let counts = try only(of: .rowCounts)
-        guard counts.count == 8 * LedgerTable.allCases.count else {
+        guard counts.count == 8 * tables.count else {
             throw damage(at: offset, "\(counts.count) bytes of row counts")
         }
         var rows: [LedgerTable: Int] = [:]
-        for (position, table) in LedgerTable.allCases.enumerated() {
+        for (position, table) in tables.enumerated() {
             let count = UInt64(littleEndian: counts.loadUnaligned(fromByteOffset: 8 * position, as: UInt64.self))
             guard let count = Int(exactly: count) else { throw damage(at: offset, "impossible row counts") }
             rows[table] = count
@@ -223,7 +228,7 @@ final class SnapshotReader {
         guard number(at: 8) == Format.checksum(block) else {
             throw damage(at: start, "a block's checksum does not fit")
         }
-        guard let next = SnapshotSection(rawValue: buffer[4]), next.mayFollow(section) else {
+        guard let next = SnapshotSection(rawValue: buffer[4]), next.mayFollow(section, tables: tables) else {
             throw damage(at: start, "a block that does not belong here")
         }
         section = next

@@ -195,8 +195,9 @@ final class SnapshotInstaller {
         guard try reader.header() == snapshot.header else { throw changed("it is another than was checked") }
         while try reader.next(of: .checkpoint) != nil { try stopIfAsked() }
         let schema = try LedgerSchema.emptyDerivedTables(connection)
-        for table in LedgerTable.allCases {
+        func replace(_ table: LedgerTable) throws {
             try connection.execute("TRUNCATE \(table.rawValue)")
+            guard reader.tables.contains(table) else { return }
             let taken = try connection.copyIn(
                 // Nobody can have a snapshot from before that may still look: the table is locked.
                 "COPY \(table.rawValue) (\(table.columnList)) FROM STDIN (FORMAT binary, FREEZE)"
@@ -211,9 +212,14 @@ final class SnapshotInstaller {
                 throw changed("the database took \(taken) of \(expected ?? 0) rows of \(table.rawValue)")
             }
         }
-        _ = try reader.finish()
+        let first = LedgerTable.all(inSchema: LedgerSchema.firstVersion)
+        for table in first { try replace(table) }
         try writeLedgerRow(snapshot, connection)
-        return try LedgerSchema.raise(connection, from: schema, to: snapshot.header.schemaVersion)
+        let reached = try LedgerSchema.raise(connection, from: schema, to: snapshot.header.schemaVersion)
+        // These may not have existed before.
+        for table in LedgerTable.all(inSchema: reached).dropFirst(first.count) { try replace(table) }
+        _ = try reader.finish()
+        return reached
     }
 
     private func writeLedgerRow(

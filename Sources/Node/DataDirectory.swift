@@ -15,6 +15,8 @@ package struct DataDirectory: Sendable {
     /// The known lives of all nodes.
     var register: String { path + "/register" }
     var history: String { path + "/history.jsonl" }
+    /// Audit records that were not committed when the node stopped.
+    var audit: String { path + "/audit" }
     /// The newest committed members, which the node asks at the next start.
     private var members: MembersFile { MembersFile(path: path + "/members") }
     private var maintenance: String { path + "/maintenance" }

@@ -17,6 +17,7 @@ struct NodeBackend: GatewayBackend {
     private static let heirLagEntries: UInt64 = 50
 
     let coordinator: Coordinator
+    let audit: AuditRecorder
     let replica: Replica
     let store: LedgerStore
     let configuration: NodeConfiguration

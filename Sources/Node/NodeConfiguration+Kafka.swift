@@ -22,6 +22,7 @@ extension NodeConfiguration {
         }
         configuration.alertsTopic = try section.optionalString("alerts_topic")
         configuration.deadLetterTopic = try section.optionalString("dead_letter_topic")
+        configuration.auditTopic = try section.optionalString("audit_topic")
         configuration.whenUnavailable = try section.choice("when_unavailable") ?? configuration.whenUnavailable
         configuration.start = try section.choice("start") ?? configuration.start
         configuration.compression = try section.choice("compression") ?? configuration.compression
@@ -105,7 +106,7 @@ extension NodeConfiguration {
             "deadLetterTopic": "dead_letter_topic", "security.tls.authorityFile": "tls.authority",
             "security.tls.certificateFile": "tls.certificate", "security.tls.keyFile": "tls.private_key",
             "security.login.userName": "login.user", "security.login.password": "login.password_file",
-            "security.login.mechanism": "login.mechanism",
+            "security.login.mechanism": "login.mechanism", "auditTopic": "audit_topic",
         ]
         if let name = names[field] { return name }
         for (own, name) in [("extraProperties.", "properties."), ("secretProperties.", "secret_property_files.")]

@@ -84,6 +84,8 @@ public struct NodeConfiguration: Sendable {
     /// Nil without Kafka. Then payments come only from clients.
     public var kafka: StreamConfiguration?
     public var deliveries: Deliveries
+    /// Whether the audit log gets the looks at personal data at this node. It always gets changes and logins.
+    public var auditsReads: Bool
     public var learning: Learning
     /// Nil: the node makes no backups.
     package var backup: BackupSettings?
@@ -134,6 +136,7 @@ public struct NodeConfiguration: Sendable {
         limits = try root.optionalSection("limits", Limits.init) ?? Limits()
         kafka = try root.optionalSection("kafka", Self.kafka)
         deliveries = try root.optionalSection("deliveries", Deliveries.init) ?? Deliveries()
+        auditsReads = try root.optionalSection("audit") { try $0.optionalBoolean("reads") } != false
         learning = try root.optionalSection("learning", Learning.init) ?? Learning()
         backup = try root.optionalSection("backup") { try BackupSettings(&$0) }
         logLevel = try root.choice("log_level") ?? .info

@@ -25,6 +25,7 @@ final class NodeDeliveries: Service {
     private let publisher: StreamPublisher?
     private let topicChannel: AlertTopicChannel?
     private let forwarder: DeadLetterForwarder?
+    private let auditForwarder: AuditForwarder?
     private let logger: Logger
 
     init(
@@ -39,13 +40,16 @@ final class NodeDeliveries: Service {
         stream = AlertStream(source: source, logger: logger)
         sender = WebhookSender(options: settings.webhooks)
         deliverer = AlertDeliverer(source: source, cursors: LedgerCursors(coordinator: coordinator), logger: logger)
-        guard let kafka, kafka.alertsTopic != nil || kafka.deadLetterTopic != nil else {
-            (publisher, topicChannel, forwarder) = (nil, nil, nil)
+        guard let kafka, kafka.alertsTopic != nil || kafka.deadLetterTopic != nil || kafka.auditTopic != nil else {
+            (publisher, topicChannel, forwarder, auditForwarder) = (nil, nil, nil, nil)
             return
         }
         let publisher = try StreamPublisher(kafka, logger: logger)
         self.publisher = publisher
         topicChannel = kafka.alertsTopic.map { AlertTopicChannel(publisher: publisher, topic: $0) }
+        auditForwarder = kafka.auditTopic.map {
+            AuditForwarder(coordinator: coordinator, store: store, publisher: publisher, topic: $0, logger: logger)
+        }
         forwarder = kafka.deadLetterTopic.map {
             DeadLetterForwarder(
                 coordinator: coordinator, store: store, publisher: publisher, topic: $0, keyID: keyID, logger: logger)
@@ -80,10 +84,17 @@ final class NodeDeliveries: Service {
         for await isLeading in coordinator.leadershipChanges() {
             deliverer.setLeading(isLeading)
             forwarding?.cancel()
-            forwarding = isLeading ? forwarder.map { forwarder in Task { await forwarder.run() } } : nil
+            forwarding = isLeading ? Task { await forward() } : nil
         }
         forwarding?.cancel()
         await forwarding?.value
+    }
+
+    private func forward() async {
+        await withTaskGroup(of: Void.self) { group in
+            group.addTask { await self.forwarder?.run() }
+            group.addTask { await self.auditForwarder?.run() }
+        }
     }
 
     /// Picks up webhooks that were created or changed at any node.

@@ -26,6 +26,8 @@ enum NodeMetrics {
         let migrating = gauge("redoubt_migration_payments_left", "Payments that a background migration has yet to do.")
         let waiting = gauge("redoubt_intake_waiting", "Requests at this node that wait for the leader's answer.")
         let paused = gauge("redoubt_is_paused", "1 while a restored cluster leaves webhooks and Kafka alone, else 0.")
+        let auditWaiting = gauge("redoubt_audit_waiting", "Audit records of this node that are not committed yet.")
+        let auditDropped = gauge("redoubt_audit_dropped", "Audit records for which this node had no room.")
         backend.backups?.registerMetrics(in: registry)
         AccessMetrics().register(in: registry, coordinator: coordinator)
         if backend.kafka != nil {
@@ -45,6 +47,9 @@ enum NodeMetrics {
             applied.set(Int64(clamping: status.appliedIndex))
             flushed.set(Int64(clamping: status.flushedIndex))
             logBytes.set(Int64(status.logBytes))
+            let audit = backend.audit.counts
+            auditWaiting.set(Int64(audit.waiting))
+            auditDropped.set(Int64(audit.dropped))
             let store = backend.store.progress
             transactions.set(Int64(store.transactions))
             conflicts.set(Int64(store.statistics.conflicts))

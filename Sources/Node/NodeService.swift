@@ -148,8 +148,9 @@ public enum NodeService {
                 deliveries.stream.close()
                 await replica.setMayLead(false)
             })
+        let audit = coordinator.makeAuditRecorder(path: directory.audit, recordsReads: configuration.auditsReads)
         let backend = NodeBackend(
-            coordinator: coordinator, replica: replica, store: core.store, configuration: configuration,
+            coordinator: coordinator, audit: audit, replica: replica, store: core.store, configuration: configuration,
             identity: identity, administrator: administrator, departure: departure,
             readinessWatch: ReadinessWatch(
                 node: identity.identity.node, joins: configuration.joins, replica: replica, store: core.store,
@@ -191,10 +192,21 @@ public enum NodeService {
         services.append(.init(service: tokens))
         if let backups { services.append(.init(service: backups)) }
         if let kafka { services.append(.init(service: kafka)) }
+        services.append(.init(service: AuditEnd(audit: audit)))
         return services + [
             .init(service: deliveries), .init(service: gateway),
             .init(service: departure, successTerminationBehavior: .ignore),
         ]
+    }
+}
+
+/// Saves the audit records that are left when the gateway has ended.
+private struct AuditEnd: Service {
+    let audit: AuditRecorder
+
+    func run() async {
+        try? await gracefulShutdown()
+        await audit.close()
     }
 }
 

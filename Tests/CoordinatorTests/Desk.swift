@@ -130,7 +130,7 @@ final class Desk: Consensus, LedgerDatabase {
                         userKey: before.userKey, body: before.body, judged: before.judged, verdict: label.verdict)
                 }
             case .access: break
-            case .verify, .change, .stream, .reviews, .outbox, .upgrade: break
+            case .verify, .change, .stream, .reviews, .outbox, .upgrade, .audit: break
             }
         }
         return known

@@ -76,9 +76,12 @@ final class MemoryBackend: GatewayBackend, LedgerBackend {
     }
 
     let state: Mutex<State>
+    let auditLog = MemoryAudit()
+    let audit: AuditRecorder
     private let ids = TransactionIDGenerator()
 
     init() {
+        audit = auditLog.makeRecorder()
         let closed = AlertStream(
             source: MemoryAlertSource(), logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
         closed.close()

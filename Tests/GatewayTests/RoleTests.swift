@@ -27,6 +27,7 @@ struct RoleTests {
         "GET /lists/{name}", "GET /approvals", "GET /approvals/{id}",
     ]
     private static let supervisor: Set = [
+        "GET /audit",
         "PUT /alerts/budget", "PUT /rules", "POST /rules/rollback", "POST /rules/backtest",
         "DELETE /rules/backtest/{id}",
         "PUT /lists/{name}", "DELETE /lists/{name}", "POST /lists/{name}/entries", "DELETE /lists/{name}/entries",

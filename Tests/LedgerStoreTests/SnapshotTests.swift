@@ -106,7 +106,7 @@ import Testing
         _ = try await store.exportSnapshot(
             to: path, checkpoint: TestSnapshots.checkpoint(at: LogIndex(1), stateBytes: 40), id: 1)
         let whole = try TestSnapshots.bytes(of: path)
-        #expect(Int(whole[8]) == ClusterVersion.latest.version(of: .snapshot))
+        #expect(Int(whole[8]) == ClusterVersion.v0_1.version(of: .snapshot))
         func expectDamage(_ bytes: [UInt8], _ what: String, version: Bool = false) throws {
             try TestSnapshots.write(bytes, to: path)
             let error = #expect(throws: FileError.self, "\(what)") {

@@ -125,7 +125,7 @@ struct TestDatabase {
                     verdict: review.label?.verdict ?? before.verdict, alert: review.standing)
             }
         case .access: break
-        case .verify, .change, .stream, .outbox, .upgrade: break
+        case .verify, .change, .stream, .outbox, .upgrade, .audit: break
         }
     }
 

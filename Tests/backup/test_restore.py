@@ -77,7 +77,9 @@ class Restores(ClusterTest):
         self.assertIn("holds a node", new.refusal(*command[1:]))
         self.assertIn("restored already", new.script("restore", *source, fails=True))
         new.script("restore", *source, "--to", index + 1_000)
-        self.assertEqual(new.digest()[1].split("-")[0], digest.split("-")[0])
+        # The new cluster's audit log goes on with its first request.
+        new.digest()
+        self.assertEqual(new.digest_of_tables(index), digest.split("-")[0])
 
     def test_a_node_in_maintenance_leads_after_recover(self) -> None:
         cluster = self.cluster()

@@ -37,6 +37,7 @@ TABLES = {
     "dead_letters": "log_index, position",
     "alerts": "log_index, position",
     "alert_reviews": "log_index, position",
+    "audit_log": "log_index",
 }
 
 

@@ -27,6 +27,21 @@ tests:
               summary: No node leads, so the cluster accepts nothing.
               description: A majority of the members must run and reach each other. `redoubt cluster status` shows their connections.
 
+  - name: a node drops audit records
+    interval: 10s
+    input_series:
+      - { series: 'redoubt_audit_dropped{node="2"}', values: "0x12 5x90" }
+    alert_rule_test:
+      - { eval_time: 1m, alertname: RedoubtAuditRecordsDropped, exp_alerts: [] }
+      - eval_time: 3m
+        alertname: RedoubtAuditRecordsDropped
+        exp_alerts:
+          - exp_labels: { severity: critical, node: "2" }
+            exp_annotations:
+              summary: Node 2 drops audit records.
+              description: It cannot commit them. It needs a majority, and an upgrade must be finished.
+      - { eval_time: 15m, alertname: RedoubtAuditRecordsDropped, exp_alerts: [] }
+
   - name: a cluster that is well says nothing
     interval: 10s
     input_series:

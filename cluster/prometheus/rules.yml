@@ -36,6 +36,12 @@ groups:
         annotations:
           summary: Node {{ $labels.node }} is {{ $value }} entries behind the others.
           description: It is slower than the cluster, or cut off. If it needs entries that the log has dropped, it gets a snapshot.
+      - alert: RedoubtAuditRecordsDropped
+        expr: delta(redoubt_audit_dropped[10m]) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: Node {{ $labels.node }} drops audit records.
+          description: It cannot commit them. It needs a majority, and an upgrade must be finished.
       - alert: RedoubtApplyBehind
         expr: redoubt_raft_commit_index - redoubt_applied_index > 20000
         for: 5m

@@ -9,7 +9,8 @@ package struct VerifyCommand: AsyncParsableCommand {
         abstract: "Prove that all nodes hold the same content.",
         discussion: """
             Commits a verification entry, and asks every node for the digest of its PostgreSQL's content at that \
-            entry. Exit code: 0 when all nodes answered and all digests are equal, 1 otherwise.
+            entry. Each node also checks the chain of its audit log. Exit code: 0 when all nodes answered, all digests \
+            are equal and no audit record is missing or altered, 1 otherwise.
             """)
 
     @OptionGroup package var cluster: ClusterOptions
@@ -42,7 +43,9 @@ package struct VerifyCommand: AsyncParsableCommand {
         }
         let result = VerificationResult(index: started.index, nodes: nodes)
         try format.print(result)
-        guard result.equal, result.missing == 0 || (allowMissing && nodes.count - result.missing >= 2) else {
+        guard result.equal, result.auditFaults.isEmpty,
+            result.missing == 0 || (allowMissing && nodes.count - result.missing >= 2)
+        else {
             throw ExitCode(1)
         }
     }
@@ -58,6 +61,7 @@ struct VerificationResult: CommandResult {
         let node: UInt64?
         let digest: String?
         let transactions: UInt64?
+        let audit: AuditFindings?
         let error: String?
 
         init(_ endpoint: HTTPSEndpoint, _ answer: NodeDigest?, error: String? = nil) {
@@ -65,6 +69,7 @@ struct VerificationResult: CommandResult {
             node = answer?.node
             digest = answer?.digest
             transactions = answer?.transactions
+            audit = answer?.audit
             self.error = error
         }
     }
@@ -85,6 +90,10 @@ struct VerificationResult: CommandResult {
 
     var missing: Int { nodes.count { $0.digest == nil } }
 
+    var auditFaults: [String] {
+        nodes.flatMap { node in (node.audit?.faults ?? []).map { "Audit log of node \(node.node ?? 0): \($0)" } }
+    }
+
     var text: String {
         let table = TextTable.text(
             ["NODE", "TRANSACTIONS", "DIGEST", "URL"],
@@ -95,7 +104,9 @@ struct VerificationResult: CommandResult {
             : missing == 0
                 ? "Equal at index \(index): \(transactions) transactions on every node"
                 : "Equal at index \(index) where answered; \(missing) of \(nodes.count) nodes did not answer"
-        return ([table] + nodes.compactMap(\.error) + [verdict]).joined(separator: "\n")
+        let chain = nodes.compactMap(\.audit).prefix(1).map { "Audit log: \($0.records) records, head \($0.head)" }
+        let end: [String] = auditFaults.isEmpty ? chain + [verdict] : [verdict] + auditFaults
+        return ([table] + nodes.compactMap(\.error) + end).joined(separator: "\n")
     }
 
     /// Enough of a digest for the eye; the JSON has all of it.

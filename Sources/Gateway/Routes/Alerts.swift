@@ -55,6 +55,7 @@ extension Responder {
                 }
                 return cursor
             })
+        request.notes?.name(.user, page.records.map(\.transaction.transaction.userID))
         var json = JSONWriter(capacity: 64 + page.records.count * 768)
         json.object { json in
             json.name("alerts")
@@ -69,6 +70,7 @@ extension Responder {
         guard let (alert, reviews) = try await ledger.alert(id, consistency: try request.query.consistency()) else {
             throw Problem(.notFound, "there is no alert \(id)")
         }
+        request.notes?.name(.user, [alert.transaction.transaction.userID])
         let encodedReviews = try JSONDocument.encode(request.shown(reviews))
         var json = JSONWriter(capacity: 1024 + encodedReviews.count)
         json.object { json in
@@ -142,6 +144,7 @@ extension Responder {
         guard let alert else {
             return Reply(.noContent, completeFields: [.cacheControl: "no-store"], body: ByteBuffer())
         }
+        request.notes?.name(.user, [alert.transaction.transaction.userID])
         return Reply(.ok, alert.document)
     }
 

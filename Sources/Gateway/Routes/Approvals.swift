@@ -30,8 +30,12 @@ extension Responder {
     }
 
     func approval(_ request: Request) async throws -> Reply {
-        try .json(
-            try await backend.access.approval(try request.approvalID(), consistency: try request.query.consistency()))
+        let found = try await backend.access.approval(
+            try request.approvalID(), consistency: try request.query.consistency())
+        if let details = found.details {
+            request.notes?.name(entries: (details.entries ?? []) + (details.removed ?? []), of: details.kind)
+        }
+        return try .json(found)
     }
 
     func putApprovalSetting(_ request: Request) async throws -> Reply {

@@ -29,7 +29,9 @@ extension Responder {
         let limit = 4096 - ConsoleSession.cookie.utf8.count
         if token.utf8.count > limit { fields.note("token", "must have at most \(limit) bytes to fit into a cookie") }
         try fields.finish()
-        let seconds = try verified(token).validUntilSeconds - TokenVerifier.wallClockSeconds()
+        let principal = try verified(token)
+        request.notes?.logIn(principal)
+        let seconds = principal.validUntilSeconds - TokenVerifier.wallClockSeconds()
         return .cookie(token, maxAgeSeconds: max(0, seconds))
     }
 

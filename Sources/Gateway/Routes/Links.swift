@@ -13,6 +13,9 @@ extension Responder {
         guard starts.count == 1, let (kind, id) = starts.first else {
             throw Problem(.invalidRequest, "one of user_id, device_id and ip must be given, and only one")
         }
-        return try .json(try await ledger.links(of: kind, id, consistency: try query.consistency()))
+        let graph = try await ledger.links(of: kind, id, consistency: try query.consistency())
+        // The first one is in the query.
+        for node in graph.nodes.dropFirst() { request.notes?.name(node.kind, [node.id]) }
+        return try .json(graph)
     }
 }

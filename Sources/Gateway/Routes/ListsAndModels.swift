@@ -46,6 +46,7 @@ extension Responder {
         let page = try await ledger.list(
             try request.name(), offset: offset, limit: try request.query.limit(),
             consistency: try request.query.consistency())
+        request.notes?.name(entries: page.entries.map(\.value), of: page.list.kind)
         return request.reply(try .json(page), of: page.list.version)
     }
 

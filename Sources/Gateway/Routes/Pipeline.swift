@@ -1,3 +1,4 @@
+import API
 import Basics
 import Coordinator
 import FoundationEssentials
@@ -50,6 +51,9 @@ extension Responder {
         let position = try request.query.value("after", OutboxPosition.fault) { OutboxPosition(sentBack: $0) }
         let limit = try request.query.limit(upTo: 100, default: 20)
         let page = try await ledger.deadLetters(after: position ?? .start, limit: limit)
+        for case .transaction(_, let payment) in page.records.map(\.content) {
+            request.notes?.name(.user, [payment.userID])
+        }
         var json = JSONWriter(capacity: 64 + page.records.count * 512)
         json.object { json in
             json.name("letters")

@@ -89,6 +89,7 @@ extension Responder {
         guard let view = try await ledger.transaction(id, consistency: try request.query.consistency()) else {
             throw Problem(.notFound, "there is no transaction \(id)")
         }
+        request.notes?.name(.user, [view.transaction.userID])
         var json = JSONWriter(capacity: 768)
         json.write(request.shown(view))
         return Reply(.ok, json.bytes)
@@ -107,6 +108,7 @@ extension Responder {
         filter.deviceID = try query.text("device_id", atMost: Transaction.maximumDeviceIDLength)
         filter.ip = try query.address()
         let page = try await ledger.transactions(try query.page(filter) { try TransactionCursor($0) })
+        request.notes?.name(.user, page.records.map(\.transaction.userID))
         var json = JSONWriter(capacity: 64 + page.records.count * 512)
         json.object { json in
             json.name("transactions")

@@ -1,0 +1,52 @@
+import API
+import Coordinator
+import Kafka
+import KafkaIngest
+import Ledger
+import LedgerStore
+import Logging
+
+/// Sends the audit log to its topic while this node leads. Continues at the cursor in the ledger and sends each record
+/// at least once, in order.
+struct AuditForwarder: Sendable {
+    static let channelName = "kafka:audit"
+
+    let coordinator: Coordinator
+    let store: LedgerStore
+    let publisher: StreamPublisher
+    let topic: String
+    let logger: Logger
+
+    /// Runs until the task is cancelled.
+    func run() async {
+        var isKnown = false
+        while !Task.isCancelled {
+            do {
+                if try await forward() { continue }
+                isKnown = false
+            } catch {
+                if !isKnown, !Task.isCancelled {
+                    logger.warning("audit records can't be forwarded", metadata: ["error": "\(error)"])
+                }
+                isKnown = true
+            }
+            try? await Task.sleep(for: .seconds(1))
+        }
+    }
+
+    /// Sends one page; true if more follow.
+    private func forward() async throws -> Bool {
+        var filter = AuditFilter()
+        filter.isNewestFirst = false
+        let position = try await coordinator.outbox().channels[Self.channelName]?.position
+        guard let page = try await store.auditRecords(filter, after: position, limit: 1_000),
+            let last = page.records.last
+        else { return false }
+        try await publisher.publish(
+            try page.records.map {
+                OutgoingRecord.audit(position: $0.position, json: try JSONDocument.encode(AuditEvent($0)), topic: topic)
+            })
+        try await coordinator.noteDeliveries([.delivered(channel: Self.channelName, through: last.position)])
+        return page.next != nil
+    }
+}

@@ -1,0 +1,156 @@
+import API
+import Coordinator
+import Gateway
+import Ledger
+import LedgerStore
+import Logging
+import Security
+import Synchronization
+import Testing
+
+/// Replaces the leader for the audit records of a `MemoryBackend`.
+final class MemoryAudit: Sendable {
+    static let blindIndex = BlindIndex(key: SealingKey(bytes: [UInt8](repeating: 3, count: 32)))
+
+    let committed = Mutex<[AuditRecord]>([])
+    let lastQuery = Mutex<AuditQuery?>(nil)
+
+    func makeRecorder() -> AuditRecorder {
+        var options = AuditRecorder.Options(node: 1)
+        options.gathering = .seconds(3_600)
+        let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
+        return AuditRecorder(options, blindIndex: Self.blindIndex, logger: logger) { [self] batch in
+            committed.withLock { $0 += batch.records }
+            return true
+        }
+    }
+}
+
+extension MemoryBackend {
+    func auditRecords(_ query: AuditQuery) async throws(BackendError) -> AuditPage {
+        auditLog.lastQuery.withLock { $0 = query }
+        let records = [1, 2].map {
+            AuditEvent(number: $0, time: "2026-11-22T13:45:00Z", node: 1, kind: "gap", hash: "ab")
+        }
+        return AuditPage(records: records, nextCursor: "7.1")
+    }
+
+    /// Those since the last call.
+    fileprivate func newRecords(withLogins: Bool = false) async -> [AuditRecord] {
+        await audit.flush()
+        return auditLog.committed.withLock { exchange(&$0, with: []) }.filter { withLogins || $0.kind != .login }
+    }
+}
+
+@Suite("Requests leave audit records", .serialized)
+struct AuditRouteTests {
+    private static func key(_ user: String) -> UInt64 { MemoryAudit.blindIndex.index(user, in: .user) }
+
+    @Test("Every route does, but payments, those without a token, and the listed ones without personal data")
+    func everyRoute() async throws {
+        #expect(Set(Gateway.impersonalRoutes).subtracting(Gateway.routes).isEmpty)
+        try await TestGateway.run { gateway in
+            for route in Gateway.routes {
+                let parts = route.split(separator: " ").map(String.init)
+                let isOpen = ["/health", "/metrics", "/openapi", "/console"].contains { parts[1].hasPrefix($0) }
+                let isPayment = route == "POST /transactions" || route == "POST /transactions/batch"
+                let isImpersonal = parts[0] == "GET" && isOpen || Gateway.impersonalRoutes.contains(route)
+                let response = try await gateway.request(parts[0], parts[1].replacing(/\{\w+\}/, with: "1"))
+                let records = await gateway.backend.newRecords()
+                let kinds: [AuditRecord.Kind] = isPayment || isImpersonal ? [] : parts[0] == "GET" ? [.read] : [.change]
+                #expect(records.map(\.kind) == kinds, "\(route)")
+                guard let record = records.first else { continue }
+                #expect(record.action == route && record.subject == "tester" && record.client == "127.0.0.1")
+                #expect(Int(record.status) == response.status, "\(route)")
+                if route.contains(" /users/") {
+                    #expect(record.customers.contains(Self.key("1")) && record.detail != "id=1")
+                }
+            }
+        }
+    }
+
+    @Test("A look names the customers that it shows or asks for, and never in plain text")
+    func customers() async throws {
+        try await TestGateway.run { gateway in
+            let alert = try AlertRouteTests.alert()
+            let (id, user) = (alert.transaction.id, alert.transaction.transaction.userID)
+            gateway.backend.state.withLock { state in
+                (state.transactions[id], state.histories[id], state.nextAlert) = (alert.transaction, (alert, []), alert)
+                state.page = Page([alert.transaction, alert.transaction], next: nil)
+                state.alerts = Page([alert], next: nil)
+            }
+            let requests = [
+                ("GET", "/transactions", user), ("GET", "/transactions/\(id)", user), ("GET", "/alerts", user),
+                ("GET", "/alerts/\(id)", user), ("POST", "/alerts/next", user),
+                ("GET", "/links?user_id=zo%C3%AB", "zoë"),
+                ("GET", "/users/zo%C3%AB/profile", "zoë"), ("GET", "/lists?contains=zo%C3%AB", "zoë"),
+                ("PUT", "/lists/blocked/entries/zo%C3%AB", "zoë"),
+            ]
+            for (method, target, customer) in requests {
+                _ = try await gateway.request(method, target)
+                let records = await gateway.backend.newRecords()
+                #expect(records.map(\.customers) == [[Self.key(customer)]], "\(target)")
+                #expect(!"\(records)".contains("zo"), "\(target)")
+            }
+            _ = try await gateway.request("GET", "/transactions/zoe")
+            #expect(await gateway.backend.newRecords().map(\.detail) == [""])
+        }
+    }
+
+    @Test("A change is answered after its record is committed")
+    func change() async throws {
+        try await TestGateway.run { gateway in
+            _ = try await gateway.request("DELETE", "/lists/blocked")
+            let details = gateway.backend.auditLog.committed.withLock { $0.filter { $0.kind == .change }.map(\.detail) }
+            #expect(details == ["name=blocked delete the list blocked"])
+        }
+    }
+
+    @Test("A token logs in once, what its role forbids is recorded, and bad tokens are counted")
+    func tokens() async throws {
+        try await TestGateway.run { gateway in
+            let token = try await gateway.material.token([.ingest])
+            for _ in 0..<3 { _ = try await gateway.post(TestGateway.document(), token: .text(token)) }
+            _ = try await gateway.request("DELETE", "/lists/blocked", token: .text(token))
+            _ = try await gateway.request("GET", "/transactions?user_id=ada", token: .text(token))
+            let records = await gateway.backend.newRecords(withLogins: true)
+            #expect(
+                records.map { "\($0.kind) \($0.subject) \($0.status)" } == [
+                    "login tester 0", "change tester 403", "read tester 403",
+                ])
+            #expect(
+                records.first?.detail.hasSuffix(" roles=ingest") == true && records.last?.customers == [Self.key("ada")]
+            )
+
+            let headers = ["Redoubt-Console: 1", "Content-Type: application/json"]
+            for token in [token, "wrong"] {
+                _ = try await gateway.request(
+                    "POST", "/console/session", headers: headers, body: Array(#"{"token":"\#(token)"}"#.utf8),
+                    token: .none)
+            }
+            for _ in 0..<4 { _ = try await gateway.request("DELETE", "/lists/blocked", token: .text("wrong")) }
+            await gateway.backend.audit.close()
+            let later = await gateway.backend.newRecords(withLogins: true).map { "\($0.kind) \($0.status) \($0.count)" }
+            #expect(later == ["login 0 1", "refusal 401 1", "refusal 401 1", "refusal 401 3"])
+        }
+    }
+
+    @Test("They are searched, as JSON or as lines")
+    func search() async throws {
+        try await TestGateway.run { gateway in
+            let target =
+                "/audit?user_id=ada&subject=eve&kind=read&sort=oldest&cursor=5.2&limit=2&from=1970-01-01T00:00:01Z"
+            #expect(try await gateway.request("GET", target).json()["next_cursor"] as? String == "7.1")
+            var query = AuditQuery()
+            (query.userID, query.limit, query.after) = ("ada", 2, OutboxPosition("5.2"))
+            (query.filter.subject, query.filter.kind, query.filter.isNewestFirst) = ("eve", .read, false)
+            query.filter.fromMicroseconds = 1_000_000
+            #expect(gateway.backend.auditLog.lastQuery.withLock { $0 } == query)
+            let lines = try await gateway.request("GET", "/audit?format=ndjson")
+            #expect(lines.headers["redoubt-next-cursor"] == "7.1" && lines.body.count { $0 == 10 } == 2)
+            for wrong in ["kind=look", "sort=up", "cursor=x", "format=csv", "ip=here", "limit=0"] {
+                #expect(try await gateway.request("GET", "/audit?" + wrong).status == 422)
+            }
+        }
+    }
+}
