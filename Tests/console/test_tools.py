@@ -62,6 +62,39 @@ class ToolTests(ConsoleTest):
         left = datetime.fromisoformat(entry["until"]) - datetime.now(UTC)
         self.assertAlmostEqual(left / timedelta(days=1), 30, delta=0.1)
 
+    def test_with_four_eyes_a_change_is_said_to_wait(self) -> None:
+        def turn_off() -> None:
+            request = self.cluster.ask("PUT", "/approvals/setting", '{"required":false}')["approval"]
+            self.cluster.ask("POST", f"/approvals/{request}/approve", "{}", self.cluster.token("sam", "supervisor"))
+
+        def see_newest_request(summary: str) -> None:
+            desk.page.see("Not in effect yet")
+            newest = self.cluster.ask("GET", "/approvals")["requests"][0]
+            self.assertEqual((newest["summary"], newest["requested_by"]), (summary, "olga"))
+            desk.page.see(f"request {newest['id']} waits for a second person")
+            desk.page.click("button", "^close the message$")
+
+        self.cluster.list_merchant("watched_merchants", f"Other {RUN}")
+        self.cluster.pay([{"user_id": f"Ada {RUN}", "merchant": f"Waiting {RUN}"}])
+        self.cluster.ask("PUT", "/approvals/setting", '{"required":true}')
+        self.addCleanup(turn_off)
+        desk = self.log_in("olga", "supervisor")
+        desk.show("rules")
+        desk.page.see("Valid: ")
+        desk.page.evaluate("document.querySelector('textarea').focus()")
+        desk.page.write("\n")
+        ready = "[...document.querySelectorAll('button:enabled')].some(button => button.textContent === 'Activate')"
+        desk.page.until(lambda: desk.page.evaluate(ready), "the new text is checked")
+        desk.settle()
+        desk.page.click("button", "^activate$")
+        desk.page.press("Enter")
+        see_newest_request("replace the rules")
+        desk.show(f"merchant-names/Waiting {RUN}")
+        desk.page.choose("^list$", "watched_merchants")
+        desk.page.click("textbox", "^reason$")
+        desk.page.press("Enter")
+        see_newest_request("add 1 entry to the list watched_merchants")
+
     def test_operators_see_a_dead_node_and_choose_the_leader(self) -> None:
         desk = self.log_in("olga", "operator")
         desk.show("cluster")
