@@ -147,7 +147,6 @@ let package = Package(
                 "HTTPSClient", "API", "CAPIDescription", "CConsole", "CZlib", logging,
                 .product(name: "CoreMetrics", package: "swift-metrics"),
                 .product(name: "HummingbirdCore", package: "hummingbird"),
-                .product(name: "HummingbirdTLS", package: "hummingbird"),
                 .product(name: "HTTPTypes", package: "swift-http-types"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
@@ -160,7 +159,7 @@ let package = Package(
             "Node",
             [
                 "API", "Gateway", "Deliveries", "KafkaIngest", "Kafka", "Coordinator", "LedgerStore", "Ledger",
-                "Backup", "Replica", "Identity", "RaftLog",
+                "Backup", "Replica", "Identity", "RaftLog", "HTTPSClient", "Postgres",
                 "PeerTransport", "EventLoop", "Raft", "Basics", "Detection", "Security", logging, metrics,
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
                 .product(name: "UnixSignals", package: "swift-service-lifecycle"),

@@ -33,20 +33,23 @@ class Connection:
         self._answers = self._socket.makefile("rb")
         self._token = os.environ[token]
 
-    def ask(self, method: str, path: str, body: str = "") -> Any:
-        """Waits while the node is busy. Any other refusal is an error."""
+    def ask_once(self, method: str, path: str, body: str = "") -> tuple[int, bytes]:
         kind = "application/x-ndjson" if path.endswith("/batch") else "application/json"
         request = (
             f"{method} {path} HTTP/1.1\r\nHost: {self._host}\r\nAuthorization: Bearer {self._token}\r\n"
             f"Content-Type: {kind}\r\nContent-Length: {len(body)}\r\n\r\n{body}"
         ).encode("ascii")
+        self._socket.sendall(request)
+        status, length = int(self._answers.readline().split()[1]), 0
+        while line := self._answers.readline().strip().lower():
+            if line.startswith(b"content-length:"):
+                length = int(line.partition(b":")[2])
+        return status, self._answers.read(length)
+
+    def ask(self, method: str, path: str, body: str = "") -> Any:
+        """Waits while the node is busy. Any other refusal is an error."""
         for _ in range(300):
-            self._socket.sendall(request)
-            status, length = int(self._answers.readline().split()[1]), 0
-            while line := self._answers.readline().strip().lower():
-                if line.startswith(b"content-length:"):
-                    length = int(line.partition(b":")[2])
-            answer = self._answers.read(length)
+            status, answer = self.ask_once(method, path, body)
             if status < 300:
                 return json.loads(answer or "null")
             if status not in (429, 503):

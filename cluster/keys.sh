@@ -1,6 +1,13 @@
 # shellcheck shell=bash
 # The secrets of a local cluster: its authority, the nodes' certificates, the sealing key, tokens, a password.
-# Sourced by cluster/up and cluster/container/init. Existing secrets are kept.
+# Sourced by cluster/up, cluster/renew and cluster/container/init. Existing secrets are kept, but certificates are renewed.
+
+# Apple's systems refuse a server's certificate for more than 825 days.
+CERTIFICATE_DAYS=800
+# Well before Prometheus warns.
+RENEWAL_DAYS=90
+# The authority that signs: its files in $BASE/keys, without .crt and .key.
+SIGNER=ca
 
 # Writes standard input to a file that only its owner can read, all of it or nothing.
 write_private() {
@@ -19,15 +26,55 @@ make_keys() {
     [[ -s $keys/token.secret ]] || openssl rand -hex 32 | write_private "$keys/token.secret"
     [[ -s $keys/postgres.password ]] || openssl rand -hex 16 | write_private "$keys/postgres.password"
     if [[ ! -s $keys/ca.crt ]]; then
-        make_private_key "$keys/ca.key"
-        openssl req -x509 -new -key "$keys/ca.key" -sha256 -days 3650 -subj "/CN=redoubt $(<"$BASE/cluster-id")" \
-            -addext "basicConstraints=critical,CA:TRUE,pathlen:0" -addext "keyUsage=critical,keyCertSign,cRLSign" |
-            write_private "$keys/ca.crt"
+        make_authority "$keys/ca"
         say "  made the certificate authority"
     fi
     for number in "${NODES[@]}"; do
-        [[ -s $(node_directory "$number")/node.crt ]] || make_certificate "$number"
+        if needs_certificate "$(node_directory "$number")/node.crt"; then make_certificate "$number"; fi
     done
+}
+
+# make_authority FILE: makes FILE.key and FILE.crt. Two authorities of a bundle must differ in their names.
+make_authority() {
+    make_private_key "$1.key"
+    openssl req -x509 -new -key "$1.key" -sha256 -days 3650 \
+        -subj "/OU=$(openssl rand -hex 4)/CN=redoubt $(<"$BASE/cluster-id")" \
+        -addext "basicConstraints=critical,CA:TRUE,pathlen:0" -addext "keyUsage=critical,keyCertSign,cRLSign" |
+        write_private "$1.crt"
+    [[ -s $1.crt ]] || fail "openssl could not make an authority"
+}
+
+# is_signed FILE AUTHORITY
+is_signed() { openssl verify -no_check_time -no-CApath -CAfile "$BASE/keys/$2.crt" "$1" >/dev/null 2>&1; }
+
+# True if the certificate is missing, or is of the cluster's authority and ends soon or lasts too long.
+needs_certificate() {
+    [[ -s $1 ]] || return 0
+    [[ -s $BASE/keys/ca.key ]] && is_signed "$1" ca || return 1
+    ! openssl x509 -in "$1" -noout -checkend $((RENEWAL_DAYS * 86400)) >/dev/null ||
+        openssl x509 -in "$1" -noout -checkend $(((CERTIFICATE_DAYS + 1) * 86400)) >/dev/null
+}
+
+# The first step to another authority: ca.crt becomes a bundle of both. The first one in it is that of ca.key.
+add_authority() {
+    local keys=$BASE/keys
+    [[ -s $keys/next-ca.crt ]] || make_authority "$keys/next-ca"
+    { openssl x509 -in "$keys/ca.crt" && cat "$keys/next-ca.crt"; } | write_private "$keys/ca.crt"
+}
+
+# For the second step, in which all certificates are made again.
+sign_with_newest_authority() { if [[ -s $BASE/keys/next-ca.crt ]]; then SIGNER=next-ca; fi; }
+
+# drop_authority CERTIFICATE...: the last step, once none of the certificates needs the old authority.
+drop_authority() {
+    local keys=$BASE/keys file
+    [[ -s $keys/next-ca.crt ]] || fail "there is no new authority; begin with --add-authority"
+    for file in "$@"; do
+        is_signed "$file" next-ca || fail "$file is not of the new authority; renew the certificates first"
+    done
+    write_private "$keys/ca.key" <"$keys/next-ca.key"
+    write_private "$keys/ca.crt" <"$keys/next-ca.crt"
+    rm -f "$keys/next-ca.crt" "$keys/next-ca.key"
 }
 
 make_private_key() {
@@ -47,18 +94,21 @@ server_names() { echo "DNS:$1, DNS:localhost, IP:127.0.0.1${MORE_NAMES:+, $MORE_
 
 # sign_certificate NAME FILE ALTERNATIVE-NAMES: makes FILE.key and FILE.crt, for servers and clients.
 sign_certificate() {
-    local request=$2.csr
-    make_private_key "$2.key"
-    openssl req -new -key "$2.key" -sha256 -subj "/CN=$1" -out "$request"
-    openssl x509 -req -in "$request" -CA "$BASE/keys/ca.crt" -CAkey "$BASE/keys/ca.key" -sha256 -days 3650 \
-        -set_serial "0x$(openssl rand -hex 16)" -extfile <(
+    local new=$2.next
+    make_private_key "$new.key"
+    openssl req -new -key "$new.key" -sha256 -subj "/CN=$1" -out "$new.csr"
+    openssl x509 -req -in "$new.csr" -CA "$BASE/keys/$SIGNER.crt" -CAkey "$BASE/keys/$SIGNER.key" -sha256 \
+        -days "$CERTIFICATE_DAYS" -set_serial "0x$(openssl rand -hex 16)" -extfile <(
             echo "basicConstraints = critical, CA:FALSE"
             echo "keyUsage = critical, digitalSignature"
             echo "extendedKeyUsage = serverAuth, clientAuth"
             echo "subjectAltName = $3"
-        ) 2>/dev/null | write_private "$2.crt"
-    [[ -s $2.crt ]] || fail "openssl could not sign the certificate of $1"
-    rm -f "$request"
+        ) 2>/dev/null | write_private "$new.crt" || true
+    [[ -s $new.crt ]] || fail "openssl could not sign the certificate of $1"
+    # Only now, so that a failure leaves the pair that is in use.
+    mv -f "$new.key" "$2.key"
+    mv -f "$new.crt" "$2.crt"
+    rm -f "$new.csr"
 }
 
 make_tokens() {

@@ -2811,7 +2811,8 @@ components:
           schema: { $ref: "#/components/schemas/Problem" }
     RetryLater:
       description: >-
-        Status 429 if a queue of the node is full, 503 if the cluster can't answer now. With the type
+        Status 429 if a queue of the node is full or the token's subject is above its rate
+        (urn:redoubt:problem:rate-limited), 503 if the cluster can't answer now. With the type
         urn:redoubt:problem:outcome-unknown the change may have taken effect; repeat the request as it was.
       headers:
         Retry-After: { schema: { type: integer, minimum: 1 } }

@@ -3,6 +3,7 @@ import HummingbirdCore
 import Logging
 import NIOCore
 import NIOHTTP1
+import NIOSSL
 import Synchronization
 
 /// One client's connection, with the task of its current request or stream.
@@ -80,10 +81,12 @@ final class Connections: Sendable {
     }
 }
 
-/// The handlers of each connection above TLS.
+/// The handlers of each connection.
 struct RequestChannel: ServerChildChannel {
     let responder: Responder
     let connections: Connections
+    /// Nil for plain HTTP.
+    let certificate: GatewayCertificate?
 
     func setup(channel: any Channel, logger: Logger) -> EventLoopFuture<Connection> {
         channel.eventLoop.makeCompletedFuture {
@@ -96,6 +99,9 @@ struct RequestChannel: ServerChildChannel {
             limits.maxHeaderFieldSize = configuration.maxHeaderBytes
             limits.maxHeaderListSize = configuration.maxHeaderBytes
             limits.maxHeaderFieldCount = configuration.maxHeaders
+            if let certificate {
+                try channel.pipeline.syncOperations.addHandler(NIOSSLServerHandler(context: certificate.context))
+            }
             let connection = connections.add(channel)
             try channel.pipeline.syncOperations.addHandlers([
                 IdleStateHandler(readTimeout: .milliseconds(configuration.idleTimeoutMilliseconds)),

@@ -1,10 +1,8 @@
 public import Deliveries
 import HummingbirdCore
-import HummingbirdTLS
 public import Logging
 import NIOCore
 import NIOPosix
-import NIOSSL
 public import Security
 public import ServiceLifecycle
 
@@ -15,7 +13,7 @@ public final class Gateway: Service {
 
     private let configuration: GatewayConfiguration
     private let responder: Responder
-    private let tls: TLSConfiguration
+    private let certificate: GatewayCertificate
     private let logger: Logger
     private let onListening: @Sendable (_ port: Int) -> Void
 
@@ -30,7 +28,7 @@ public final class Gateway: Service {
         self.configuration = configuration
         self.logger = logger
         self.onListening = onListening
-        tls = try Self.loadTLS(configuration)
+        certificate = try GatewayCertificate(configuration)
         responder = Responder(
             configuration: configuration, backend: backend, verifier: verifier, provider: provider, registry: registry,
             logger: logger)
@@ -38,8 +36,7 @@ public final class Gateway: Service {
 
     /// Serves until the task is cancelled or a graceful shutdown begins; then finishes the current requests.
     public func run() async throws {
-        let clients = try TLSChannel(
-            RequestChannel(responder: responder, connections: responder.connections), tlsConfiguration: tls)
+        let clients = RequestChannel(responder: responder, connections: responder.connections, certificate: certificate)
         try await withThrowingTaskGroup(of: Void.self) { ports in
             ports.addTask { [self] in
                 try await serve(
@@ -54,8 +51,8 @@ public final class Gateway: Service {
                         .notFound, "this port has only health, metrics and the description of the API")
                     let connections = Connections(limit: limit, refusal: refusal)
                     try await serve(
-                        RequestChannel(responder: responder, connections: connections), host: health.host,
-                        port: health.port, limit: limit, eventLoops: 1, onListening: { _ in })
+                        RequestChannel(responder: responder, connections: connections, certificate: nil),
+                        host: health.host, port: health.port, limit: limit, eventLoops: 1, onListening: { _ in })
                 }
             }
             // If one port fails, the other is closed.
@@ -95,29 +92,11 @@ public final class Gateway: Service {
 
     /// Throws if the certificate or its key cannot be used.
     public static func check(_ configuration: GatewayConfiguration) throws(GatewayError) {
-        _ = try loadTLS(configuration)
+        _ = try GatewayCertificate(configuration)
     }
 
-    private static func loadTLS(_ configuration: GatewayConfiguration) throws(GatewayError) -> TLSConfiguration {
-        let chain: [NIOSSLCertificate]
-        do {
-            chain = try NIOSSLCertificate.fromPEMFile(configuration.certificateChainPath)
-        } catch {
-            throw .certificate("\(configuration.certificateChainPath) cannot be read as PEM certificates: \(error)")
-        }
-        let key: NIOSSLPrivateKey
-        do {
-            key = try NIOSSLPrivateKey(file: configuration.privateKeyPath, format: .pem)
-        } catch {
-            throw .certificate("\(configuration.privateKeyPath) cannot be read as a PEM private key: \(error)")
-        }
-        guard !chain.isEmpty else { throw .certificate("\(configuration.certificateChainPath) holds no certificate") }
-        var tls = TLSConfiguration.makeServerConfiguration(
-            certificateChain: chain.map { .certificate($0) }, privateKey: .privateKey(key))
-        tls.minimumTLSVersion = .tlsv12
-        tls.applicationProtocols = ["http/1.1"]
-        return tls
-    }
+    /// Reads the certificate and its key again, for new connections. Keeps the former ones if it throws.
+    public func reloadCertificate() throws(GatewayError) { try certificate.reload() }
 }
 
 /// The gateway's address, keys and limits.
@@ -140,6 +119,8 @@ public struct GatewayConfiguration: Sendable {
     public var maxRequestsInFlight = 2048
     /// The most concurrent batches, each of which holds up to `maxBatchBytes`. Further ones get status 429.
     public var maxBatchesInFlight = 32
+    /// Nil: subjects are neither limited nor counted.
+    public var clientLimits: ClientLimits?
     public var maxDocumentBytes = 65_536
     public var maxBatchBytes = 8 * 1024 * 1024
     public var maxBatchLines = 10_000

@@ -43,6 +43,7 @@ struct Problem: Error {
         static let invalidRequest = Kind(
             "invalid-request", .unprocessableContent, "Parts of the request are invalid")
         static let overloaded = Kind("overloaded", .tooManyRequests, "The node has too much to do")
+        static let rateLimited = Kind("rate-limited", .tooManyRequests, "The client is above its rate")
         static let headersTooLarge = Kind(
             "headers-too-large", .requestHeaderFieldsTooLarge, "The request's headers are too large")
         static let internalError = Kind(

@@ -24,6 +24,7 @@ final class Responder: Sendable {
     private let logger: Logger
     private let requestMetrics: RequestMetrics
     private let bodies: BodyBudget
+    private let limiter: ClientLimiter?
     private let requestsInFlight = Atomic<Int>(0)
     private let batchesInFlight = Atomic<Int>(0)
     private let internalErrors = Atomic<UInt64>(0)
@@ -44,6 +45,7 @@ final class Responder: Sendable {
             maxLineBytes: configuration.maxDocumentBytes)
         connections = Connections(limit: configuration.maxConnections)
         bodies = BodyBudget(limit: configuration.maxBodyBytesInMemory)
+        limiter = configuration.clientLimits.map { ClientLimiter($0, registry: registry) }
         requestMetrics = RequestMetrics(registry)
         detectionMetrics = DetectionMetrics(registry)
         func gauge(_ name: String, _ help: String, _ value: @escaping @Sendable (Responder) -> Int) {
@@ -85,6 +87,7 @@ final class Responder: Sendable {
         if let refusal { throw refusal }
         if route.access.needsToken {
             request.principal = try principal(request, route.access)
+            try limiter?.admit(request)
             if !request.rawQuery.isEmpty { request.query = try QueryParameters(request.rawQuery, known: route.query) }
         }
         guard let body = route.body else { return }
@@ -132,6 +135,7 @@ final class Responder: Sendable {
         guard let body = route.body else { return try await route.handler(self, request) }
         var request = request
         try await request.decodeBody(body, configuration)
+        if let limiter, body.hasLines { try limiter.admitLines(of: request, atMost: configuration.maxBatchLines) }
         return try await route.handler(self, request)
     }
 

@@ -46,6 +46,7 @@ final class Route: Sendable {
             (4 << 20) + 4096
         }
 
+        var hasLines: Bool { contentTypes[0] == "application/x-ndjson" }
         var isText: Bool { contentTypes[0] != "application/octet-stream" }
 
         static func json(_ maxBytes: Int) -> Body { Body(contentTypes: ["application/json"]) { _ in maxBytes } }

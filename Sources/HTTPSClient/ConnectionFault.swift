@@ -3,12 +3,6 @@ import NIOCore
 import NIOPosix
 import NIOSSL
 
-/// The authorities that a client trusts, and the file that names them.
-struct TrustedAuthority: Sendable {
-    let path: String
-    let certificates: [NIOSSLCertificate]
-}
-
 /// Why there is no connection, in words for the person who gave the address.
 enum ConnectionFault {
     static func reason(_ error: any Error) -> String {
@@ -29,7 +23,7 @@ enum ConnectionFault {
     ///   - certificate: what the server showed.
     ///   - authority: nil for those of the system.
     static func handshakeReason(
-        _ error: any Error, host: String, certificate: NIOSSLCertificate?, authority: TrustedAuthority?
+        _ error: any Error, host: String, certificate: NIOSSLCertificate?, authority: CertificateFile?
     ) -> String? {
         let owner = authority == nil ? "the server's" : "the node's"
         switch error {

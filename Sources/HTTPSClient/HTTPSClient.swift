@@ -13,41 +13,43 @@ package final class HTTPSClient: Sendable {
     let loop: any EventLoop
     private let executor: LoopTaskExecutor
     private let configuration: TLSConfiguration
-    let authority: TrustedAuthority?
-    private let tls = Mutex<NIOSSLContext?>(nil)
+    private let trust: Mutex<Trust>
 
-    package convenience init(_ configuration: TLSConfiguration) {
-        self.init(configuration, trusting: nil)
+    private struct Trust {
+        /// The files of authorities.
+        var files: FileWatch
+        /// Nil for those of the configuration.
+        var authority: CertificateFile?
+        var context: NIOSSLContext?
     }
 
-    private init(_ configuration: TLSConfiguration, trusting authority: TrustedAuthority?) {
+    /// Files among `additionalTrustRoots` are read again for new connections when they have changed.
+    package convenience init(_ configuration: TLSConfiguration) {
+        var paths: [String] = []
+        for case .file(let path) in configuration.additionalTrustRoots { paths.append(path) }
+        self.init(configuration, trusting: Trust(files: FileWatch(paths)))
+    }
+
+    private init(_ configuration: TLSConfiguration, trusting trust: Trust) {
         loop = NIOSingletons.posixEventLoopGroup.next()
         executor = LoopTaskExecutor(loop)
         self.configuration = configuration
-        self.authority = authority
+        self.trust = Mutex(trust)
     }
 
-    /// For the nodes of a cluster. Trusts only the authorities in a file, in PEM or DER form.
+    /// For the nodes of a cluster. Trusts only the authorities in a file, in PEM or DER form. It is read again for new
+    /// connections when it has changed.
     package convenience init(authorityPath: String) throws(HTTPSError) {
-        var configuration = TLSConfiguration.makeClientConfiguration()
-        let authority = TrustedAuthority(path: authorityPath, certificates: try Self.certificates(authorityPath))
-        configuration.trustRoots = .certificates(authority.certificates)
-        self.init(configuration, trusting: authority)
+        var trust = Trust(files: FileWatch([authorityPath]))
+        do throws(CertificateFile.Unusable) {
+            trust.authority = try CertificateFile(path: authorityPath)
+        } catch {
+            throw .authority(authorityPath, error.reason)
+        }
+        self.init(.makeClientConfiguration(), trusting: trust)
     }
 
-    private static func certificates(_ path: String) throws(HTTPSError) -> [NIOSSLCertificate] {
-        let bytes: [UInt8]?
-        do throws(FileError) { bytes = try FileSystem.contents(of: path) } catch { throw .authority(path, "\(error)") }
-        guard let bytes else { throw .authority(path, "there is no such file") }
-        // DER begins with the mark of a sequence.
-        if bytes.first == 0x30, let certificate = try? NIOSSLCertificate(bytes: bytes, format: .der) {
-            return [certificate]
-        }
-        guard let text = try? TextEncoding.utf8(of: bytes), let found = try? NIOSSLCertificate.fromPEMBytes(text),
-            !found.isEmpty
-        else { throw .authority(path, "it has no certificate in PEM or DER form") }
-        return found
-    }
+    var authority: CertificateFile? { trust.withLock { $0.authority } }
 
     /// Runs `work` on the client's event loop.
     package func run<Value: Sendable>(_ work: @escaping @Sendable () async throws -> Value) async throws -> Value {
@@ -116,16 +118,26 @@ package final class HTTPSClient: Sendable {
     }
 
     /// Created when it is first needed. After a failure the next use tries again, because configured files may be
-    /// missing at first.
+    /// missing at first. Files that change and can't be used leave it as it is until they change again.
     func tlsContext() throws -> NIOSSLContext {
-        try tls.withLock { tls in
-            if let tls { return tls }
-            var configuration = configuration
-            configuration.applicationProtocols = ["http/1.1"]
-            let made = try NIOSSLContext(configuration: configuration)
-            tls = made
-            return made
+        try trust.withLock { trust in
+            if trust.files.hasChanged() {
+                if let path = trust.authority?.path, let file = try? CertificateFile(path: path) {
+                    trust.authority = file
+                }
+                trust.context = (try? makeContext(trust.authority)) ?? trust.context
+            }
+            let context = try trust.context ?? makeContext(trust.authority)
+            trust.context = context
+            return context
         }
+    }
+
+    private func makeContext(_ authority: CertificateFile?) throws -> NIOSSLContext {
+        var configuration = configuration
+        configuration.applicationProtocols = ["http/1.1"]
+        if let authority { configuration.trustRoots = .certificates(authority.certificates) }
+        return try NIOSSLContext(configuration: configuration)
     }
 
     /// Sends one request over its own connection.

@@ -11,7 +11,7 @@ package final class HTTPSConnection: ChannelInboundHandler, @unchecked Sendable 
     package typealias Exchange = Result<HTTPSResponse, HTTPSError>
 
     package let endpoint: HTTPSEndpoint
-    private let authority: TrustedAuthority?
+    private let authority: CertificateFile?
     private let loop: any EventLoop
     private var context: ChannelHandlerContext?
     private var waiting: UnsafeContinuation<Exchange, Never>?
@@ -24,7 +24,7 @@ package final class HTTPSConnection: ChannelInboundHandler, @unchecked Sendable 
     private(set) var ending: HTTPSError?
     private var hasEnded: Bool { ending != nil }
 
-    init(endpoint: HTTPSEndpoint, authority: TrustedAuthority?, loop: any EventLoop) {
+    init(endpoint: HTTPSEndpoint, authority: CertificateFile?, loop: any EventLoop) {
         self.endpoint = endpoint
         self.authority = authority
         self.loop = loop

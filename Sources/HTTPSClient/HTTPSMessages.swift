@@ -53,6 +53,12 @@ package struct HTTPSResponse: Sendable {
 
     package var retryAfterSeconds: Int? { headers.first(name: "retry-after").flatMap { Int($0) } }
 
+    /// How long to wait if a node has refused the request because the token's subject is above its rate; else nil.
+    package var rateLimitPause: Duration? {
+        guard status == 429, problemType == "urn:redoubt:problem:rate-limited" else { return nil }
+        return .seconds(max(1, retryAfterSeconds ?? 1))
+    }
+
     /// The body as text, for messages; at most 2,000 characters.
     package var text: String { String(String(buffer: body).prefix(2_000)) }
 

@@ -97,14 +97,15 @@ public final class StreamWorker: Sendable {
 
     // MARK: Reading
 
-    /// Replaces consumers that fail.
+    /// Replaces consumers that fail, or that end for new certificates.
     private func run() async {
         var quickDeaths = 0
         while !state.withLock({ $0.isStopped }) {
             let began = ContinuousClock.now
             do {
                 try await readWithOneConsumer()
-                return
+                state.withLock { $0.consumer = nil }
+                continue
             } catch {
                 let isStopped = state.withLock { state in
                     state.consumer = nil

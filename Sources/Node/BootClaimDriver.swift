@@ -178,6 +178,9 @@ actor BootClaimDriver {
         try replica.assumeIsolated { try $0.start(transport: shared, delegate: delegate, cluster: cluster) }
     }
 
+    /// New certificates for the connections, before or after they are handed over.
+    func use(_ context: TLSContext) throws { try transport?.use(context) }
+
     /// To be called on the loop, in the order of the changes.
     func membershipChanged(_ membership: Membership, index: LogIndex, isCommitted: Bool) {
         if isCommitted {

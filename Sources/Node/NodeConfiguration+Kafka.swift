@@ -11,6 +11,7 @@ extension NodeConfiguration {
             brokers: try section.strings("brokers"), statisticsIntervalMilliseconds: 1_000)
         connection.clientID = try section.optionalString("client_id") ?? connection.clientID
         try readAccess(&section, into: &connection)
+        if connection.security.tls != nil { connection.renewal = KafkaRenewal() }
         var configuration = StreamConfiguration(connection: connection, topic: try section.string("topic"))
         try section.read("shards", into: &configuration.shards, in: 1...1_000)
         try section.read("shard", into: &configuration.shard, in: 0...configuration.shards - 1)

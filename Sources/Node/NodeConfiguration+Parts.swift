@@ -89,6 +89,7 @@ extension NodeConfiguration {
         configuration.maxConnections = gateway.maxConnections
         configuration.idleTimeoutMilliseconds = Int64(gateway.idleTimeoutMilliseconds)
         configuration.deadlineMilliseconds = limits.requestDeadlineMilliseconds
+        configuration.clientLimits = clientLimits
         configuration.webhookTargets = deliveries.webhooks.policy
         return configuration
     }

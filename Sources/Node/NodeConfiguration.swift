@@ -1,6 +1,7 @@
 import Basics
 public import Deliveries
 import Foundation
+package import Gateway
 public import KafkaIngest
 public import Logging
 public import PeerTransport
@@ -55,6 +56,7 @@ public struct NodeConfiguration: Sendable {
     public struct Deliveries: Sendable {
         public var webhooks = WebhookOptions()
         public var channel = ChannelOptions()
+        var authorityPath: String?
     }
 
     /// How the cluster trains models on its own payments.
@@ -79,6 +81,8 @@ public struct NodeConfiguration: Sendable {
     var tokens: TokenSettings
     public var consensus: Consensus
     public var limits: Limits
+    /// Nil: clients have no rates.
+    package var clientLimits: ClientLimits?
     public var logLevel: Logger.Level
     public var logFormat: LogFormat
     /// Nil without Kafka. Then payments come only from clients.
@@ -134,6 +138,7 @@ public struct NodeConfiguration: Sendable {
         tokens = try root.section("tokens", TokenSettings.init)
         consensus = try root.optionalSection("raft", Consensus.init) ?? Consensus()
         limits = try root.optionalSection("limits", Limits.init) ?? Limits()
+        clientLimits = try root.optionalSection("client_limits") { try ClientLimits(&$0) }
         kafka = try root.optionalSection("kafka", Self.kafka)
         deliveries = try root.optionalSection("deliveries", Deliveries.init) ?? Deliveries()
         auditsReads = try root.optionalSection("audit") { try $0.optionalBoolean("reads") } != false
@@ -222,7 +227,8 @@ extension NodeConfiguration.Deliveries {
         let timeout = try section.optionalInteger("timeout_milliseconds", in: 100...120_000) ?? 15_000
         webhooks = WebhookOptions(
             policy: policy, connectTimeout: .milliseconds(min(timeout, 5_000)), timeout: .milliseconds(timeout))
-        if let path = try section.optionalString("authority") { webhooks.trust(authorityFile: path) }
+        authorityPath = try section.optionalString("authority")
+        if let authorityPath { webhooks.trust(authorityFile: authorityPath) }
         channel.retries = RetryPolicy(
             attempts: try section.optionalInteger("attempts", in: 1...1_000) ?? channel.retries.attempts)
         try section.read("parallelism", into: &channel.parallelism, in: 1...256)

@@ -71,6 +71,9 @@ public enum NodeService {
         let bootClaimDriver = BootClaimDriver(
             loop: loop, configuration: configuration, directory: directory, installation: installation, end: end,
             logger: logger)
+        let certificates = CertificateWatcher(registry: metrics, logger: logger)
+        await certificates.watch(configuration, peers: bootClaimDriver)
+        let watching = Task { await certificates.run() }
         let outcome = try await bootClaimDriver.settle()
         let node = outcome.identity.node
         history.record(
@@ -104,7 +107,7 @@ public enum NodeService {
             logger: logger)
         let services = try await services(
             configuration, core, directory, identity: outcome, membershipManager, administrator, upgrade, sealer,
-            blindIndex, backups, metrics: metrics, logger: logger)
+            blindIndex, backups, certificates, metrics: metrics, logger: logger)
         logger.info(
             "node started",
             metadata: ["identity": "\(node)", "members": "\(core.replica.overview.current.membership)"])
@@ -114,6 +117,8 @@ public enum NodeService {
                 logger: logger)
         ).run()
 
+        watching.cancel()
+        await watching.value
         await core.stop()
         await bootClaimDriver.stop()
         loop.stop()
@@ -127,7 +132,8 @@ public enum NodeService {
         _ configuration: NodeConfiguration, _ core: NodeCore, _ directory: DataDirectory,
         identity: BootClaimDriver.Outcome,
         _ membershipManager: MembershipManager, _ administrator: ClusterAdministrator, _ upgrade: Upgrade,
-        _ sealer: Sealer, _ blindIndex: BlindIndex, _ backups: BackupService?, metrics: PrometheusRegistry,
+        _ sealer: Sealer, _ blindIndex: BlindIndex, _ backups: BackupService?, _ certificates: CertificateWatcher,
+        metrics: PrometheusRegistry,
         logger: Logger
     ) async throws -> [ServiceGroupConfiguration.ServiceConfiguration] {
         let (coordinator, replica) = (core.coordinator, core.replica)
@@ -168,6 +174,7 @@ public enum NodeService {
             configuration: gatewayConfiguration, backend: backend,
             verifier: tokens.verifier, provider: tokens.provider,
             registry: metrics, logger: logger)
+        await certificates.watch(gateway, configuration.gateway)
 
         let clocks = [
             Clock { await coordinator.keepTime() },

@@ -15,7 +15,7 @@ final class IncomingConnection: SecureConnectionOwner {
     let remoteAddress: String
     private let tcp: TCPConnection
     private unowned let transport: PeerTransport
-    private var connection: SecureConnection?
+    private(set) var connection: SecureConnection?
     private var deadline: Timer?
 
     init(_ tcp: TCPConnection, transport: PeerTransport) {

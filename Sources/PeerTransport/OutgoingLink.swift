@@ -52,6 +52,11 @@ final class OutgoingLink: SecureConnectionOwner {
         if case .established(let connection, _, _) = state { connection } else { nil }
     }
 
+    /// Also one that is not welcomed yet.
+    var anyConnection: SecureConnection? {
+        if case .greeting(let connection) = state { connection } else { connection }
+    }
+
     /// The peer, or another life of it at the same address.
     var connectedNode: NodeID? { if case .established(_, let node, _) = state { node } else { nil } }
 

@@ -41,7 +41,7 @@ public final class PeerTransport {
 
     let loop: EventLoop
     private(set) var configuration: PeerTransportConfiguration
-    let context: TLSContext
+    private(set) var context: TLSContext
     let flusher: Flusher
     let logger: Logger
     /// Called on the loop; it may send, and it may stop the transport.
@@ -78,11 +78,29 @@ public final class PeerTransport {
         _ = try context(configuration)
     }
 
-    private static func context(_ configuration: PeerTransportConfiguration) throws(PeerTransportError) -> TLSContext {
+    /// Reads the certificate, its key and the authorities. On any thread.
+    package static func context(_ configuration: PeerTransportConfiguration) throws(PeerTransportError) -> TLSContext {
         try TLSContext(
             certificatePath: configuration.certificatePath, keyPath: configuration.keyPath,
             authorityPath: configuration.authorityPath,
             requiredURI: certificateURI(of: configuration.nodeID, clusterID: configuration.clusterID))
+    }
+
+    /// Makes new connections with these certificates. Connections stay, unless the new authorities do not vouch for the
+    /// peer: those are reported as lost, and made again.
+    ///
+    /// - Throws: `credentials` if the node would cut itself off, and nothing changes.
+    package func use(_ new: TLSContext) throws(PeerTransportError) {
+        loop.preconditionCurrent()
+        if let objection = new.objectionToOwnCertificate, context.objectionToOwnCertificate == nil {
+            throw .credentials(
+                path: configuration.certificatePath,
+                reason: "peers that trust \(configuration.authorityPath) would refuse it: \(objection)")
+        }
+        context = new
+        for connection in links.values.map(\.anyConnection) + (incoming + pending).map(\.connection) {
+            connection?.end(unlessTrustedBy: new)
+        }
     }
 
     /// The subject alternative name, of type URI, that a node's certificate must have.
@@ -95,6 +113,9 @@ public final class PeerTransport {
     public func start() throws(PeerTransportError) {
         loop.preconditionCurrent()
         precondition(!isRunning && links.isEmpty, "a peer transport starts once")
+        if let objection = context.objectionToOwnCertificate {
+            logger.warning("peers may refuse the certificate \(configuration.certificatePath): \(objection)")
+        }
         do throws(EventLoopError) {
             listener = try TCPListener(
                 loop: loop, host: configuration.listenHost, port: configuration.listenPort

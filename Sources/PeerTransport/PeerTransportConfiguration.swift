@@ -67,7 +67,7 @@ public struct PeerTransportConfiguration: Sendable {
     public var certificatePath: String
     /// PEM file: the private key of the certificate.
     public var keyPath: String
-    /// PEM file: the authority that signs the certificates of all nodes of the cluster, and no others.
+    /// PEM file: the authorities that sign the certificates of all nodes of the cluster, and no others.
     public var authorityPath: String
     /// The longest frame sent or taken, in bytes: 1 KiB...1 GiB.
     public var maxFrameBytes = 16 << 20

@@ -1,6 +1,6 @@
 internal import EventLoop
 
-/// Called on the loop, and never by a call to the connection except `start`.
+/// Called on the loop, and never by a call to the connection except `start` and `end(unlessTrustedBy:)`.
 protocol SecureConnectionOwner: AnyObject {
     /// TLS is up: the peer holds a certificate of the authority.
     func handshakeEnded(_ connection: SecureConnection)
@@ -75,6 +75,14 @@ final class SecureConnection {
         owner = nil
         frames.removeAll()
         tcp.close()
+    }
+
+    /// Ends the connection, and tells the owner, unless these authorities vouch for the peer. One that is still in its
+    /// handshake would be judged by the former ones.
+    func end(unlessTrustedBy context: TLSContext) {
+        guard tls.isEstablished else { return end(ConnectionFailure("the certificates changed during the handshake")) }
+        guard let objection = tls.objectionToPeer(by: context) else { return }
+        end(ConnectionFailure("the peer's certificate is no longer trusted: \(objection)"))
     }
 
     private func end(_ failure: ConnectionFailure) {

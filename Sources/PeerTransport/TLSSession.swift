@@ -1,9 +1,9 @@
 internal import COpenSSL
 internal import COpenSSLShims
 
-/// What all TLS connections of a node share: its certificate, its key, and the authority that it trusts. TLS 1.3 only;
-/// both sides must show a certificate.
-final class TLSContext {
+/// What all TLS connections of a node share: its certificate, its key, and the authorities that it trusts. TLS 1.3 only;
+/// both sides must show a certificate. It does not change once it is made.
+package final class TLSContext: @unchecked Sendable {
     let pointer: OpaquePointer
 
     init(certificatePath: String, keyPath: String, authorityPath: String, requiredURI: String)
@@ -40,6 +40,33 @@ final class TLSContext {
     }
 
     deinit { SSL_CTX_free(pointer) }
+
+    /// Why a peer with the same authorities would refuse this node's certificate; nil if it would not.
+    var objectionToOwnCertificate: String? {
+        var chain: OpaquePointer?
+        SSL_CTX_ctrl(pointer, SSL_CTRL_GET_CHAIN_CERTS, 0, &chain)
+        return objection(to: SSL_CTX_get0_certificate(pointer), chain, as: [.dialler, .acceptor])
+    }
+
+    /// Nil if the authorities vouch for the certificate in these roles. Times are not checked.
+    fileprivate func objection(
+        to certificate: OpaquePointer?, _ chain: OpaquePointer?, as roles: [TLSSession.Role]
+    ) -> String? {
+        defer { ERR_clear_error() }
+        for role in roles {
+            guard let check = X509_STORE_CTX_new() else { return OpenSSLError.text() }
+            defer { X509_STORE_CTX_free(check) }
+            guard X509_STORE_CTX_init(check, SSL_CTX_get_cert_store(pointer), certificate, chain) == 1,
+                X509_STORE_CTX_set_default(check, role == .dialler ? "ssl_client" : "ssl_server") == 1
+            else { return OpenSSLError.text() }
+            X509_STORE_CTX_set_flags(check, UInt(X509_V_FLAG_NO_CHECK_TIME))
+            if X509_verify_cert(check) == 1 { continue }
+            let verdict = X509_STORE_CTX_get_error(check)
+            if verdict == X509_V_ERR_INVALID_PURPOSE { return "it needs both serverAuth and clientAuth" }
+            return String(cString: X509_verify_cert_error_string(Int(verdict)))
+        }
+        return nil
+    }
 }
 
 /// OpenSSL's queue of errors, one per thread.
@@ -158,6 +185,13 @@ final class TLSSession {
     func peerHas(uri: String) -> Bool {
         guard let certificate = SSL_get0_peer_certificate(ssl) else { return false }
         return redoubt_X509_has_uri(certificate, uri) == 1
+    }
+
+    /// Why these authorities do not vouch for the peer; nil if they do.
+    func objectionToPeer(by context: TLSContext) -> String? {
+        context.objection(
+            to: SSL_get0_peer_certificate(ssl), SSL_get_peer_cert_chain(ssl),
+            as: [SSL_is_server(ssl) == 1 ? .dialler : .acceptor])
     }
 
     private func failure(_ operation: String) -> ConnectionFailure {

@@ -46,6 +46,21 @@ public struct PostgresConfiguration: Sendable {
         PQconninfoFree(options)
     }
 
+    /// The files that the connection string names as `sslcert` and `sslrootcert`.
+    public var certificatePaths: (own: String?, authority: String?) {
+        guard let options = PQconninfoParse(connectionString, nil) else { return (nil, nil) }
+        defer { PQconninfoFree(options) }
+        var values: [String: String] = [:]
+        var option = options
+        while let keyword = option.pointee.keyword {
+            if let value = option.pointee.val, value.pointee != 0 {
+                values[String(cString: keyword)] = String(cString: value)
+            }
+            option += 1
+        }
+        return (values["sslcert"], values["sslrootcert"].flatMap { $0 == "system" ? nil : $0 })
+    }
+
     /// The parameters for libpq. Later keywords override earlier ones: those before the connection string are defaults,
     /// and those after it are fixed.
     var keywords: [(String, String)] {

@@ -96,6 +96,34 @@ struct ConnectionFaultTests {
         }
     }
 
+    @Test("A bundle of authorities is read again when it changes, unless it is cut off", arguments: [false, true])
+    func bundle(isAdditional: Bool) async throws {
+        let certificates = try Self.certificates.get()
+        let context = try certificates.context("good")
+        let server = try await ServerBootstrap(group: NIOSingletons.posixEventLoopGroup)
+            .childChannelInitializer { channel in
+                channel.eventLoop.makeCompletedFuture {
+                    try channel.pipeline.syncOperations.addHandlers(NIOSSLServerHandler(context: context), Closer())
+                }
+            }.bind(host: "127.0.0.1", port: 0).get()
+        let endpoint = try #require(HTTPSEndpoint("https://localhost:\(server.localAddress!.port!)"))
+        let path = "\(certificates.directory)/bundle-\(isAdditional)"
+        let ca = try String(contentsOfFile: certificates.directory + "/ca.crt", encoding: .utf8)
+        let other = try String(contentsOfFile: certificates.directory + "/other.crt", encoding: .utf8)
+        try other.write(toFile: path, atomically: true, encoding: .utf8)
+        var configuration = TLSConfiguration.makeClientConfiguration()
+        configuration.additionalTrustRoots = [.file(path)]
+        let client = isAdditional ? HTTPSClient(configuration) : try HTTPSClient(authorityPath: path)
+        for (bundle, isTrusted) in [(other, false), (other + ca, true), (other + ca.prefix(99), true), (other, false)] {
+            try bundle.write(toFile: path, atomically: true, encoding: .utf8)
+            let error = await #expect(throws: HTTPSError.self) {
+                _ = try await client.request(HTTPSRequest("GET", "/", token: nil), to: endpoint, timeout: .seconds(30))
+            }
+            #expect(error?.description.contains(isTrusted ? "closed by the server" : "is not signed by") == true)
+        }
+        try await server.close()
+    }
+
     @Test("A connection that closes during the handshake may succeed later")
     func interruption() async throws {
         let server = try await ServerBootstrap(group: NIOSingletons.posixEventLoopGroup)

@@ -173,6 +173,32 @@ import Testing
         await producer.close(flushMilliseconds: 1_000)
     }
 
+    @Test func `is renewed without a loss, and so are look-ups, while consumers end`() async throws {
+        let brokers = try MockBrokers()
+        try brokers.createTopic("payments")
+        var connection = brokers.connection
+        connection.renewal = KafkaRenewal()
+        let producer = try brokers.makeProducer { $0.connection = connection }
+        let outdated = try brokers.makeConsumer(of: "none", group: "old", RecordingDelegate()) {
+            $0.connection = connection
+        }
+        let lookUp = try KafkaLookUp(connection, logger: quiet)
+        try connection.renewClients()
+        var count = 0
+        for _ in 0..<2 {
+            repeat {
+                _ = try await producer.send(numbered("payments", count))
+                count += 1
+            } while producer.load.replacements == 0
+        }
+        #expect(try await outdated.nextBatch() == nil)
+        #expect(try await lookUp.watermarks(of: KafkaPartition(topic: "payments", number: 0)).high == Int64(count))
+        #expect(producer.load.replacements == 1)
+        await outdated.close()
+        await lookUp.close()
+        await producer.close(flushMilliseconds: 1_000)
+    }
+
     @Test func `waits for a topic that the brokers do not know yet`() async throws {
         let brokers = try MockBrokers()
         try brokers.createTopic("payments")

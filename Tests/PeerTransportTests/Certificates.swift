@@ -8,7 +8,7 @@ struct Certificates {
 
     let directory: String
 
-    /// Names: `<authority>-<cluster>-<node>`, as in `ca-blue-1`; authorities are `ca` and `other`.
+    /// Names: `<authority>-<cluster>-<node>`, as in `ca-blue-1`; authorities are `ca` and `other`, and `both`.
     private init() throws {
         directory = NSTemporaryDirectory() + "redoubt-peers-\(UUID().uuidString)"
         try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
@@ -21,10 +21,14 @@ struct Certificates {
                 make -subj "/CN=$authority" -addext basicConstraints=critical,CA:TRUE \
                     -keyout $authority.key -out $authority.crt
             done
+            cat ca.crt other.crt > both.crt
+            make -CA ca.crt -CAkey ca.key -subj /CN=node-1 -addext subjectAltName=URI:redoubt://blue/node/1 \
+                -addext extendedKeyUsage=serverAuth -keyout server-only.key -out server-only.crt
 
             """
         for (authority, cluster, node) in [
             ("ca", "blue", 1), ("ca", "blue", 2), ("ca", "blue", 3), ("ca", "green", 2), ("other", "blue", 2),
+            ("other", "blue", 1),
         ] {
             let name = "\(authority)-\(cluster)-\(node)"
             script += """

@@ -203,6 +203,31 @@ tests:
         exp_samples: [{ labels: "{}", value: 1 }]
       - { expr: 'count(ALERTS{alertname="RedoubtEmergencyChange"})', eval_time: 75m, exp_samples: [] }
 
+  - name: certificates with 30, 20 and 2 days left, and files that are of no use
+    interval: 10s
+    input_series:
+      - { series: 'redoubt_certificate_expiry_timestamp_seconds{node="1",use="gateway"}', values: "2600000x100" }
+      - { series: 'redoubt_certificate_expiry_timestamp_seconds{node="1",use="peer"}', values: "1800000x100" }
+      - { series: 'redoubt_certificate_expiry_timestamp_seconds{node="1",use="kafka"}', values: "200000x100" }
+      - { series: 'redoubt_certificate_reload_failing{node="1",use="peer"}', values: "1x100" }
+      - { series: 'redoubt_certificate_reload_failing{node="1",use="gateway"}', values: "1x10 0x90" }
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: RedoubtCertificateExpires
+        exp_alerts:
+          - exp_labels: { severity: critical, node: "1", use: kafka }
+            exp_annotations:
+              summary: The kafka certificate of node 1 has 2 days left.
+              description: After that no new connection succeeds. Replace its files now.
+      - { eval_time: 5m, alertname: RedoubtCertificateUnusable, exp_alerts: [] }
+    promql_expr_test:
+      - expr: count by (alertname, use) (ALERTS{alertname=~"RedoubtCertificate.*",severity="warning",alertstate="firing"})
+        eval_time: 15m
+        exp_samples:
+          - { labels: '{alertname="RedoubtCertificateExpiresSoon",use="peer"}', value: 1 }
+          - { labels: '{alertname="RedoubtCertificateExpiresSoon",use="kafka"}', value: 1 }
+          - { labels: '{alertname="RedoubtCertificateUnusable",use="peer"}', value: 1 }
+
   - name: backups that fail, in a cluster that nobody has resumed
     interval: 10s
     input_series:

@@ -70,6 +70,28 @@ groups:
           summary: Node {{ $labels.node }} has lost its PostgreSQL {{ $value | humanize }} times in 10 minutes.
           description: Check that PostgreSQL's log.
 
+  - name: redoubt-certificates
+    rules:
+      - alert: RedoubtCertificateExpiresSoon
+        expr: floor((redoubt_certificate_expiry_timestamp_seconds - time()) / 86400) < 21
+        labels: { severity: warning }
+        annotations:
+          summary: The {{ $labels.use }} certificate of node {{ $labels.node }} has {{ $value }} days left.
+          description: Replace its files. The node reads them by itself.
+      - alert: RedoubtCertificateExpires
+        expr: floor((redoubt_certificate_expiry_timestamp_seconds - time()) / 86400) < 3
+        labels: { severity: critical }
+        annotations:
+          summary: The {{ $labels.use }} certificate of node {{ $labels.node }} has {{ $value }} days left.
+          description: After that no new connection succeeds. Replace its files now.
+      - alert: RedoubtCertificateUnusable
+        expr: redoubt_certificate_reload_failing == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: Node {{ $labels.node }} can't use the files of its {{ $labels.use }} certificates.
+          description: The node's log says why. It may not start again with these files.
+
   - name: redoubt-requests
     rules:
       - alert: RedoubtRequestsRefused

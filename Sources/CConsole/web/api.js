@@ -5,11 +5,12 @@ import { session, signIn } from './session.js'
 
 /** An error that the API reports. The status is 0 if nothing answers. */
 export class Problem extends Error {
-  constructor(status, document = {}) {
+  constructor(status, document = {}, retryAfter = null) {
     super(document.detail ?? (status ? `The server answered with status ${status}.` : 'No node answers.'))
     this.status = status
     this.type = (document.type ?? '').split(':').pop()
     this.errors = document.errors ?? []
+    this.retryAfter = Number(retryAfter) || 0
   }
 }
 
@@ -84,7 +85,8 @@ async function send(url, options, signal, repeat) {
     if (!mayPass || !isPatient) throw problem
     // One failure is nothing to worry people about: the next node answers at once.
     if (attempt > 1) report(problem)
-    await pause(Math.min(100 * 2 ** attempt, 3000), signal)
+    const asked = problem.type === 'rate-limited' ? problem.retryAfter * 1000 : 0
+    await pause(Math.max(asked, Math.min(100 * 2 ** attempt, 3000)), signal)
   }
 }
 
@@ -95,7 +97,7 @@ async function attemptOnce(url, options, signal, milliseconds) {
     const isJSON = /\bjson\b/.test(response.headers.get('Content-Type') ?? '')
     const text = await response.text()
     const data = isJSON && text ? JSON.parse(text) : text
-    if (!response.ok) return new Problem(response.status, isJSON ? data : {})
+    if (!response.ok) return new Problem(response.status, isJSON ? data : {}, response.headers.get('Retry-After'))
     return { status: response.status, data, etag: response.headers.get('ETag') }
   } catch {
     signal?.throwIfAborted()

@@ -67,13 +67,29 @@ package struct ClusterClient: Sendable {
     }
 
     /// One try at one node. Throws `.unreachable` or `.untrusted` if the request did not leave, `.unknown` if there was no
-    /// answer.
+    /// answer. While the token's subject is above its rate, waits for as long as the node asks, up to ten times.
     func send<Answer: Decodable>(_ request: AdministrationRequest, to endpoint: HTTPSEndpoint) async throws -> Answer {
+        var response = try await exchange(request, with: endpoint)
+        for _ in 0..<10 {
+            guard let pause = response.rateLimitPause else { break }
+            var progress = ProgressLine()
+            defer { progress.finish() }
+            progress.show(fraction: nil, "waiting \(pause.components.seconds) s: the token's subject is above its rate")
+            try await Task.sleep(for: pause)
+            response = try await exchange(request, with: endpoint)
+        }
+        guard response.isSuccess else { throw AdministrationFailure(response, endpoint) }
+        if let awaited = AwaitedApproval(response) { throw awaited }
+        return try response.decoded()
+    }
+
+    private func exchange(_ request: AdministrationRequest, with endpoint: HTTPSEndpoint) async throws -> HTTPSResponse
+    {
         let body = request.bytes.map { ByteBuffer(bytes: $0) } ?? request.body.map { ByteBuffer(string: $0) }
         let head = HTTPSRequest(
             request.method, request.path, token: token, contentType: body == nil ? nil : request.contentType,
             fields: request.fields)
-        let response = try await client.run { [client] () async throws -> HTTPSResponse in
+        return try await client.run { [client] () async throws -> HTTPSResponse in
             let connection: HTTPSConnection
             do throws(HTTPSError) {
                 connection = try await client.connect(to: endpoint)
@@ -85,9 +101,6 @@ package struct ClusterClient: Sendable {
             return try await connection.exchange(head, body: body, timeout: .seconds(60))
                 .mapError { Self.failure(of: $0) ?? AdministrationFailure.unknown($0.description) }.get()
         }
-        guard response.isSuccess else { throw AdministrationFailure(response, endpoint) }
-        if let awaited = AwaitedApproval(response) { throw awaited }
-        return try response.decoded()
     }
 
     /// What a failed handshake means: no request was sent. Nil for other errors.

@@ -121,7 +121,7 @@ final class ReplayRun: @unchecked Sendable {
                 }
                 result.sent += batch.rows
                 let sentAt = ContinuousClock.now
-                let response = try await deliver(body, of: batch, over: lane)
+                guard let response = try await deliver(body, of: batch, over: lane) else { return }
                 result.acknowledged += batch.rows
                 result.duplicates += batch.repeated + (response.integer(named: "duplicates") ?? 0)
                 latencies.record(microseconds: (ContinuousClock.now - sentAt).microseconds)
@@ -136,11 +136,11 @@ final class ReplayRun: @unchecked Sendable {
     }
 
     /// Sends a request, always with the same ids, to one node after the other until one accepts it. Throws the last error
-    /// when no repetition would help, or the time is up.
+    /// when no repetition would help, or the time is up. Nil if the run ends while it waits for its rate.
     private func deliver(
         _ body: ByteBuffer, of batch: ReplayBatch, over lane: RequestLane
-    ) async throws(HTTPSError) -> HTTPSResponse {
-        let deadline = ContinuousClock.now + .seconds(options.deadline)
+    ) async throws(HTTPSError) -> HTTPSResponse? {
+        var deadline = ContinuousClock.now + .seconds(options.deadline)
         var (tries, untrusted) = (0, 0)
         while true {
             // 10 ms doubling to 500 ms, each between half and whole.
@@ -158,6 +158,13 @@ final class ReplayRun: @unchecked Sendable {
                     result.failedAttempts.status5xx += 1
                 } else {
                     result.failedAttempts.status4xx += 1
+                }
+                // To be held to a rate is no fault, and its time does not count.
+                if let pause = response.rateLimitPause {
+                    guard await rest(for: pause) else { return nil }
+                    deadline += pause
+                    result.retries += 1
+                    continue
                 }
                 // These mean that the node is busy, stops, or knows no leader.
                 guard [408, 425, 429, 502, 503, 504].contains(response.status) else { throw failure }
@@ -179,6 +186,15 @@ final class ReplayRun: @unchecked Sendable {
             }
             result.retries += 1
         }
+    }
+
+    /// False if the run has ended meanwhile.
+    private func rest(for pause: Duration) async -> Bool {
+        let end = ContinuousClock.now + pause
+        while !isStopped, ContinuousClock.now < end {
+            guard (try? await Task.sleep(until: min(end, .now + .seconds(1)))) != nil else { return false }
+        }
+        return !isStopped
     }
 
     private var progressText: String {

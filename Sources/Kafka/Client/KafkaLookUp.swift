@@ -15,9 +15,18 @@ public final class KafkaLookUp: Sendable {
 
     /// Works without a reachable broker. Throws `invalidConfiguration` with the name of the field.
     public init(_ connection: KafkaConnection, logger: Logger) throws(KafkaError) {
-        let handle = try KafkaHandle(asking: connection, logger: logger)
+        let firstRenewals = connection.renewals
+        let first = try KafkaHandle(asking: connection, logger: logger)
         thread = DedicatedThread(name: "kafka-look-up") { [state] in
-            while let job = Self.next(state, handle) { job(handle) }
+            var (handle, renewals) = (first, firstRenewals)
+            while let job = Self.next(state, handle, isOutdated: { connection.renewals != renewals }) {
+                let now = connection.renewals
+                if now != renewals, let new = try? KafkaHandle(asking: connection, logger: logger) {
+                    handle.destroy()
+                    (handle, renewals) = (new, now)
+                }
+                job(handle)
+            }
             handle.destroy()
         }
     }
@@ -116,8 +125,11 @@ public final class KafkaLookUp: Sendable {
         return try result.get()
     }
 
-    /// The next question; nil once the look-up is closed and all waiting questions are refused.
-    private static func next(_ state: Monitor<State>, _ handle: KafkaHandle) -> (@Sendable (KafkaHandle?) -> Void)? {
+    /// The next question; nil once the look-up is closed and all waiting questions are refused. An idle client that
+    /// is outdated gets an empty one.
+    private static func next(
+        _ state: Monitor<State>, _ handle: KafkaHandle, isOutdated: () -> Bool
+    ) -> (@Sendable (KafkaHandle?) -> Void)? {
         while true {
             let (job, refused) = state.withLock { state in
                 if state.isClosed {
@@ -132,6 +144,7 @@ public final class KafkaLookUp: Sendable {
             // Runs the client's callbacks.
             rd_kafka_poll(handle.pointer, 0)
             _ = state.wait(timeoutMilliseconds: 1_000) { $0.isClosed || !$0.jobs.isEmpty ? true : nil }
+            if isOutdated() { return { _ in } }
         }
     }
 

@@ -15,6 +15,8 @@ public struct KafkaConnection: Equatable, Sendable {
     public var extraProperties: [String: String] = [:]
     /// The same for secret values, such as `ssl.keystore.password`.
     public var secretProperties: [String: KafkaSecret] = [:]
+    /// Shared by all copies of this value; see `renewClients`. Nil: clients keep their certificates.
+    public var renewal: KafkaRenewal?
 
     public init(
         brokers: [String], clientID: String = "redoubt", security: KafkaSecurity = KafkaSecurity(),

@@ -10,6 +10,8 @@ final class ConsumerLoop: @unchecked Sendable {
     private let delegate: any KafkaConsumerDelegate
     private let mailbox: ConsumerMailbox
     private let logger: Logger
+    /// Those of the connection before the client was made.
+    private let renewals: Int
     /// Partitions are paused because the consumer holds too much. Callers that take a batch must then wake the thread.
     let isUnderPressure = Atomic(false)
 
@@ -38,6 +40,7 @@ final class ConsumerLoop: @unchecked Sendable {
         self.delegate = delegate
         self.mailbox = mailbox
         self.logger = logger
+        renewals = configuration.connection.renewals
         assembler = BatchAssembler(
             recordLimit: configuration.batchRecordLimit, byteLimit: configuration.batchByteLimit,
             ageMilliseconds: Int64(configuration.batchMilliseconds))
@@ -58,7 +61,7 @@ final class ConsumerLoop: @unchecked Sendable {
         return callbacks
     }
 
-    /// Reads until the owner closes the consumer or it fails. The caller destroys the client afterwards.
+    /// Reads until the owner closes the consumer, or it fails or is outdated. The caller destroys the client afterwards.
     /// - Returns: whether the consumer left its group properly.
     func run(_ handle: KafkaHandle) -> Bool {
         self.handle = handle
@@ -67,6 +70,7 @@ final class ConsumerLoop: @unchecked Sendable {
             let (requests, closeTimeoutMilliseconds) = mailbox.takeRequests()
             for request in requests { perform(request) }
             if let closeTimeoutMilliseconds { return close(timeoutMilliseconds: closeTimeoutMilliseconds) }
+            if configuration.connection.renewals != renewals { return close(timeoutMilliseconds: 3_000) }
             if let failure = pollOnce() { return fail(failure) }
             let now = monotonicMilliseconds()
             for batch in assembler.takeDue(nowMilliseconds: now) { mailbox.deliver(batch) }

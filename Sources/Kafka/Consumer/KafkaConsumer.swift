@@ -43,8 +43,8 @@ public final class KafkaConsumer: Sendable {
         client.wake()
     }
 
-    /// The next batch, in order within its partition; nil after `close`. One caller at a time. The marks do not
-    /// count batches that were taken.
+    /// The next batch, in order within its partition; nil after `close` or `KafkaConnection.renewClients`. One
+    /// caller at a time. The marks do not count batches that were taken.
     /// - Throws: `fenced`, `sessionTimeoutRefused` or `fatal` if the consumer failed; `CancellationError`, in which case no batch is lost.
     public func nextBatch() async throws -> KafkaBatch? {
         let ticket = mailbox.makeTicket()

@@ -14,6 +14,8 @@ final class ProducerWorker: Sendable {
         var handle: KafkaHandle?
         var isBroken = false
         var replacements = 0
+        /// Those of the connection when the client was made.
+        var renewals = 0
         var closeDeadlineMilliseconds: Int64?
         var closers: [@Sendable (Int) -> Void] = []
         var isClosed = false
@@ -164,8 +166,8 @@ final class ProducerWorker: Sendable {
         end()
     }
 
-    /// Serves one client until it breaks or the producer closes, and retires it.
-    /// - Returns: whether it broke.
+    /// Serves one client until it breaks, is outdated or the producer closes, and retires it.
+    /// - Returns: whether it needs a successor.
     private func serve(_ handle: KafkaHandle, _ reports: DeliveryReports) -> Bool {
         var nextRetryMilliseconds: Int64 = 0
         while true {
@@ -187,10 +189,15 @@ final class ProducerWorker: Sendable {
                 retire(handle, reports, isEnd: true)
                 return false
             }
+            if state.withLock({ $0.renewals }) != configuration.connection.renewals {
+                retire(handle, reports)
+                return true
+            }
         }
     }
 
     private func makeHandle(_ reports: DeliveryReports) throws(KafkaError) -> KafkaHandle {
+        state.withLock { $0.renewals = configuration.connection.renewals }
         let callbacks = KafkaCallbacks(logger: logger)
         callbacks.delivered = { reports.append($0) }
         callbacks.failed = { [state, logger] error in
