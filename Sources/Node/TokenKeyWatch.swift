@@ -35,17 +35,19 @@ final class TokenKeyWatch: Service {
             repeat {
                 provider?.refreshIfDue()
                 let now = files.paths
-                guard now != paths || watch.hasChanged() else { continue }
-                (paths, watch) = (now, FileWatch(now))
-                read()
+                let hasChanged = now != paths || watch.hasChanged()
+                if hasChanged { (paths, watch) = (now, FileWatch(now)) }
+                // A fault may pass without a change of the file.
+                if hasChanged || hasFault.load(ordering: .relaxed) { read(isRetry: !hasChanged) }
             } while (try? await Task.sleep(for: FileWatch.interval)) != nil
         }
     }
 
-    private func read() {
+    private func read(isRetry: Bool) {
         let (keys, faults) = files.read(after: verifier.keys)
         verifier.replace(keys: keys)
         hasFault.store(!faults.isEmpty, ordering: .relaxed)
+        guard !isRetry || faults.isEmpty else { return }
         for fault in faults {
             logger.warning("a token key cannot be read; the last one stays", metadata: ["error": "\(fault)"])
         }

@@ -29,14 +29,15 @@ SETTLED = """new Promise(resolve => {
 class Desk:
     """The console as an analyst uses it."""
 
-    def __init__(self, browser: Browser, url: str, token: str | None) -> None:
+    def __init__(self, browser: Browser, url: str, token: str | None, first: str = "listbox") -> None:
+        """`first` is the role of an element on the first page."""
         self.url = f"{url}/console/"
         self.page = browser.open(self.url)
         if token:
             self.page.until(lambda: self.page.find("textbox", "^token$"), "the login is there")
             self.page.write(token)
             self.page.press("Enter")
-        self.page.until(lambda: self.page.find("listbox"), "the queue is there")
+        self.page.until(lambda: self.page.find(first), "the first page is there")
         # So the page learns that nobody is logged in yet.
         self.page.forgive(r"^network: .* 401 .*/console/session\)$")
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from datetime import UTC, datetime, timedelta
 from urllib.parse import urlencode
 
-from desk import RUN, ConsoleTest
+from desk import RUN, ConsoleTest, Desk
 
 
 class ToolTests(ConsoleTest):
@@ -20,8 +20,20 @@ class ToolTests(ConsoleTest):
         desk.page.click("link", f"^{thief}")
         desk.page.see(f"Customer {thief}", shop)
 
+    def test_a_viewer_has_the_pages_without_personal_data(self) -> None:
+        desk = self.watched(Desk(self.browser, self.cluster.urls[0], self.cluster.token("vic", "viewer"), "link"))
+        desk.page.see("Waiting alerts")
+        pages = desk.page.evaluate("[...document.querySelectorAll('#nav a')].map(link => link.textContent)")
+        self.assertEqual(pages, ["Overview", "Rules", "Models", "Cluster"])
+        self.assertFalse(desk.page.find("searchbox"))
+        for page in pages:
+            desk.show(page.lower())
+            desk.settle()
+        desk.show("queue")
+        desk.page.see('takes the role "analyst"')
+
     def test_rules_are_checked_while_they_are_written(self) -> None:
-        desk = self.log_in("olga", "operator")
+        desk = self.log_in("olga", "supervisor")
         desk.show("rules")
         desk.page.see("Valid: ")
         version = self.cluster.ask("GET", "/rules")["version"]

@@ -5,12 +5,15 @@ from __future__ import annotations
 import http.client
 import json
 import os
+import re
 import ssl
 import subprocess
 import sys
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager, suppress
+from functools import partial
+from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from typing import Any
 from urllib.parse import parse_qs, urlencode, urlsplit
@@ -87,6 +90,11 @@ class Provider:
             response = connection.getresponse()
             return response.getheader("Location", ""), response.read()
 
+    def key_set(self) -> bytes:
+        with closing(http.client.HTTPConnection("127.0.0.1", self.port, timeout=30)) as connection:
+            connection.request("GET", "/jwks")
+            return connection.getresponse().read()
+
     def code(self, user: str, client: str = "redoubt") -> dict[str, str]:
         home = "https://127.0.0.1/console/"
         query = {"response_type": "code", "client_id": client, "redirect_uri": home, "scope": "openid"}
@@ -132,7 +140,10 @@ class Tokens(ClusterTest):
             for _ in range(30):
                 self.assertEqual(send(cluster, old, "/cluster")[0], 401)
             self.assertIn(log.read_text().count("GET /jwks"), range(3, 15))
+            key_set = provider.key_set()
         self.assertEqual([cluster.pid(node) for node in NODES], pids)
+        with self.subTest("the keys come from a file, or over TLS"):
+            self.other_sources(cluster, key_set, new)
 
     def rotate_under_load(self, cluster: Cluster) -> None:
         answers: list[object] = []
@@ -176,6 +187,39 @@ class Tokens(ClusterTest):
         eventually("the new key", lambda: statuses(cluster, token) == {200}, 30)
         public.unlink()
         eventually("the end of the key", lambda: statuses(cluster, token) == {401}, 30)
+
+    def other_sources(self, cluster: Cluster, key_set: bytes, token: str) -> None:
+        file = self.folder / "public/keys.json"
+        file.parent.mkdir()
+        file.write_bytes(key_set)
+        handler = type("Quiet", (SimpleHTTPRequestHandler,), {"log_message": lambda *_: None})
+        server = self.enterContext(ThreadingHTTPServer(("127.0.0.1", 0), partial(handler, directory=file.parent)))
+        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        tls.load_cert_chain(cluster.home / "node-1/node.crt", cluster.home / "node-1/node.key")
+        server.socket = tls.wrap_socket(server.socket, server_side=True)
+        threading.Thread(target=server.serve_forever).start()
+        self.addCleanup(server.shutdown)
+        remote = {"jwks": f"https://127.0.0.1:{server.server_port}/keys.json", "refresh_seconds": 2}
+        sources = {1: {"jwks": str(file)}, 2: remote | {"authority": str(cluster.keys / "ca.crt")}, 3: remote}
+        for node, source in sources.items():
+            path = cluster.home / f"node-{node}/node.yaml"
+            without_console = re.sub(r', "console": \{.*?\}', "", path.read_text())
+            path.write_text(f"{without_console}---\n{json.dumps({'tokens': {'provider': source}})}\n")
+            cluster.script("restart", node)
+
+        def answers() -> list[int]:
+            return [send(cluster, token, "/console/session", node=node)[0] for node in NODES]
+
+        def stale() -> list[float]:
+            return [cluster.metric('redoubt_token_keys_stale{source="provider"}', node) for node in NODES]
+
+        # Node 3 does not trust the certificate.
+        self.assertEqual((answers(), stale()), ([200, 200, 401], [0, 0, 1]))
+        file.write_bytes(key_set[:50])
+        eventually("the fault", lambda: stale() == [1, 1, 1], 30)
+        self.assertEqual(answers(), [200, 200, 401])
+        file.write_text('{"keys": []}')
+        eventually("the end of the key", lambda: answers() == [401, 401, 401], 30)
 
     def sign_on(self, cluster: Cluster, provider: Provider) -> None:
         # No node has the provider's key yet, or has got it just now. The first request waits for it, with its body.
