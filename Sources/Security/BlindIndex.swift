@@ -14,10 +14,11 @@ public struct BlindIndex: Sendable {
     private let idempotencyKey: SipHash
     private let content: SipHash
 
-    public init(key: SealingKey) {
+    public init(key: SealingKey) { self.init(KeyRing(key)) }
+
+    public init(_ ring: KeyRing) {
         func hash(_ domain: Domain) -> SipHash {
-            SipHash(
-                key: KeyDerivation.derive(from: key.bytes, salt: [], info: "redoubt blind index v1 \(domain.rawValue)"))
+            SipHash(key: KeyDerivation.expand(ring.indexKey.bytes, info: "redoubt blind index v1 \(domain.rawValue)"))
         }
         user = hash(.user)
         merchant = hash(.merchant)

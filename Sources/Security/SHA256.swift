@@ -67,10 +67,17 @@ public enum MessageAuthentication {
 package enum KeyDerivation {
     /// 32 bytes; `info` separates the uses of one key, `salt` the instances of one use.
     package static func derive(from key: [UInt8], salt: [UInt8], info: String) -> [UInt8] {
+        expand(extract(from: key, salt: salt), info: info)
+    }
+
+    static func extract(from key: [UInt8], salt: [UInt8]) -> [UInt8] {
         // An empty salt is 32 zeros (section 2.2).
-        let salt = salt.isEmpty ? [UInt8](repeating: 0, count: SHA256Digest.byteCount) : salt
-        let pseudorandomKey = MessageAuthentication.code(of: key, key: salt)
-        return MessageAuthentication.code(of: Array(info.utf8) + [1], key: pseudorandomKey)
+        MessageAuthentication.code(
+            of: key, key: salt.isEmpty ? [UInt8](repeating: 0, count: SHA256Digest.byteCount) : salt)
+    }
+
+    static func expand(_ pseudorandomKey: [UInt8], info: String) -> [UInt8] {
+        MessageAuthentication.code(of: Array(info.utf8) + [1], key: pseudorandomKey)
     }
 }
 

@@ -21,6 +21,14 @@ private enum Layout {
     static let counterOffset = 21
     static let headerByteCount = 29
     static let overhead = headerByteCount + CipherContext.tagByteCount
+
+    static func keyID(of sealed: UnsafeRawBufferPointer) -> KeyID {
+        KeyID(rawValue: UInt32(bigEndian: sealed.loadUnaligned(fromByteOffset: keyIDOffset, as: UInt32.self)))
+    }
+
+    static func counter(of sealed: UnsafeRawBufferPointer) -> UInt64 {
+        UInt64(bigEndian: sealed.loadUnaligned(fromByteOffset: counterOffset, as: UInt64.self))
+    }
 }
 
 /// Seals and opens records with AES-256-GCM. Safe from any thread.
@@ -30,16 +38,48 @@ public final class Sealer: Sendable {
     /// The longest content. More is a programming error.
     public static let maximumContentByteCount = 1 << 30
 
-    public let keyID: KeyID
+    private let keys: Mutex<(ring: KeyRing, active: KeyID)>
     private let sealing: Lanes<SealingSession>
-    private let opening: Lanes<OpeningSessions>
+    private let opening: Lanes<Sessions>
+    private let resealing: Mutex<Sessions>
 
-    public convenience init(key: SealingKey) { self.init(key: key, sealsPerSession: 1 << 32) }
+    public convenience init(key: SealingKey) { self.init(KeyRing(key)) }
 
-    package init(key: SealingKey, sealsPerSession: UInt64) {
-        keyID = key.keyID
-        sealing = Lanes { SealingSession(key: key, limit: sealsPerSession) }
-        opening = Lanes { OpeningSessions(key: key) }
+    /// Opens with all keys of the ring, and seals with the first.
+    public convenience init(_ ring: KeyRing) { self.init(ring, sealsPerSession: 1 << 32) }
+
+    package init(_ ring: KeyRing, sealsPerSession: UInt64) {
+        keys = Mutex((ring, ring.keys[0].keyID))
+        sealing = Lanes { SealingSession(key: ring.keys[0], limit: sealsPerSession) }
+        opening = Lanes { Sessions(ring, isEncrypting: false) }
+        resealing = Mutex(Sessions(ring, isEncrypting: true))
+    }
+
+    /// The key that seals.
+    public var keyID: KeyID { keys.withLock { $0.active } }
+    public var ring: KeyRing { keys.withLock { $0.ring } }
+
+    /// Takes the keys of a changed file. It must have the same index key, and the key that seals.
+    public func adopt(_ ring: KeyRing) throws(SecurityError) {
+        try keys.withLock { keys throws(SecurityError) in
+            guard ring.indexKeyID == keys.ring.indexKeyID else {
+                throw .wrongIndexKey(found: ring.indexKeyID, expected: keys.ring.indexKeyID)
+            }
+            guard ring.keyIDs.contains(keys.active) else { throw .missingKey(keys.active) }
+            keys.ring = ring
+            opening.updateAll { $0 = Sessions(ring, isEncrypting: false) }
+            resealing.withLock { $0 = Sessions(ring, isEncrypting: true) }
+        }
+    }
+
+    /// Seals with this key from now on.
+    public func activate(_ id: KeyID) throws(SecurityError) {
+        try keys.withLock { keys throws(SecurityError) in
+            guard id != keys.active else { return }
+            guard let key = keys.ring.keys.first(where: { $0.keyID == id }) else { throw .missingKey(id) }
+            keys.active = id
+            sealing.updateAll { $0 = SealingSession(key: key, limit: $0.limit) }
+        }
     }
 
     /// The sealed record, `overhead` bytes longer than `plain`. It does not contain the associated data, which `open`
@@ -60,18 +100,41 @@ public final class Sealer: Sendable {
             throw .notSealed(reason: "\(sealed.count) bytes is too long")
         }
         guard sealed[0] == Layout.version else { throw .notSealed(reason: "version \(sealed[0]) is unknown") }
-        let raw = sealed.loadUnaligned(fromByteOffset: Layout.keyIDOffset, as: UInt32.self)
-        let record = KeyID(rawValue: UInt32(bigEndian: raw))
-        guard record == keyID else { throw .wrongKey(record: record, loaded: keyID) }
 
         plain.append(contentsOf: repeatElement(0, count: count))
         let opened = plain.withUnsafeMutableBufferPointer { target in
             opening.withFirstFree { $0.open(sealed, associatedData, target) }
         }
-        guard opened else {
+        guard opened == true else {
             plain.removeAll(keepingCapacity: true)
-            throw .tampered
+            throw opened == nil ? .wrongKey(record: Layout.keyID(of: sealed), loaded: keyID) : .tampered
         }
+    }
+
+    /// The same content under another key. The result depends on the arguments alone, so all nodes get the same bytes.
+    ///
+    /// The new session is a hash of the old key's id and session, and the counter stays. The old pair was unique, so no
+    /// nonce is used for two contents.
+    public func resealed(_ sealed: [UInt8], associatedData: [UInt8], with id: KeyID) throws -> [UInt8] {
+        guard KeyID(ofSealed: sealed) != id else { return sealed }
+        let plain = try open(sealed, associatedData: associatedData)
+        let origin = Array("redoubt reseal v1".utf8) + sealed[Layout.keyIDOffset..<Layout.counterOffset]
+        let session = SHA256Digest(of: origin).bytes.prefix(Layout.sessionByteCount)
+        var result = sealed
+        result.replaceSubrange(
+            Layout.keyIDOffset..<Layout.counterOffset,
+            with: withUnsafeBytes(of: id.rawValue.bigEndian, Array.init) + session)
+        let isSealed = resealing.withLock { $0.encrypt(plain, associatedData, into: &result) }
+        guard isSealed else { throw SecurityError.missingKey(id) }
+        return result
+    }
+}
+
+extension KeyID {
+    /// The key that a record names; nil if it is too short for a sealed record.
+    public init?(ofSealed record: [UInt8]) {
+        guard record.count >= Layout.overhead else { return nil }
+        self = record.withUnsafeBytes(Layout.keyID)
     }
 }
 
@@ -107,12 +170,16 @@ private final class Lanes<State: Sendable>: Sendable {
         }
         return lanes[0].state.withLock { body(&$0) }
     }
+
+    func updateAll(_ body: (inout State) -> Void) {
+        for lane in lanes { lane.state.withLock { body(&$0) } }
+    }
 }
 
 /// A context for sealing and its session.
 private struct SealingSession {
     private let key: SealingKey
-    private let limit: UInt64
+    let limit: UInt64
     private let context = CipherContext()
     private var session: [UInt8] = []
     /// The number of seals in the session. The first use starts a new session.
@@ -154,10 +221,11 @@ private struct SealingSession {
     }
 }
 
-/// The contexts of the sessions that were used last for opening records.
-private struct OpeningSessions {
+/// The contexts of the sessions that were used last, for records that have a header and room for a tag.
+private struct Sessions {
     private struct Session {
         let id: UInt128
+        let keyID: KeyID
         let context: CipherContext
         var lastUse: UInt64
     }
@@ -165,40 +233,60 @@ private struct OpeningSessions {
     /// A context takes about 1 KB. Each node creates a few sessions at every start.
     private static let capacity = 64
 
-    private let key: SealingKey
+    private let keys: [SealingKey]
+    private let isEncrypting: Bool
     private var sessions: [Session] = []
     private var uses: UInt64 = 0
 
-    init(key: SealingKey) { self.key = key }
+    init(_ ring: KeyRing, isEncrypting: Bool) {
+        keys = ring.keys
+        self.isEncrypting = isEncrypting
+    }
 
-    /// `sealed` must include a header and a tag, and `target` must have the size of the content. Returns false if the
-    /// record was changed.
+    /// `target` must have the size of the content. Returns false if the record was changed, and nil without its key.
     mutating func open(
         _ sealed: UnsafeRawBufferPointer, _ associatedData: UnsafeRawBufferPointer,
         _ target: UnsafeMutableBufferPointer<UInt8>
-    ) -> Bool {
-        let counter = sealed.loadUnaligned(fromByteOffset: Layout.counterOffset, as: UInt64.self)
+    ) -> Bool? {
         let tagStart = sealed.count - CipherContext.tagByteCount
-        return context(of: sealed).decrypt(
+        return context(of: sealed)?.decrypt(
             UnsafeRawBufferPointer(rebasing: sealed[Layout.headerByteCount..<tagStart]), associatedData: associatedData,
-            counter: UInt64(bigEndian: counter), tag: sealed.bindMemory(to: UInt8.self).baseAddress! + tagStart,
+            counter: Layout.counter(of: sealed), tag: sealed.bindMemory(to: UInt8.self).baseAddress! + tagStart,
             into: target)
     }
 
-    private mutating func context(of sealed: UnsafeRawBufferPointer) -> CipherContext {
+    /// Fills in what follows the header. Returns false without the header's key.
+    mutating func encrypt(_ plain: [UInt8], _ associatedData: [UInt8], into sealed: inout [UInt8]) -> Bool {
+        sealed.withUnsafeMutableBufferPointer { buffer in
+            let (header, content) = (UnsafeRawBufferPointer(buffer), buffer.baseAddress! + Layout.headerByteCount)
+            guard let context = context(of: header) else { return false }
+            plain.withUnsafeBytes { plain in
+                associatedData.withUnsafeBytes {
+                    context.encrypt(
+                        plain, associatedData: $0, counter: Layout.counter(of: header), into: content,
+                        tag: content + plain.count)
+                }
+            }
+            return true
+        }
+    }
+
+    private mutating func context(of sealed: UnsafeRawBufferPointer) -> CipherContext? {
         let id = sealed.loadUnaligned(fromByteOffset: Layout.sessionOffset, as: UInt128.self)
+        let keyID = Layout.keyID(of: sealed)
         uses += 1
-        if let position = sessions.firstIndex(where: { $0.id == id }) {
+        if let position = sessions.firstIndex(where: { $0.id == id && $0.keyID == keyID }) {
             sessions[position].lastUse = uses
             return sessions[position].context
         }
+        guard let key = keys.first(where: { $0.keyID == keyID }) else { return nil }
         if sessions.count == Self.capacity {
             sessions.remove(at: sessions.indices.min { sessions[$0].lastUse < sessions[$1].lastUse }!)
         }
         let context = CipherContext()
         let session = Array(sealed[Layout.sessionOffset..<Layout.counterOffset])
-        context.setKey(key.sessionKey(session), encrypting: false)
-        sessions.append(Session(id: id, context: context, lastUse: uses))
+        context.setKey(key.sessionKey(session), encrypting: isEncrypting)
+        sessions.append(Session(id: id, keyID: keyID, context: context, lastUse: uses))
         return context
     }
 }

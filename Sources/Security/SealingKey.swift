@@ -1,6 +1,6 @@
-import Basics
+public import Basics
 
-/// The cluster's master key: 32 secret bytes from which all other keys are derived.
+/// 32 secret bytes from which the keys that encrypt records are derived.
 public struct SealingKey: Sendable, CustomStringConvertible {
     public static let byteCount = 32
 
@@ -17,13 +17,22 @@ public struct SealingKey: Sendable, CustomStringConvertible {
 
     /// Reads 64 hexadecimal digits, with or without white space around them, from a file that only its owner may access.
     public static func load(path: String) throws(SecurityError) -> SealingKey {
+        try SealingKey(try text(ofFile: path), path: path)
+    }
+
+    static func text(ofFile path: String) throws(SecurityError) -> String {
         let bytes = try KeyFile.read(path, isSecret: true) { SecurityError.keyFile(path: path, reason: $0) }
-        let words = ((try? TypedText.string(of: bytes)) ?? "").split(whereSeparator: \.isWhitespace)
+        return (try? TypedText.string(of: bytes)) ?? ""
+    }
+
+    /// - Parameter path: for errors.
+    init(_ text: String, path: String) throws(SecurityError) {
+        let words = text.split(whereSeparator: \.isWhitespace)
         let digits = words.first?.compactMap(\.hexDigitValue) ?? []
-        guard words.count == 1, digits.count == 2 * byteCount, words[0].utf8.count == digits.count else {
-            throw .keyFile(path: path, reason: "must hold \(2 * byteCount) hexadecimal digits and nothing else")
+        guard words.count == 1, digits.count == 2 * Self.byteCount, words[0].utf8.count == digits.count else {
+            throw .keyFile(path: path, reason: "must hold \(2 * Self.byteCount) hexadecimal digits and nothing else")
         }
-        return SealingKey(
+        self.init(
             bytes: stride(from: 0, to: digits.count, by: 2).map { UInt8(digits[$0] << 4 | digits[$0 + 1]) })
     }
 
@@ -38,9 +47,23 @@ public struct KeyID: Hashable, Sendable, CustomStringConvertible {
 
     public init(rawValue: UInt32) { self.rawValue = rawValue }
 
+    /// Nil unless the text has eight hexadecimal digits.
+    public init?(_ text: String) {
+        guard text.utf8.count == 8, text.allSatisfy(\.isHexDigit), let number = UInt32(text, radix: 16) else {
+            return nil
+        }
+        rawValue = number
+    }
+
     /// Eight hexadecimal digits.
     public var description: String {
         let digits = String(rawValue, radix: 16)
         return String(repeating: "0", count: 8 - digits.utf8.count) + digits
     }
+}
+
+extension KeyID: ByteCodable {
+    public static let minimumByteCount = 4
+    public func encode(into writer: inout ByteWriter) { writer.write(rawValue) }
+    public init(from reader: inout ByteReader) throws(MalformedBytes) { rawValue = try reader.read() }
 }

@@ -4,6 +4,10 @@ public enum SecurityError: Error, Equatable, Sendable, CustomStringConvertible {
     case keyFile(path: String, reason: String)
     /// The record was sealed with another key.
     case wrongKey(record: KeyID, loaded: KeyID)
+    /// The key file lacks a key that the cluster needs.
+    case missingKey(KeyID)
+    /// The key file has another index key than the cluster.
+    case wrongIndexKey(found: KeyID, expected: KeyID)
     /// The content, the associated data or the tag was changed.
     case tampered
     /// The bytes are not a sealed record.
@@ -13,6 +17,9 @@ public enum SecurityError: Error, Equatable, Sendable, CustomStringConvertible {
         switch self {
         case .keyFile(let path, let reason): "key file \(path) \(reason)"
         case .wrongKey(let record, let loaded): "sealed with key \(record), but the loaded key is \(loaded)"
+        case .missingKey(let id): "the key file lacks the sealing key \(id), which the cluster needs"
+        case .wrongIndexKey(let found, let expected):
+            "the key file has the index key \(found), and the cluster has \(expected): copy the file of another node"
         case .tampered: "the sealed content or its associated data were changed"
         case .notSealed(let reason): "not a sealed record: \(reason)"
         }

@@ -73,7 +73,7 @@ import Testing
     }
 
     @Test func aSessionEndsWithItsLastNonce() throws {
-        let sealer = Sealer(key: key, sealsPerSession: 3)
+        let sealer = Sealer(KeyRing(key), sealsPerSession: 3)
         let sealed = (0..<7).map { _ in sealer.sealed([9], "id") }
         #expect(sealed.map(\.counter) == [0, 1, 2, 0, 1, 2, 0])
         #expect(Set(sealed.map(\.session)).count == 3)
@@ -81,7 +81,7 @@ import Testing
     }
 
     @Test func moreSessionsThanAreKeptStillOpen() throws {
-        let sealer = Sealer(key: key, sealsPerSession: 1)
+        let sealer = Sealer(KeyRing(key), sealsPerSession: 1)
         let sealed = (0..<150).map { sealer.sealed([UInt8($0)], "id") }
         for _ in 0..<2 {
             for (number, record) in sealed.enumerated() { #expect(try sealer.opened(record, "id") == [UInt8(number)]) }
@@ -89,7 +89,7 @@ import Testing
     }
 
     @Test func noNonceIsUsedTwiceAcrossThreadsAndSealers() async throws {
-        let sealers = (0..<3).map { _ in Sealer(key: key, sealsPerSession: 50) }
+        let sealers = (0..<3).map { _ in Sealer(KeyRing(key), sealsPerSession: 50) }
         let all = await withTaskGroup(of: [[UInt8]].self) { group in
             for task in 0..<6 {
                 group.addTask { (0..<400).map { sealers[task % 3].sealed([UInt8($0 & 255)], "\(task)") } }
@@ -101,7 +101,7 @@ import Testing
     }
 
     @Test func manyThreadsOpenAtOnce() async throws {
-        let sealer = Sealer(key: key, sealsPerSession: 20)
+        let sealer = Sealer(KeyRing(key), sealsPerSession: 20)
         let sealed = (0..<200).map { sealer.sealed([UInt8($0)], "id") }
         let wrong = await withTaskGroup(of: Int.self) { group in
             for _ in 0..<6 {
