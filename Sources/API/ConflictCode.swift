@@ -31,6 +31,9 @@ public enum ConflictCode: String, CaseIterable, Sendable {
     case tooManyRevocations = "too-many-revocations"
     case tooManyWebhooks = "too-many-webhooks"
     case alertChanged = "alert-changed"
+    case keyMissing = "key-missing"
+    case legalHold = "legal-hold"
+    case tooManyHolds = "too-many-holds"
     case tooManyStreams = "too-many-streams"
     case backtestUnderWay = "backtest-under-way"
     /// Its status is 412.
@@ -109,6 +112,10 @@ public enum ConflictCode: String, CaseIterable, Sendable {
                 "The alert was reviewed meanwhile",
                 "look at GET /alerts/{id}, and repeat with its revision if the review still makes sense"
             )
+        case .keyMissing:
+            ("Not every member has the sealing key", "give every node the key file, see GET /keys, then repeat")
+        case .legalHold: ("The customer is under a legal hold", "GET /holds has the reason; release the hold first")
+        case .tooManyHolds: ("There are as many legal holds as there may be", "release one first")
         case .tooManyStreams:
             ("The cluster knows as many partitions as it may", "have the ledger forget partitions that nobody reads")
         case .backtestUnderWay: ("A backtest is under way", "wait for it to end, or cancel it, then repeat")

@@ -21,6 +21,7 @@ tags:
   - name: alerts
   - name: access
   - name: webhooks
+  - name: data
   - name: pipeline
   - name: audit
   - name: cluster
@@ -1926,6 +1927,240 @@ paths:
         "422": { $ref: "#/components/responses/Problem" }
         "429": { $ref: "#/components/responses/RetryLater" }
         "503": { $ref: "#/components/responses/RetryLater" }
+  /keys:
+    get:
+      tags: [data]
+      operationId: getKeys
+      summary: Shows the sealing keys, by their ids. Role operator.
+      responses:
+        "200":
+          description: The keys, and how far resealing is.
+          content:
+            application/json:
+              schema: { $ref: "#/components/schemas/Keys" }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
+  /keys/{id}/activate:
+    post:
+      tags: [data]
+      operationId: activateKey
+      summary: Seals with this key from now on, and reseals what is stored. Role operator.
+      description: 409 until every member has the key in its file.
+      parameters:
+        - { name: id, in: path, required: true, schema: { type: string, pattern: "^[0-9a-fA-F]{8}$" } }
+      responses:
+        "200":
+          description: The change is in effect.
+          content:
+            application/json:
+              schema: { $ref: "#/components/schemas/LifecycleReceipt" }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "404": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
+        "504": { $ref: "#/components/responses/OutcomeUnknown" }
+  /retention:
+    get:
+      tags: [data]
+      operationId: getRetention
+      summary: Shows after how many days payments are deleted. Role supervisor.
+      responses:
+        "200":
+          description: The policy.
+          content:
+            application/json:
+              schema: { $ref: "#/components/schemas/Retention" }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
+    put:
+      tags: [data]
+      operationId: setRetention
+      summary: Sets the policy. Deleting begins at once. Role operator.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: "#/components/schemas/NewRetention" }
+      responses:
+        "200":
+          description: The change is in effect.
+          content:
+            application/json:
+              schema: { $ref: "#/components/schemas/LifecycleReceipt" }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
+        "504": { $ref: "#/components/responses/OutcomeUnknown" }
+    delete:
+      tags: [data]
+      operationId: endRetention
+      summary: Keeps payments for ever. Role operator.
+      responses:
+        "200":
+          description: The change is in effect.
+          content:
+            application/json:
+              schema: { $ref: "#/components/schemas/LifecycleReceipt" }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
+        "504": { $ref: "#/components/responses/OutcomeUnknown" }
+  /retention/dry-run:
+    post:
+      tags: [data]
+      operationId: countExpired
+      summary: Counts what a policy would delete now. Role supervisor.
+      parameters:
+        - { name: cursor, in: query, schema: { type: string }, description: The next_cursor of the answer before. }
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: "#/components/schemas/NewRetention" }
+      responses:
+        "200":
+          description: The counts of a part of the payments. Add those of all parts.
+          content:
+            application/json:
+              schema: { $ref: "#/components/schemas/RetentionCounts" }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
+  /holds:
+    get:
+      tags: [data]
+      operationId: listHolds
+      summary: Lists the legal holds. Role supervisor.
+      responses:
+        "200":
+          description: Oldest first.
+          content:
+            application/json:
+              schema: { $ref: "#/components/schemas/Holds" }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
+  /users/{id}/hold:
+    put:
+      tags: [data]
+      operationId: placeHold
+      summary: Keeps a customer's payments from retention and erasure. Role supervisor.
+      parameters:
+        - $ref: "#/components/parameters/ProfileID"
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: "#/components/schemas/NewHold" }
+      responses:
+        "200":
+          description: The change is in effect.
+          content:
+            application/json:
+              schema: { $ref: "#/components/schemas/LifecycleReceipt" }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "404": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
+        "504": { $ref: "#/components/responses/OutcomeUnknown" }
+    delete:
+      tags: [data]
+      operationId: releaseHold
+      summary: Ends a customer's legal hold. Role supervisor.
+      parameters:
+        - $ref: "#/components/parameters/ProfileID"
+      responses:
+        "200":
+          description: The change is in effect.
+          content:
+            application/json:
+              schema: { $ref: "#/components/schemas/LifecycleReceipt" }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "404": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
+        "504": { $ref: "#/components/responses/OutcomeUnknown" }
+  /users/{id}/export:
+    get:
+      tags: [data]
+      operationId: exportUser
+      summary: Returns all that the cluster has about a customer. Role supervisor.
+      parameters:
+        - $ref: "#/components/parameters/ProfileID"
+        - { name: cursor, in: query, schema: { type: string }, description: The next_cursor of the answer before. }
+      responses:
+        "200":
+          description: A page. It is empty for an unknown customer.
+          content:
+            application/json:
+              schema: { $ref: "#/components/schemas/UserExport" }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "404": { $ref: "#/components/responses/Problem" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
+  /users/{id}/erasure:
+    post:
+      tags: [data]
+      operationId: eraseUser
+      summary: Erases a customer. Role supervisor.
+      description: 409 under a legal hold. A repetition does no harm, and has a receipt of its own.
+      parameters:
+        - $ref: "#/components/parameters/ProfileID"
+      responses:
+        "202":
+          description: The erasure is in effect. The nodes purge their files next.
+          content:
+            application/json:
+              schema: { $ref: "#/components/schemas/Erasure" }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "404": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
+        "504": { $ref: "#/components/responses/OutcomeUnknown" }
+  /erasures/{number}:
+    get:
+      tags: [data]
+      operationId: getErasure
+      summary: Returns the receipt of one of the last 10,000 erasures. Role supervisor.
+      parameters:
+        - { name: number, in: path, required: true, schema: { type: integer, minimum: 1 } }
+      responses:
+        "200":
+          description: The receipt.
+          content:
+            application/json:
+              schema: { $ref: "#/components/schemas/Erasure" }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "404": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
   /pipeline:
     get:
       tags: [pipeline]
@@ -2787,7 +3022,7 @@ components:
         model-changed, model-in-use, too-many-models, too-many-lists, list-kind-differs, no-earlier-model and
         backtest-under-way; of streams too-many-streams; of alerts alert-changed; of webhooks too-many-webhooks; of four
         eyes approval-closed, approval-stale, second-person-needed, not-your-request and too-many-approvals; of tokens
-        too-many-revocations.
+        too-many-revocations; of keys and erasure key-missing, legal-hold and too-many-holds.
       content:
         application/problem+json:
           schema: { $ref: "#/components/schemas/Problem" }
@@ -3691,6 +3926,115 @@ components:
         devices: { type: array, items: { type: string }, description: Keyed hashes. }
         addresses: { type: array, items: { type: string }, description: Keyed hashes. }
         hash: { type: string, description: SHA-256 of the previous record's hash and this record. }
+    LifecycleReceipt:
+      type: object
+      required: [changed, log_index]
+      properties:
+        changed: { type: boolean, description: False if it was so already. }
+        log_index: { type: integer }
+    Keys:
+      type: object
+      required: [active_key, index_key, needed_keys, resealing, nodes, backup_due]
+      properties:
+        active_key: { type: string }
+        index_key: { type: string, description: The key of the searchable hashes. }
+        needed_keys: { type: array, items: { type: string }, description: For anything that a member stores. }
+        resealing:
+          type: [object, "null"]
+          required: [started_at, finished_at, rows]
+          properties:
+            started_at: { type: string, format: date-time }
+            finished_at: { type: [string, "null"], format: date-time }
+            rows: { type: integer }
+        nodes:
+          type: array
+          items:
+            type: object
+            required: [node, keys, purged]
+            properties:
+              node: { type: integer }
+              keys: { type: array, items: { type: string }, description: In its key file. }
+              purged: { type: boolean, description: It has no files from before the end of the resealing. }
+        backup_due: { type: boolean, description: The newest full backup needs an earlier key. }
+    NewRetention:
+      type: object
+      additionalProperties: false
+      required: [days]
+      properties:
+        days: { type: integer, minimum: 1, maximum: 36500, description: After occurred_at. }
+        fraud_days: { type: [integer, "null"], maximum: 36500, description: For payments labelled fraud. At least days. }
+        legitimate_days: { type: [integer, "null"], maximum: 36500, description: The same for legitimate ones. }
+    Retention:
+      type: object
+      description: All are null if payments stay for ever.
+      required: [days, fraud_days, legitimate_days]
+      properties:
+        days: { type: [integer, "null"] }
+        fraud_days: { type: [integer, "null"] }
+        legitimate_days: { type: [integer, "null"] }
+    RetentionCounts:
+      type: object
+      required: [payments, dead_letters, kept_by_verdict, kept_by_hold, next_cursor]
+      properties:
+        payments: { type: integer }
+        dead_letters: { type: integer }
+        kept_by_verdict: { type: integer }
+        kept_by_hold: { type: integer }
+        next_cursor: { type: [string, "null"] }
+    NewHold:
+      type: object
+      additionalProperties: false
+      required: [reason]
+      properties:
+        reason: { type: string, minLength: 1, maxLength: 256, description: It is stored in the clear. }
+    Hold:
+      type: object
+      required: [user_id, reason, placed_by, placed_at]
+      properties:
+        user_id: { type: string }
+        reason: { type: string }
+        placed_by: { type: string }
+        placed_at: { type: string, format: date-time }
+    Holds:
+      type: object
+      required: [holds]
+      properties:
+        holds: { type: array, items: { $ref: "#/components/schemas/Hold" } }
+    Erasure:
+      type: object
+      required: [number, requested_by, requested_at, payments, waiting_for_nodes, waiting_for_backup, complete]
+      properties:
+        number: { type: integer }
+        requested_by: { type: string }
+        requested_at: { type: string, format: date-time }
+        payments: { type: integer }
+        waiting_for_nodes: { type: array, items: { type: integer }, description: They have yet to purge their files. }
+        waiting_for_backup: { type: boolean, description: A restore would not repeat the erasure yet. }
+        complete: { type: boolean }
+    UserExport:
+      type: object
+      description: Profile, hold and lists are on the first page, dead letters after the last payments.
+      required: [user_id, profile, hold, lists, transactions, labels, alerts, dead_letters, next_cursor]
+      properties:
+        user_id: { type: string }
+        profile: { oneOf: [{ $ref: "#/components/schemas/UserProfile" }, { type: "null" }] }
+        hold: { oneOf: [{ $ref: "#/components/schemas/Hold" }, { type: "null" }] }
+        lists: { type: array, items: { $ref: "#/components/schemas/List" } }
+        transactions: { type: array, maxItems: 500, items: { $ref: "#/components/schemas/Transaction" } }
+        labels:
+          type: array
+          items:
+            type: object
+            required: [transaction_id, label, source, labelled_at, log_index]
+            properties:
+              transaction_id: { $ref: "#/components/schemas/TransactionID" }
+              label: { enum: [fraud, legitimate] }
+              source: { type: string }
+              labelled_at: { type: string, format: date-time }
+              log_index: { type: integer }
+        alerts: { type: array, description: Each with its reviews., items: { $ref: "#/components/schemas/Alert" } }
+        dead_letters: { type: array, items: { $ref: "#/components/schemas/DeadLetter" } }
+        next_cursor: { type: [string, "null"] }
     DeadLetter:
       type: object
       required: [position, topic, partition, offset, created_at, reason, detail, content]

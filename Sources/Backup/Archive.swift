@@ -4,7 +4,7 @@ package import Security
 /// The backups of one cluster in a target. All calls block. docs/internals/backups.md describes the files.
 package struct Archive: Sendable {
     enum Folder: String {
-        case full, parts, log, digests
+        case full, parts, log, digests, erasures
     }
 
     package let target: any BackupTarget

@@ -9,12 +9,12 @@ package import Security
 package struct ArchiveCheck: Encodable, Sendable {
     /// What it takes to look into the files too.
     package struct Blocks: Sendable {
-        let sealingKey: SealingKey
+        let keys: KeyRing
         /// Each snapshot is written there for a while.
         let snapshotPath: String
 
-        package init(sealingKey: SealingKey, snapshotPath: String) {
-            self.sealingKey = sealingKey
+        package init(keys: KeyRing, snapshotPath: String) {
+            self.keys = keys
             self.snapshotPath = snapshotPath
         }
     }
@@ -29,7 +29,7 @@ package struct ArchiveCheck: Encodable, Sendable {
         let (readable, unreadable) = try archive.fullBackups()
         guard !readable.isEmpty || unreadable.contains(where: \.error.isDamage) else { throw archive.lack(unreadable) }
         cluster = archive.clusterID
-        faults = unreadable.map { "\($0.error)" }
+        faults = unreadable.map { "\($0.error)" } + (try archive.erasures(after: 0).faults)
         for full in readable {
             let before = faults
             if let blocks {
@@ -83,7 +83,7 @@ package struct ArchiveCheck: Encodable, Sendable {
     }
 
     private static func readBlocks(of full: FullBackup, _ archive: Archive, _ blocks: Blocks) throws {
-        try full.check(blocks.sealingKey)
+        try full.check(blocks.keys)
         defer { try? FileSystem.remove(blocks.snapshotPath) }
         try archive.download(full, to: blocks.snapshotPath)
         do {

@@ -24,11 +24,11 @@ package struct FullBackup: Codable, Equatable, Sendable {
     let sealingKeyID: UInt32
     package let capacities: LedgerConfiguration
 
-    package func check(_ sealingKey: SealingKey) throws(BackupError) {
-        guard sealingKey.keyID.rawValue != sealingKeyID else { return }
+    package func check(_ keys: KeyRing) throws(BackupError) {
+        guard !keys.keyIDs.contains(KeyID(rawValue: sealingKeyID)) else { return }
         throw BackupError(
             "wrong sealing key: the payments in the backup are sealed with key \(KeyID(rawValue: sealingKeyID)), and "
-                + "this is key \(sealingKey.keyID)")
+                + "this is key \(keys)")
     }
 
     static func partName(_ number: Int, of name: String) -> String { "\(name)-\(Archive.name(UInt64(number)))" }

@@ -15,10 +15,12 @@ package struct RestoreReport: Codable, Equatable, Sendable {
     package let index: UInt64
     package let time: String
     package let transactions: Int
-    /// Of what was restored.
+    /// Of what was restored, before later erasures were repeated.
     package let digest: String
     /// Where the digest was compared with that of the old cluster. The chain of hashes vouches for later entries.
     package let provenIndex: UInt64
+    /// The erasures after that entry, which were repeated.
+    package let erasures: Int
     package let warnings: [String]
 }
 
@@ -41,10 +43,10 @@ package final class Restore {
 
     /// Replaces all that the database holds. Throws if the digest is not the one that the old cluster had.
     package static func run(
-        _ plan: RestorePlan, into database: RestoredDatabase, sealingKey: SealingKey, progress: (String) -> Void
+        _ plan: RestorePlan, into database: RestoredDatabase, keys: KeyRing, progress: (String) -> Void
     ) throws -> (report: RestoreReport, state: LedgerState, term: Term) {
         progress("Installing the full backup of entry \(plan.full.index), with \(plan.full.transactions) payments")
-        let restore = try Restore(plan, database, sealingKey)
+        let restore = try Restore(plan, database, keys)
         defer { restore.store.close() }
         try restore.replay(through: plan.recorded.index, progress)
         progress("Comparing the digest at entry \(plan.recorded.index)")
@@ -58,24 +60,27 @@ package final class Restore {
             try restore.replay(through: plan.last, progress)
             digest = try restore.digest()
         }
+        let (erasures, faults) = try plan.archive.erasures(after: restore.state.lifecycle.erasureCount)
+        let time = restore.state.timeMicroseconds
+        try restore.repeatErasures(erasures)
         let report = RestoreReport(
             cluster: plan.archive.clusterID, index: plan.last.rawValue,
-            time: RFC3339.text(restore.state.timeMicroseconds),
+            time: RFC3339.text(time),
             transactions: restore.store.progress.transactions, digest: digest,
-            provenIndex: plan.recorded.index.rawValue, warnings: plan.warnings)
+            provenIndex: plan.recorded.index.rawValue, erasures: erasures.count, warnings: plan.warnings + faults)
         return (report, restore.state, restore.term)
     }
 
     /// Restores into a database that holds no node's content, and empties it again.
     package static func test(
-        _ archive: Archive, to goal: RestoreGoal, scratch connectionString: String, sealingKey: SealingKey,
+        _ archive: Archive, to goal: RestoreGoal, scratch connectionString: String, keys: KeyRing,
         snapshotPath: String, progress: (String) -> Void
     ) throws -> RestoreReport {
         let database = try scratchDatabase(connectionString)
         defer { try? FileSystem.remove(snapshotPath) }
-        let plan = try RestorePlan(archive, to: goal, snapshotPath: snapshotPath) { try $0.check(sealingKey) }
+        let plan = try RestorePlan(archive, to: goal, snapshotPath: snapshotPath) { try $0.check(keys) }
         defer { try? database.empty() }
-        return try run(plan, into: database, sealingKey: sealingKey, progress: progress).report
+        return try run(plan, into: database, keys: keys, progress: progress).report
     }
 
     /// Throws if it can't be reached, or holds a node's content.
@@ -87,17 +92,17 @@ package final class Restore {
         return database
     }
 
-    private init(_ plan: RestorePlan, _ database: RestoredDatabase, _ sealingKey: SealingKey) throws {
+    private init(_ plan: RestorePlan, _ database: RestoredDatabase, _ keys: KeyRing) throws {
         self.plan = plan
         self.database = database
         position = plan.full.log
-        sealer = Sealer(key: sealingKey)
+        sealer = Sealer(keys)
         var options = LedgerStoreOptions(connectionString: database.connectionString)
         options.firstSnapshotPath = plan.snapshotPath
         options.snapshotClusterID = plan.archive.clusterID
         options.gatherMilliseconds = 0
         let store = try LedgerStore(
-            identity: database.owner, options: options, sealer: sealer, blindIndex: BlindIndex(key: sealingKey),
+            identity: database.owner, options: options, sealer: sealer, blindIndex: BlindIndex(keys),
             logger: Logger(label: "redoubt.restore") { _ in SwiftLogNoOpLogHandler() }
         ) { [pending] from, through, _ in try pending.entries(from: from, through: through) }
         self.store = store
@@ -106,6 +111,7 @@ package final class Restore {
                 .checkpoint
             state = try LedgerState(decoding: checkpoint.state, configuration: plan.full.capacities)
             term = checkpoint.term
+            try state.lifecycle.checkKeys(of: sealer)
         } catch {
             store.close()
             throw error
@@ -124,13 +130,28 @@ package final class Restore {
             }
             let next = entries.prefix { $0.index <= last }
             entries.removeFirst(next.count)
-            try waitForDatabase()
-            pending.replace(by: next)
-            store.commitAdvanced(to: state.applied.advanced(by: next.count))
-            for entry in next {
-                try state.fold(entry.kind, entry.payload, at: entry.index, sealer: sealer)
-                term = entry.term
-            }
+            try apply(next)
+        }
+        try waitForDatabase()
+    }
+
+    private func apply(_ next: ArraySlice<LogEntry>) throws {
+        try waitForDatabase()
+        pending.replace(by: next)
+        store.commitAdvanced(to: state.applied.advanced(by: next.count))
+        for entry in next {
+            try state.fold(entry.kind, entry.payload, at: entry.index, sealer: sealer)
+            term = entry.term
+        }
+    }
+
+    /// As entries after the restored one.
+    private func repeatErasures(_ erasures: [Erasure]) throws {
+        for erasure in erasures {
+            let command = Command.lifecycle(
+                timeMicroseconds: max(state.timeMicroseconds, erasure.timeMicroseconds), author: erasure.author,
+                .erase(request: erasure.request, userKeys: erasure.userKeys, payments: erasure.payments))
+            try apply([LogEntry(index: state.applied.next, term: term, kind: .command, payload: command.encode())])
         }
         try waitForDatabase()
     }

@@ -84,6 +84,17 @@ package final class CheckpointWriter: Sendable {
         }
     }
 
+    /// Writes a checkpoint, and deletes all older ones. Returns when that is done.
+    func purge(keeping fold: consuming CommittedFold) async throws {
+        // Released once it is encoded, as in `write`.
+        let held = Monitor<CommittedFold?>(fold)
+        try await onQueue { [self] in
+            try writeNow(held.withLock { $0.take()!.checkpoint(clusterID: clusterID, pace: pace) })
+            content.withLock { $0.indexes = $0.indexes.suffix(1) }
+            try LedgerCheckpoint.removeOld(in: directory, keeping: 1)
+        }
+    }
+
     /// The newest checkpoint on disk that is whole.
     package func newest() async throws -> LedgerCheckpoint? {
         try await onQueue { [self] in

@@ -203,7 +203,7 @@ private struct ForwarderQueues: Sendable {
         case audit
         /// Changes of the outbox.
         case outbox
-        /// Labels, reviews of alerts, and changes of rules, lists and models.
+        /// Labels, reviews of alerts, and changes of rules, lists, models and stored data.
         case detection
 
         init(_ proposal: Proposal) {
@@ -217,7 +217,7 @@ private struct ForwarderQueues: Sendable {
                     }
                 case .audit: .audit
                 case .stream: .stream
-                case .labels, .reviews, .change: .detection
+                case .labels, .reviews, .change, .lifecycle: .detection
                 // A revocation must not wait for the look-ups of labels.
                 case .outbox, .access: .outbox
                 case .verification, .upgrade: .repeatable

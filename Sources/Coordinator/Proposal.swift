@@ -18,6 +18,8 @@ package enum Proposal: Sendable {
     case audit(AuditBatch)
     /// An operator sets the offset at which a stream continues.
     case stream(author: String, StreamChange)
+    /// Keys, retention and erasure.
+    case lifecycle(author: String, LifecycleChange)
     /// All nodes are to keep to this version. Every member must know it.
     case upgrade(author: String, to: ClusterVersion)
     /// A barrier at which every node computes its digest.
@@ -38,6 +40,7 @@ package enum ProposalOutcome: Sendable, Equatable {
     /// One for each change.
     case outbox([OutboxOutcome])
     case stream(StreamChangeOutcome)
+    case lifecycle(LifecycleOutcome)
     /// The answer to an upgrade, a verification or audit records.
     case nothing
 }
@@ -77,6 +80,7 @@ extension Proposal {
         case .change(_, let change, _): change.byteCount
         case .access(_, let change): change.byteCount
         case .outbox(_, let changes, _): changes.reduce(256) { $0 + $1.byteCount }
+        case .lifecycle(_, let change): change.byteCount
         case .stream, .upgrade: 1_024
         case .verification: 64
         }
@@ -89,8 +93,7 @@ extension Proposal {
         case .labels(let labels): labels.count
         case .audit: 0
         case .reviews(let reviews): reviews.count
-        case .access: 0
-        case .change, .outbox, .stream, .upgrade, .verification: 0
+        case .change, .outbox, .access, .lifecycle, .stream, .upgrade, .verification: 0
         }
     }
 
@@ -151,6 +154,7 @@ extension ProposalOutcome {
         case (.reviews(let reviews), .reviews(let outcomes)): return reviews.count == outcomes.count ? self : nil
         case (.outbox(_, let changes, _), .outbox(let outcomes)): return changes.count == outcomes.count ? self : nil
         case (.access, .access), (.change, .access): return self
+        case (.lifecycle, .lifecycle): return self
         case (.change, .change), (.stream, .stream), (.upgrade, .nothing), (.verification, .nothing): return self
         default: return nil
         }
@@ -172,9 +176,7 @@ package enum CoordinatorMessage: Sendable {
         case forwardUpgrade
         /// Version 0.1 does not know these.
         case forwardConditionalChange, forwardConditionalOutbox
-        case forwardAudit = 19
-        case forwardAccess = 20
-        case committedAccess = 23
+        case forwardAudit, forwardAccess, committedAccess, forwardLifecycle, committedLifecycle
     }
 
     package func encode() -> [UInt8] {
@@ -225,6 +227,7 @@ extension Proposal {
         case .access: .forwardAccess
         case .change(_, _, let precondition): precondition == nil ? .forwardChange : .forwardConditionalChange
         case .outbox(_, _, let precondition): precondition == nil ? .forwardOutbox : .forwardConditionalOutbox
+        case .lifecycle: .forwardLifecycle
         case .stream: .forwardStreamChange
         case .upgrade: .forwardUpgrade
         case .verification: .forwardVerification
@@ -246,6 +249,9 @@ extension Proposal {
             writer.writeString(author)
             writer.writeArray(changes)
         case .access(let author, let change):
+            writer.writeString(author)
+            change.encode(into: &writer)
+        case .lifecycle(let author, let change):
             writer.writeString(author)
             change.encode(into: &writer)
         case .stream(let author, let change):
@@ -275,6 +281,7 @@ extension Proposal {
         case .forwardConditionalOutbox:
             let precondition = try Precondition(from: &reader)
             self = .outbox(author: try author(), try reader.readArray(), if: precondition)
+        case .forwardLifecycle: self = .lifecycle(author: try author(), try LifecycleChange(from: &reader))
         case .forwardStreamChange: self = .stream(author: try author(), try StreamChange(from: &reader))
         case .forwardUpgrade: self = .upgrade(author: try author(), to: try ClusterVersion(from: &reader))
         case .forwardVerification: self = .verification(id: try reader.read())
@@ -292,6 +299,7 @@ extension ProposalOutcome {
         case .outbox: .committedOutbox
         case .change: .committedChange
         case .access: .committedAccess
+        case .lifecycle: .committedLifecycle
         case .stream: .committedStreamChange
         case .nothing: .committedVerification
         }
@@ -305,6 +313,7 @@ extension ProposalOutcome {
         case .outbox(let outcomes): writer.writeArray(outcomes)
         case .change(let outcome): outcome.encode(into: &writer)
         case .access(let outcome): outcome.encode(into: &writer)
+        case .lifecycle(let outcome): outcome.encode(into: &writer)
         case .stream(let outcome): outcome.encode(into: &writer)
         case .nothing: break
         }
@@ -318,6 +327,7 @@ extension ProposalOutcome {
         case .committedOutbox: self = .outbox(try reader.readArray())
         case .committedAccess: self = .access(try AccessOutcome(from: &reader))
         case .committedChange: self = .change(try RegistryOutcome(from: &reader))
+        case .committedLifecycle: self = .lifecycle(try LifecycleOutcome(from: &reader))
         case .committedStreamChange: self = .stream(try StreamChangeOutcome(from: &reader))
         default: self = .nothing
         }

@@ -5,6 +5,7 @@ import LedgerStore
 import Logging
 package import Raft
 import RaftLog
+import Security
 import Synchronization
 
 /// Follows committed entries and changes of leadership.
@@ -20,7 +21,7 @@ extension Sequencer {
             }
             publishedIndex.store(folded.rawValue, ordering: .releasing)
         }
-        publish()
+        try publish()
         checkpointIfDue()
     }
 
@@ -69,9 +70,14 @@ extension Sequencer {
     }
 
     /// Shows other threads what they need of the state without waiting.
-    func publish() {
+    /// Throws if this node lacks the key that the cluster seals with.
+    func publish() throws {
         if folded > .zero { publishedOutbox.withLock { $0 = state.outbox } }
-        if speculations.isEmpty { publishedAccess.withLock { $0.adopt(state, term: foldedTerm) } }
+        if speculations.isEmpty {
+            try state.lifecycle.rotation?.activate(in: sealer)
+            publishedLifecycle.withLock { $0 = state.lifecycle }
+            publishedAccess.withLock { $0.adopt(state, term: foldedTerm) }
+        }
         // The log follows the version that is committed, because one that is only proposed may be undone.
         guard speculations.isEmpty, state.clusterVersion.rawValue != version.load(ordering: .relaxed) else { return }
         version.store(state.clusterVersion.rawValue, ordering: .releasing)
@@ -95,8 +101,8 @@ extension Sequencer {
         return CommittedFold(state: committed, term: foldedTerm, membership: membership)
     }
 
-    func replaceFold(by fold: CommittedFold) throws(SequencerError) {
-        guard case .follower = leadership else { throw .leads }
+    func replaceFold(by fold: CommittedFold) throws {
+        guard case .follower = leadership else { throw SequencerError.leads }
         precondition(speculations.isEmpty, "a follower's fold runs ahead of nothing")
         guard fold.index > folded else { return }
         state = fold.state
@@ -108,7 +114,7 @@ extension Sequencer {
         schedule = CheckpointSchedule(last: folded, bytesBetween: limits.bytesPerCheckpoint)
         logger.info("fold replaced by a snapshot's", metadata: ["index": "\(folded)", "term": "\(foldedTerm)"])
         publishedIndex.store(folded.rawValue, ordering: .releasing)
-        publish()
+        try publish()
     }
 
     // MARK: - Leadership
@@ -203,6 +209,7 @@ extension Command {
         case .labels(_, let labels): labels.count
         case .audit: 1
         case .reviews(_, let reviews): reviews.count
+        case .lifecycle(_, _, let change): change.rowCount
         case .change, .stream, .access(_, _, .close(_, _, _, .some)): 1
         case .access: 0
         case .verify, .outbox, .upgrade: 0

@@ -4,6 +4,7 @@ import Ledger
 import LedgerStore
 import Logging
 import Raft
+import Synchronization
 
 /// Orders new proposals while this node leads.
 extension Sequencer {
@@ -57,6 +58,7 @@ extension Sequencer {
 
     /// Takes as many waiting proposals as one entry may hold.
     private func takeNext(term: Term) throws {
+        try resealWaiting()
         guard let next = waiting.first else { return }
         let now = wallClockMicroseconds()
         switch next.proposal {
@@ -83,6 +85,11 @@ extension Sequencer {
         case .audit(let batch):
             waiting.removeFirst()
             conclude(state.takeAudit(batch, nowMicroseconds: now), [(next.reply, .nothing)], term: term)
+        case .lifecycle(let author, let change):
+            waiting.removeFirst()
+            let taken = state.takeLifecycle(
+                change, members: membership.members.map(\.number), author: author, nowMicroseconds: now, sealer: sealer)
+            conclude(taken, [(next.reply, .lifecycle(taken.outcome))], term: term)
         case .stream(let author, let change):
             waiting.removeFirst()
             logger.notice(
@@ -238,10 +245,17 @@ extension Sequencer {
     private static let lookUpPatience = Duration.seconds(1)
 
     private func lookUpPayments(_ proposal: QueuedProposal, _ ids: [TransactionID]) {
+        let deletions = publishedLifecycle.withLock { $0.deletions }
         lookUp(proposal) { [database, folded] proposal in
+            (proposal.deletions, proposal.sealingKey) = (deletions, nil)
             proposal.payments = try await database.payments(
                 ids, atLeast: folded, deadline: .now + Self.lookUpPatience)
         }
+    }
+
+    /// Nil before the lookup, and if payments were deleted since: an entry must not bring an erased one back.
+    private func payments(of proposal: QueuedProposal) -> KnownPayments? {
+        proposal.deletions == state.lifecycle.deletions ? proposal.payments : nil
     }
 
     /// Takes the labels at the head of the queue. Labels need their payments from PostgreSQL; those without a lookup
@@ -250,7 +264,7 @@ extension Sequencer {
         var proposals: [QueuedProposal] = []
         var (count, bytes) = (0, 0)
         while let next = waiting.first, case .labels(let own) = next.proposal {
-            guard let known = next.payments else {
+            guard let known = payments(of: next) else {
                 // Labels with a lookup result are taken first, to keep the order.
                 guard proposals.isEmpty else { break }
                 waiting.removeFirst()
@@ -303,7 +317,7 @@ extension Sequencer {
     }
 
     private func take(_ next: QueuedProposal, _ reviews: [ProposedReview], term: Term) throws {
-        guard let known = next.payments else { return lookUpPayments(next, reviews.map(\.id)) }
+        guard let known = payments(of: next) else { return lookUpPayments(next, reviews.map(\.id)) }
         guard state.isCovered(by: known, reviews) else { return next.reply(.refused(.lookUpUnavailable)) }
         do throws(LedgerError) {
             let taken = try state.takeReviews(
@@ -322,7 +336,7 @@ extension LedgerError {
     fileprivate var group: Int? {
         switch self {
         case .sealedBody(let group, _, _), .malformedBody(let group, _, _): group
-        case .outOfOrder, .repeatedID, .streamOutOfPlace, .timeWentBack, .impossibleChange: nil
+        case .outOfOrder, .repeatedID, .streamOutOfPlace, .timeWentBack, .impossibleChange, .sealingKey: nil
         }
     }
 }

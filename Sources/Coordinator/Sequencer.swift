@@ -47,6 +47,10 @@ package final class Sequencer: @unchecked Sendable {
         var known: KnownDuplicates?
         /// The payments to label or review, from PostgreSQL; nil before the lookup.
         var payments: KnownPayments?
+        /// The committed `DataLifecycle.deletions` when that lookup began.
+        var deletions: UInt64 = 0
+        /// The key that its sealed values were last put under.
+        var sealingKey: KeyID?
         var reply: Reply
     }
 
@@ -123,6 +127,7 @@ package final class Sequencer: @unchecked Sendable {
     let publishedOutbox = Mutex<Outbox?>(nil)
     /// For other threads, as committed.
     let publishedAccess = Mutex(PublishedAccess())
+    let publishedLifecycle = Mutex(DataLifecycle())
     /// Of the cluster, as committed; zero: not looked at yet.
     let version = Atomic<UInt8>(0)
 
@@ -222,14 +227,14 @@ package final class Sequencer: @unchecked Sendable {
     ///
     /// Throws `SequencerError.leads` on the leader and changes nothing.
     package func install(_ fold: CommittedFold) async throws {
-        try await call { sequencer throws(SequencerError) in try sequencer.replaceFold(by: fold) }
+        try await call { try $0.replaceFold(by: fold) }
     }
 
     /// The committed state of the fold.
     package func committedFold() async throws -> CommittedFold { try await call { $0.committedFold } }
 
     private func call<Value: Sendable>(
-        _ body: @escaping @Sendable (Sequencer) throws(SequencerError) -> Value
+        _ body: @escaping @Sendable (Sequencer) throws -> Value
     ) async throws -> Value {
         try await withCheckedThrowingContinuation { continuation in
             enter(
@@ -285,7 +290,12 @@ package final class Sequencer: @unchecked Sendable {
     // MARK: - The thread
 
     private func run() {
-        publish()
+        do {
+            try publish()
+        } catch {
+            onFailure(error)
+            return shutDown(unhandled: [])
+        }
         var foldedBefore = folded
         while true {
             var inputs = nextInputs(hasFolded: folded > foldedBefore)[...]

@@ -146,3 +146,18 @@ extension GenerationalMap where Key: ByteCodable, Value: ByteCodable {
         }
     }
 }
+
+extension GenerationalMap {
+    /// Keeps the order of the other entries. O(n) if the map has one of the keys.
+    mutating func remove(_ keys: [Key]) {
+        func without(_ generation: Generation<Key, Value>) -> Generation<Key, Value> {
+            guard keys.contains(where: { generation[$0] != nil }) else { return generation }
+            var rest = Generation<Key, Value>(reserving: generation.count)
+            for (key, value) in zip(generation.keys, generation.values) where !keys.contains(key) {
+                rest.append(key, value)
+            }
+            return rest
+        }
+        (young, old) = (without(young), without(old))
+    }
+}

@@ -17,6 +17,7 @@ public protocol GatewayBackend: Sendable {
     var ledger: any LedgerBackend { get }
     var audit: AuditRecorder { get }
     var access: any AccessBackend { get }
+    var lifecycle: any LifecycleBackend { get }
 
     /// Every health check reads this, so it must be cheap.
     var health: NodeHealth { get }

@@ -4,6 +4,8 @@ import Ledger
 
 /// The decoded query of a request target. Refuses repeated names and names that the route does not know.
 struct QueryParameters: Sendable {
+    static let cursorFault = "is not one that a page gave as \"next_cursor\""
+
     private var values: [String: String] = [:]
 
     init() {}
@@ -49,7 +51,7 @@ struct QueryParameters: Sendable {
         var page = PageQuery<Filter, Cursor>(filter)
         page.userID = try text("user_id", atMost: 128)
         page.limit = try limit()
-        page.after = try value("cursor", "is not one that a page gave as \"next_cursor\"") { try? readCursor($0) }
+        page.after = try value("cursor", Self.cursorFault) { try? readCursor($0) }
         page.consistency = try consistency()
         return page
     }

@@ -16,7 +16,7 @@ extension Route {
         "/alerts/counts", "/alerts/statistics", "/alerts/budget",
         "/rules", "/rules/history", "/rules/backtest", "/rules/backtest/{id}",
         "/models", "/models/compare", "/models/{id}", "/models/{id}/artifact",
-        "/webhooks", "/webhooks/{name}", "/pipeline", "/revocations",
+        "/webhooks", "/webhooks/{name}", "/pipeline", "/revocations", "/keys", "/retention", "/erasures/{number}",
         "/cluster", "/cluster/digest/{index}", "/cluster/history", "/cluster/backup",
         "/console/session",
     ]

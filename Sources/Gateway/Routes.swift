@@ -214,6 +214,23 @@ final class Route: Sendable {
         Route(.POST, "/webhooks/{name}/test", .operator) { try await $0.testWebhook($1) },
         Route(.POST, "/webhooks/{name}/replay", .operator, body: .json(4096)) { try await $0.replayWebhook($1) },
 
+        Route(.GET, "/keys", .operator) { r, _ in try .json(try await r.backend.lifecycle.keyStatus()) },
+        Route(.POST, "/keys/{id}/activate", .operator) { try await $0.activateKey($1) },
+        Route(.GET, "/retention", .supervisor) { r, _ in try .json(try await r.backend.lifecycle.retentionPolicy()) },
+        Route(.PUT, "/retention", .operator, body: .json(4096)) {
+            try await $0.setRetention(try $1.retentionPolicy(), $1)
+        },
+        Route(.DELETE, "/retention", .operator) { try await $0.setRetention(nil, $1) },
+        Route(.POST, "/retention/dry-run", .supervisor, query: ["cursor"], body: .json(4096)) {
+            try await $0.countExpired($1)
+        },
+        Route(.GET, "/holds", .supervisor) { try await $0.holds($1) },
+        Route(.PUT, "/users/{id}/hold", .supervisor, body: .json(4096)) { try await $0.putHold($1) },
+        Route(.DELETE, "/users/{id}/hold", .supervisor) { try await $0.deleteHold($1) },
+        Route(.GET, "/users/{id}/export", .supervisor, query: ["cursor"]) { try await $0.export($1) },
+        Route(.POST, "/users/{id}/erasure", .supervisor) { try await $0.erase($1) },
+        Route(.GET, "/erasures/{number}", .supervisor) { try await $0.erasure($1) },
+
         Route(.GET, "/pipeline", .operator) { r, _ in try .json(try await r.backend.pipeline()) },
         Route(.POST, "/pipeline/pause", .operator) { try $0.pausePipeline(true, $1) },
         Route(.POST, "/pipeline/resume", .operator) { try $0.pausePipeline(false, $1) },

@@ -1,7 +1,7 @@
 public import Kafka
 public import Ledger
 public import Logging
-public import Security
+import Security
 
 /// The records that alerts, dead letters and the audit log become. docs/kafka.md lists the headers.
 public enum OutgoingRecord {
@@ -34,7 +34,7 @@ public enum OutgoingRecord {
 
     /// The value stays encrypted, as in the ledger.
     public static func deadLetter(
-        _ letter: DeadLetter, from origin: StreamPartition, keyID: KeyID, topic: String
+        _ letter: DeadLetter, from origin: StreamPartition, topic: String
     ) -> KafkaRecord {
         KafkaRecord(
             topic: topic, key: Array("\(origin.topic)/\(origin.number)".utf8), value: letter.content,
@@ -42,7 +42,7 @@ public enum OutgoingRecord {
                 KafkaHeader(Header.reason, letter.reason), KafkaHeader(Header.detail, letter.detail),
                 KafkaHeader(Header.originTopic, origin.topic), KafkaHeader(Header.originPartition, "\(origin.number)"),
                 KafkaHeader(Header.originOffset, "\(letter.offset)"),
-                KafkaHeader(Envelope.Header.key, keyID.description),
+                KafkaHeader(Envelope.Header.key, KeyID(ofSealed: letter.content)?.description ?? ""),
             ])
     }
 }

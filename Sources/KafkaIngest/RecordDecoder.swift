@@ -91,8 +91,8 @@ public struct RecordDecoder: Sendable {
             throw RecordFault(.malformedEnvelope, "the header \(Envelope.Header.id) is no transaction id")
         }
         let key = try text(Envelope.Header.key, headers)
-        guard key == sealer.keyID.description else {
-            throw RecordFault(.unknownKey, "sealed with the key \"\(key)\", not with \(sealer.keyID)")
+        guard let keyID = KeyID(key), sealer.ring.keys.contains(where: { $0.keyID == keyID }) else {
+            throw RecordFault(.unknownKey, "sealed with the key \"\(key)\", not with \(sealer.ring)")
         }
         let given = try text(Envelope.Header.given, headers).split(separator: ",")
         let plain = try opened(value, for: id)
@@ -265,7 +265,7 @@ public enum Envelope {
         return KafkaRecord(
             topic: topic, key: key(ofUser: transaction.userID, blindIndex), value: sealed,
             headers: [
-                KafkaHeader(Header.envelope, version), KafkaHeader(Header.key, sealer.keyID.description),
+                KafkaHeader(Header.envelope, version), KafkaHeader(Header.key, KeyID(ofSealed: sealed)!.description),
                 KafkaHeader(Header.schema, schema), KafkaHeader(Header.id, id.description),
                 KafkaHeader(Header.given, given.joined(separator: ",")),
             ])

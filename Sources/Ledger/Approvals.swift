@@ -107,10 +107,15 @@ public struct Approvals: Sendable, Equatable {
         }
     }
 
-    /// Closes the pending requests whose changes must not be kept, such as those with a sealed value that is to go. A
-    /// leader first puts the approvals into its `LedgerUndo`.
-    package mutating func drop(because reason: String, at time: Int64, where isMeant: (RegistryChange) -> Bool) {
-        close(as: .dropped, note: reason, at: time) { $0.change.map(isMeant) ?? false }
+    mutating func reseal(_ resealer: Resealer) {
+        for place in pending.indices { pending[place].change = pending[place].change.map(resealer.change) }
+    }
+
+    /// Closes the pending requests that would put an erased user into a list.
+    package mutating func erase(_ userKeys: [UInt64], at time: Int64) {
+        close(as: .dropped, note: "it names a customer who was erased", at: time) { request in
+            request.change?.listedValues.contains { userKeys.contains($0.key) } ?? false
+        }
     }
 }
 

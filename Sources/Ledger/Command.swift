@@ -98,6 +98,8 @@ public enum Command: Sendable, Equatable {
     case stream(timeMicroseconds: Int64, author: String, StreamChange)
     /// Records of the audit log. From version 0.2 on.
     case audit(timeMicroseconds: Int64, AuditBlock)
+    /// Keys, retention and erasure. `author` likewise.
+    case lifecycle(timeMicroseconds: Int64, author: String, LifecycleChange)
     /// From the next entry on, all nodes keep to this version. `author` likewise.
     case upgrade(timeMicroseconds: Int64, author: String, to: ClusterVersion)
 
@@ -111,6 +113,7 @@ public enum Command: Sendable, Equatable {
         case .audit(let time, _): time
         case .access(let time, _, _): time
         case .transactions(let time, _, _), .verify(let time, _), .labels(let time, _), .change(let time, _, _),
+            .lifecycle(let time, _, _),
             .reviews(let time, _), .outbox(let time, _, _), .stream(let time, _, _), .upgrade(let time, _, _):
             time
         }
@@ -140,6 +143,7 @@ extension Command {
         case chosenTransactions = 11
         case audit = 12
         case access = 13
+        case lifecycle = 14
     }
 
     /// The payload of a log entry.
@@ -188,6 +192,10 @@ extension Command {
             block.encode(into: &writer)
         case .access(_, let author, let change):
             begin(.access)
+            writer.writeString(author)
+            change.encode(into: &writer)
+        case .lifecycle(_, let author, let change):
+            begin(.lifecycle)
             writer.writeString(author)
             change.encode(into: &writer)
         case .stream(_, let author, let change):
@@ -252,6 +260,9 @@ extension Command {
         case .access:
             let author = try reader.readString(where: Self.isValid(author:))
             self = .access(timeMicroseconds: time, author: author, try AccessChange(from: &reader))
+        case .lifecycle:
+            let author = try reader.readString(where: Self.isValid(author:))
+            self = .lifecycle(timeMicroseconds: time, author: author, try LifecycleChange(from: &reader))
         case .stream:
             let author = try reader.readString(where: Self.isValid(author:))
             self = .stream(timeMicroseconds: time, author: author, try StreamChange(from: &reader))
@@ -285,6 +296,7 @@ extension Command {
         case .audit(_, let block): block.links.count + 64
         case .change(_, _, let change): change.byteCount + 512
         case .access(_, _, let change): change.byteCount
+        case .lifecycle(_, _, let change): change.byteCount + 512
         case .stream, .upgrade: 1_024
         case .outbox(_, _, let changes): changes.reduce(512) { $0 + $1.byteCount }
         case .reviews(_, let reviews): reviews.reduce(64) { $0 + $1.byteCount }

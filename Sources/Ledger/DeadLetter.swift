@@ -173,7 +173,7 @@ public struct DeadLetterContent: Sendable, Equatable {
         try reader.expectEnd()
     }
 
-    private static func origin(_ offset: Int64, _ partition: StreamPartition) -> [UInt8] {
+    static func origin(_ offset: Int64, _ partition: StreamPartition) -> [UInt8] {
         Array("\(partition.topic)/\(partition.number)/\(offset)".utf8)
     }
 }

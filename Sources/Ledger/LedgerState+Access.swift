@@ -184,20 +184,5 @@ extension RegistryChange {
     }
 
     /// For comparisons: the same text has other bytes each time it is sealed.
-    var withoutSealedTexts: RegistryChange {
-        func bare(_ values: [ListedValue]) -> [ListedValue] {
-            values.map { ListedValue(key: $0.key, keys: $0.keys, sealed: []) }
-        }
-        func bare(_ details: ListEntryDetails) -> ListEntryDetails {
-            ListEntryDetails(reason: details.reason.map { SealedText(key: $0.key, sealed: []) }, until: details.until)
-        }
-        switch self {
-        case .putList(let name, let kind, let description, let values, let details):
-            return .putList(
-                name: name, kind: kind, description: description, values: bare(values), details: bare(details))
-        case .addToList(let name, let values, let details):
-            return .addToList(name: name, values: bare(values), details: bare(details))
-        default: return self
-        }
-    }
+    var withoutSealedTexts: RegistryChange { replacingTexts { _, _ in [] } }
 }

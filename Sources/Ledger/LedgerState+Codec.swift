@@ -55,6 +55,7 @@ extension LedgerState {
             revocations.encode(into: &writer)
             approvals.encode(into: &writer)
             audit.encode(into: &writer)
+            lifecycle.encode(into: &writer)
         }
         return writer.bytes
     }
@@ -120,6 +121,7 @@ extension LedgerState {
             revocations = try Revocations(from: &reader)
             approvals = try Approvals(from: &reader)
             audit = try AuditChain(from: &reader)
+            lifecycle = try DataLifecycle(from: &reader)
         }
         try reader.expectEnd()
     }

@@ -122,8 +122,9 @@ extension LedgerState {
             let reviewsForgotten = standings.stamps.evicted.index, reviewsForgotten <= known.through,
             let idsForgotten = ids.stamps.evicted.index
         else { return false }
+        // Memory keeps the ids of deleted payments.
         return payments.allSatisfy {
-            known.payments[$0] != nil || (ids[$0] == nil && idsForgotten <= known.through)
+            known.payments[$0] != nil || ((ids[$0] == nil || lifecycle.deletions > 0) && idsForgotten <= known.through)
         }
     }
 }

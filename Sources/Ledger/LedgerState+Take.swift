@@ -304,6 +304,8 @@ public enum LedgerError: Error, Equatable, Sendable, CustomStringConvertible {
     case timeWentBack(index: LogIndex)
     /// An entry holds a change that can't be made here, though the leader made it.
     case impossibleChange(index: LogIndex)
+    /// An entry changes the sealing key, and this node lacks the new one or an old one.
+    case sealingKey(index: LogIndex, cause: SecurityError)
 
     public var description: String {
         switch self {
@@ -314,6 +316,7 @@ public enum LedgerError: Error, Equatable, Sendable, CustomStringConvertible {
         case .streamOutOfPlace(let index, let partition, let refusal):
             "entry \(index) holds a stretch of \(partition) that does not fit: \(refusal)"
         case .timeWentBack(let index): "entry \(index) is older than the entry before it"
+        case .sealingKey(let index, let cause): "entry \(index) changes the sealing key: \(cause)"
         case .impossibleChange(let index): "entry \(index) holds a change that can't be made"
         }
     }

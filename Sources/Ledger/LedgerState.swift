@@ -1,5 +1,6 @@
 public import Basics
 public import Detection
+import OrderedCollections
 public import Raft
 public import Security
 
@@ -50,6 +51,8 @@ public struct LedgerState: Sendable {
     public internal(set) var streams = StreamOffsets()
     /// The end of the audit log, a leader's proposals included.
     public internal(set) var audit = AuditChain()
+    /// Keys, retention and erasures, a leader's proposals included.
+    public internal(set) var lifecycle = DataLifecycle()
     /// Of the registry, without what is pending.
     public internal(set) var changes = SettledChanges()
     /// What leaves the cluster, and how far it has come, a leader's proposals included.
@@ -178,6 +181,12 @@ public struct LedgerState: Sendable {
             guard fold(change, author: author, time, at: index) else { throw .impossibleChange(index: index) }
         case .outbox(_, let author, let changes):
             guard fold(changes, author: author, timeMicroseconds: time) else { throw .impossibleChange(index: index) }
+        case .lifecycle(_, let author, let change):
+            do {
+                try make(change, author: author, timeMicroseconds: time, sealer: sealer)
+            } catch {
+                throw .sealingKey(index: index, cause: error)
+            }
         case .stream(_, _, let change):
             guard streams.make(change).undo != nil else { throw .impossibleChange(index: index) }
         case .upgrade(_, let author, let version):
@@ -276,6 +285,9 @@ public struct LedgerState: Sendable {
         budgets = undo.previousBudgets
         if let change = undo.activity { activity?.undo(change) }
         if let audit = undo.audit { self.audit = audit }
+        if let lifecycle = undo.lifecycle { self.lifecycle = lifecycle }
+        if let lists = undo.lists { registry.lists = lists }
+        if let profiles = undo.allProfiles { self.profiles = profiles }
         if let registry = undo.registry { self.registry = registry }
         if let revocations = undo.revocations { self.revocations = revocations }
         if let approvals = undo.approvals { self.approvals = approvals }
@@ -312,6 +324,9 @@ public struct LedgerUndo: Sendable {
     var outbox: Outbox?
     var revocations: Revocations?
     var approvals: Approvals?
+    var lifecycle: DataLifecycle?
+    var lists: OrderedDictionary<String, DetectionRegistry.ValueList>?
+    var allProfiles: Profiles?
     var registry: DetectionRegistry?
     var clusterVersion: ClusterVersion?
 }

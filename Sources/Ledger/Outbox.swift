@@ -20,6 +20,10 @@ public struct Outbox: Sendable, Equatable {
     /// A restored cluster has no backups of its own yet, and the old one may still run.
     mutating func beginNewCluster() { (backups, isPaused) = (BackupProgress(), true) }
 
+    mutating func reseal(_ resealer: Resealer) {
+        for (name, webhook) in webhooks { webhooks[name]?.secret = resealer.secret(webhook.secret, of: name) }
+    }
+
     /// Makes a change. What is refused or unchanged changes nothing.
     mutating func make(_ change: OutboxChange, author: String, timeMicroseconds time: Int64) -> OutboxOutcome {
         switch change {

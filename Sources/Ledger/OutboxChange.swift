@@ -154,7 +154,7 @@ public struct Webhook: Sendable, Equatable {
     /// 1...`maximumURLBytes` bytes of visible ASCII. Each node decides by its configuration whether it may be called.
     public let url: String
     /// What deliveries are signed with; sealed, see `WebhookSecret`.
-    public let secret: [UInt8]
+    public internal(set) var secret: [UInt8]
     /// Nothing is delivered while it is not, and nothing is lost: deliveries go on from where they were.
     public let isEnabled: Bool
     public let createdBy: String

@@ -344,15 +344,16 @@ final class Applier {
             logger.notice("the database has a new schema", metadata: ["version": "\(reached.schema)"])
             background.begin()
         }
+        let added = max(0, reached.transactions - position.transactions)
         status.update { progress in
             progress.applied = reached.index
             progress.transactions = reached.transactions
             progress.statistics.databaseTransactions += 1
             progress.statistics.entries += batch.entries.count
-            progress.statistics.rows += reached.transactions - position.transactions
+            progress.statistics.rows += added
             if batch.alerts > 0 { progress.alerts = reached.index }
         }
-        rowsCounter.increment(by: reached.transactions - position.transactions)
+        rowsCounter.increment(by: added)
         batchCounter.increment()
         batchTimer.recordNanoseconds((ContinuousClock.now - started).nanoseconds)
         lagGauge.record(status.current.lag)

@@ -70,12 +70,29 @@ extension ApplyBatch {
                 (time, author, change) = (at, by, .upgrade(version, isNew: isFirst))
             default: continue
             }
-            var writer = ByteWriter(reservingCapacity: change.byteCount)
-            change.encode(into: &writer)
             try connection.query(
                 "INSERT INTO detection_changes (log_index, changed_at, author, change) VALUES ($1, $2, $3, $4)",
-                [.bits(entry.index.rawValue), .timestamp(time), .text(author), .bytea(writer.bytes)])
+                [.bits(entry.index.rawValue), .timestamp(time), .text(author), .bytea(change.stored)])
         }
+    }
+
+    /// Deletes or reseals stored rows. Returns the number of deleted payments.
+    func rewrite(
+        _ change: LifecycleChange, _ links: inout LinkReader, _ connection: PostgresConnection
+    ) throws(PostgresError) -> Int {
+        // The lock waits for a background step that copies payments. Each statement has an index to go by.
+        try connection.execute(
+            """
+            SELECT FROM background_steps FOR UPDATE; SET LOCAL enable_seqscan = off; SET LOCAL enable_hashjoin = off;
+            SET LOCAL enable_mergejoin = off; SET LOCAL plan_cache_mode = force_custom_plan; SET LOCAL jit = off
+            """)
+        switch change {
+        case .expire(let expiry): return try connection.expire(expiry, at: entries[0].time, &links)
+        case .erase(_, let userKeys, _): return try connection.erase(userKeys, &links)
+        case .reseal(let step): try connection.reseal(step, links.sealer)
+        default: break
+        }
+        return 0
     }
 
     // MARK: Alerts

@@ -10,6 +10,7 @@ import RaftLog
 /// A batch ends after an entry that asks for a digest, so that the database is exactly there for a moment, and after one
 /// that finishes an upgrade, because later entries may need a newer schema. It ends before an entry whose time begins a
 /// new hour, so that expired keys are deleted at the same place of the log on every node, however the batches fall.
+/// An entry that deletes or reseals rows is a batch of its own.
 struct ApplyBatch {
     struct Entry {
         let index: LogIndex
@@ -62,11 +63,12 @@ struct ApplyBatch {
     var verifyID: UInt64? { entries.last?.verifyID }
     private var clusterVersion: ClusterVersion? { entries.last?.clusterVersion }
     /// No entry may follow in this batch.
-    var isOver: Bool { verifyID != nil || clusterVersion != nil }
+    var isOver: Bool { verifyID != nil || clusterVersion != nil || entries.last?.command?.rewrite != nil }
 
     /// Decodes an entry and takes it in; false if it must begin the next batch.
     mutating func append(_ entry: LogEntry) throws(MalformedBytes) -> Bool {
         let command = entry.kind == .command ? try Command.decode(entry.payload) : nil
+        if command?.rewrite != nil, !isEmpty { return false }
         if let command, entries.contains(where: { $0.command != nil }),
             Self.beginsHour(command.timeMicroseconds, after: lastTime)
         {
@@ -106,7 +108,7 @@ struct ApplyBatch {
             self.reviews += reviews.count
             labels += reviews.count { $0.label != nil }
         // The outbox is part of the fold alone.
-        case .outbox, .verify, nil: break
+        case .outbox, .lifecycle, .verify, nil: break
         }
         lastTime = max(lastTime, entry.time)
         entries.append(entry)
@@ -151,6 +153,7 @@ extension ApplyBatch {
         if alerts > 0 { try insertAlerts(way, connection) }
         if reviews > 0 { try writeReviews(andSearch: hasSearch, connection) }
         if streamMoves > 0 { try writeStreams(connection) }
+        if let change = entries.last?.command?.rewrite { inserted -= try rewrite(change, &links, connection) }
         var reached = try advance(from: position, inserted: inserted, connection)
         if let clusterVersion {
             reached.schema = try LedgerSchema.raise(
@@ -304,5 +307,16 @@ extension ApplyBatch {
         return AppliedPosition(
             index: last.index, lastEntryMicroseconds: lastTime, transactions: Int(try result.int8(0, 0)),
             schema: position.schema)
+    }
+}
+
+extension Command {
+    /// Nil unless it deletes or reseals stored rows.
+    fileprivate var rewrite: LifecycleChange? {
+        guard case .lifecycle(_, _, let change) = self else { return nil }
+        switch change {
+        case .reseal, .expire, .erase: return change
+        default: return nil
+        }
     }
 }

@@ -47,7 +47,7 @@ public struct HistoryChange: Sendable, Equatable {
 }
 
 /// Reads all that a node's database holds, in the order of the log, over a connection of its own. Blocks; confined to
-/// one thread. Rows never change, so what comes meanwhile does not disturb.
+/// one thread. What comes meanwhile does not disturb, and what is deleted meanwhile is left out.
 public final class LedgerHistory {
     private let connection: PostgresConnection
     /// The last entry that the database had applied at the beginning: nothing after it is read.
@@ -58,6 +58,20 @@ public final class LedgerHistory {
     /// Log entries read at once: as many as hold about so many rows.
     private static let rowsAtOnce = 5_000
     private static let entriesAtOnce: UInt64 = 65_536
+
+    /// Replaces the first index by the log's order. Deletion and resealing leave rows of distant entries in the same
+    /// pages, which one lowest and one highest value can't describe.
+    static let indexStep = BackgroundStep.index(
+        name: "transactions_log_order",
+        on: "transactions USING brin (log_index int8_minmax_multi_ops) WITH (pages_per_range = 32)",
+        replacing: "transactions_log_index")
+
+    /// Brings the index by the log's order up to date.
+    package static let summarize = """
+        SELECT brin_summarize_new_values(coalesce((
+            SELECT indexrelid::regclass FROM pg_index WHERE indexrelid = to_regclass('transactions_log_order') AND indisvalid
+        ), to_regclass('transactions_log_index')))
+        """
 
     /// Throws if the database can't be reached, or holds no ledger.
     public init(
@@ -71,7 +85,7 @@ public final class LedgerHistory {
                 sessionSettings: ["enable_seqscan": "off", "plan_cache_mode": "force_custom_plan"]),
             interrupter: interrupter)
         // Pages that the index does not cover yet would be looked through for every stretch.
-        try connection.query("SELECT brin_summarize_new_values('transactions_log_index')")
+        try connection.query(Self.summarize)
         let row = try connection.query("SELECT applied_index, transactions FROM ledger")
         guard row.rowCount == 1 else { throw PostgresError(.unexpectedResult, "the database holds no ledger") }
         through = try row.index(0, 0)
@@ -202,10 +216,7 @@ public final class LedgerHistory {
             """, range)
         var items: [LedgerHistoryItem] = []
         for row in 0..<result.rowCount {
-            let change = try result.bytea(row, 3).withUnsafeBytes { bytes in
-                var reader = ByteReader(bytes)
-                return try RegistryChange(from: &reader)
-            }
+            let change = try RegistryChange(stored: try result.bytea(row, 3))
             items.append(
                 .change(
                     HistoryChange(

@@ -306,7 +306,7 @@ package enum LedgerSchema {
                 """,
             steps: [
                 .alertSearch, .index(name: "alerts_score", on: "alerts (state, (-score), log_index, position)"),
-                .paymentLinks, UserIndex.step,
+                .paymentLinks, UserIndex.step, LedgerHistory.indexStep,
             ]),
     ]
 

@@ -21,7 +21,7 @@ public final class LedgerStore: Sendable {
     private let background: BackgroundWorker
     private let pool: PostgresPool
     private let interrupter = PostgresInterrupter()
-    private let connectionString: String
+    let connectionString: String
     private let thread: DedicatedThread
     /// How long a transaction under way may take at closing before it is broken off.
     private static let closeGraceMilliseconds = 2_000

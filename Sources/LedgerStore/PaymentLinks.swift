@@ -48,7 +48,7 @@ extension in6_addr {
 
 /// Reads sealed bodies, one after the other into the same memory.
 struct LinkReader: Sendable {
-    private let sealer: Sealer
+    let sealer: Sealer
     let blindIndex: BlindIndex
     private var plain: [UInt8] = []
 
@@ -246,6 +246,30 @@ struct LinkWriter {
     ) {
         if blocks.last?.isFull ?? true { blocks.append(LinkBlock(index: index, position: position)) }
         blocks[blocks.count - 1].add(id, keys, decision, occurredAtMicroseconds: time)
+    }
+
+    /// Writes the selected blocks again, without the payments that were deleted. A filter can't forget a key.
+    static func rewrite(
+        _ selection: FilteredQuery, _ reader: inout LinkReader, _ connection: PostgresConnection
+    ) throws(PostgresError) {
+        let old = try connection.query(
+            "DELETE FROM payment_links \(selection.condition) RETURNING log_index, position, entries",
+            selection.parameters)
+        var writer = LinkWriter()
+        for row in 0..<old.rowCount {
+            let ids = LinkSearch(.zero, nil).candidates(in: try old.bytea(row, 2)).map { $0.id }
+            let left = try connection.query(
+                "SELECT id, occurred_at, decision, body FROM transactions WHERE id = ANY($1)", [.uuidArray(ids)])
+            var block = LinkBlock(index: try old.index(row, 0), position: try old.int4(row, 1))
+            for payment in 0..<left.rowCount {
+                let id = try left.id(payment, 0)
+                block.add(
+                    id, try reader.keys(id, try left.bytea(payment, 3)), try left.decision(payment, 2),
+                    occurredAtMicroseconds: try left.timestamp(payment, 1))
+            }
+            if left.rowCount > 0 { writer.blocks.append(block) }
+        }
+        try writer.write(connection)
     }
 
     func write(_ connection: PostgresConnection) throws(PostgresError) {

@@ -49,23 +49,8 @@ extension LedgerStore {
     ) async throws -> StoredDeadLetters {
         try check(limit, Self.deadLetterPageLimits)
         return try await read(atLeast: atLeast, deadline: deadline) { connection in
-            // One more than wanted shows whether there are more.
-            let result = try connection.query(
-                """
-                SELECT l.applied_index, d.log_index, d.position, d.topic, d.partition, d.stream_offset, d.created_at,
-                    d.reason, d.detail, d.transaction_id, d.content
-                FROM ledger l LEFT JOIN LATERAL (
-                    SELECT * FROM dead_letters WHERE (log_index, position) > ($1, $2)
-                    ORDER BY log_index, position LIMIT $3
-                ) d ON true ORDER BY d.log_index, d.position
-                """,
-                [.bits(position.index.rawValue), .int4(Int32(clamping: position.ordinal)), .int8(Int64(limit + 1))])
-            var letters: [StoredDeadLetter] = []
-            for row in 0..<min(result.rowCount, limit) where !result.isNull(row, 1) {
-                letters.append(try StoredDeadLetter(result, row))
-            }
-            let applied = try result.index(0, 0)
-            return (StoredDeadLetters(letters: letters, hasMore: result.rowCount > limit, applied: applied), applied)
+            let page = try connection.deadLetters(after: position, limit: limit)
+            return (page, page.applied)
         }
     }
 
@@ -90,6 +75,27 @@ extension LedgerStore {
             }
             return (offsets, try result.index(0, 0))
         }
+    }
+}
+
+extension PostgresConnection {
+    func deadLetters(after position: OutboxPosition, limit: Int) throws(PostgresError) -> StoredDeadLetters {
+        // One more than wanted shows whether there are more.
+        let result = try query(
+            """
+            SELECT l.applied_index, d.log_index, d.position, d.topic, d.partition, d.stream_offset, d.created_at,
+                d.reason, d.detail, d.transaction_id, d.content
+            FROM ledger l LEFT JOIN LATERAL (
+                SELECT * FROM dead_letters WHERE (log_index, position) > ($1, $2)
+                ORDER BY log_index, position LIMIT $3
+            ) d ON true ORDER BY d.log_index, d.position
+            """,
+            [.bits(position.index.rawValue), .int4(Int32(clamping: position.ordinal)), .int8(Int64(limit + 1))])
+        var letters: [StoredDeadLetter] = []
+        for row in 0..<min(result.rowCount, limit) where !result.isNull(row, 1) {
+            letters.append(try StoredDeadLetter(result, row))
+        }
+        return StoredDeadLetters(letters: letters, hasMore: result.rowCount > limit, applied: try result.index(0, 0))
     }
 }
 

@@ -347,12 +347,16 @@ extension StoredTransaction {
         fingerprint = try result.bits(row, 8)
         body = try result.bytea(row, 9)
         judging = try StoredScores(result, row, 10)
-        label =
-            result.isNull(row, 18)
-            ? nil
-            : StoredLabel(
-                verdict: try result.verdict(row, 18), source: try result.text(row, 19),
-                labelledAtMicroseconds: try result.timestamp(row, 20), logIndex: try result.index(row, 21))
+        label = result.isNull(row, 18) ? nil : try StoredLabel(result, row, 18)
+    }
+}
+
+extension StoredLabel {
+    /// Verdict, source, time and entry, from `column` on.
+    init(_ result: PostgresResult, _ row: Int, _ column: Int) throws(PostgresError) {
+        self.init(
+            verdict: try result.verdict(row, column), source: try result.text(row, column + 1),
+            labelledAtMicroseconds: try result.timestamp(row, column + 2), logIndex: try result.index(row, column + 3))
     }
 }
 

@@ -1,5 +1,6 @@
 import Basics
 import Foundation
+import LedgerStore
 package import Raft
 
 /// The files of a node and their paths.
@@ -135,6 +136,22 @@ package struct DataDirectory: Sendable {
         let names = (try? FileSystem.names(in: keptSnapshots)) ?? []
         let old = Set(names.filter { $0.hasSuffix(".snapshot") }.sorted().dropLast(count))
         remove(in: keptSnapshots, where: old.contains)
+    }
+
+    // MARK: Purges
+
+    /// Removes the copies of old content that nothing reads again: operators' snapshots from before an entry, damaged
+    /// checkpoints, and the files of former lives.
+    func purge(through index: LogIndex) throws {
+        let first = LedgerSnapshot.fileName(index: index.next, id: 0)
+        for (directory, isOld) in [
+            (keptSnapshots, { $0.hasSuffix(".snapshot") && $0 < first }), (checkpoints, { $0.hasSuffix(".damaged") }),
+            (path, { $0.hasPrefix("former-") }),
+        ] as [(String, (String) -> Bool)] {
+            for name in try FileSystem.names(in: directory) where isOld(name) {
+                try FileManager.default.removeItem(atPath: "\(directory)/\(name)")
+            }
+        }
     }
 
     private func remove(in directory: String, where isOld: (String) -> Bool) {

@@ -44,6 +44,7 @@ struct NodeBackend: GatewayBackend {
 
     var ledger: any LedgerBackend { coordinator }
     var access: any AccessBackend { coordinator }
+    var lifecycle: any LifecycleBackend { coordinator }
 
     var health: NodeHealth {
         let overview = replica.overview.current

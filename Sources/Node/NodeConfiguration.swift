@@ -45,6 +45,8 @@ public struct NodeConfiguration: Sendable {
         public var logBytesRetained = 256 << 20
         /// The limit in bytes a second for all checkpoints and snapshots that this node writes, sends and installs.
         public var backgroundBytesPerSecond = 16 << 20
+        /// At which the leader has stored rows resealed or deleted.
+        public var sweepRowsPerSecond = 5_000
         public var transactionIDsRemembered = 1_000_000
         public var idempotencyKeysRemembered = 200_000
         public var usersRemembered = 200_000
@@ -195,6 +197,7 @@ extension NodeConfiguration.Limits {
         // With less, a leader would treat a snapshot chunk that waits behind a checkpoint's write as lost, and send it
         // again.
         try section.read("background_bytes_per_second", into: &backgroundBytesPerSecond, in: (8 << 20)...(1 << 34))
+        try section.read("sweep_rows_per_second", into: &sweepRowsPerSecond, in: 10...1_000_000)
         let remembered = 1_000...50_000_000
         try section.read("transaction_ids_remembered", into: &transactionIDsRemembered, in: remembered)
         try section.read("idempotency_keys_remembered", into: &idempotencyKeysRemembered, in: remembered)

@@ -31,7 +31,7 @@ final class NodeDeliveries: Service {
     init(
         coordinator: Coordinator, store: LedgerStore, settings: NodeConfiguration.Deliveries,
         kafka: StreamConfiguration?,
-        keyID: KeyID, logger: Logger
+        logger: Logger
     ) throws(KafkaError) {
         self.coordinator = coordinator
         self.settings = settings
@@ -52,7 +52,7 @@ final class NodeDeliveries: Service {
         }
         forwarder = kafka.deadLetterTopic.map {
             DeadLetterForwarder(
-                coordinator: coordinator, store: store, publisher: publisher, topic: $0, keyID: keyID, logger: logger)
+                coordinator: coordinator, store: store, publisher: publisher, topic: $0, logger: logger)
         }
     }
 
@@ -262,7 +262,6 @@ struct DeadLetterForwarder: Sendable {
     let store: LedgerStore
     let publisher: StreamPublisher
     let topic: String
-    let keyID: KeyID
     let logger: Logger
 
     /// Runs until the task is cancelled.
@@ -290,7 +289,7 @@ struct DeadLetterForwarder: Sendable {
         guard let last = page.letters.last else { return false }
         try await publisher.publish(
             page.letters.map {
-                OutgoingRecord.deadLetter($0.letter, from: $0.partition, keyID: keyID, topic: topic)
+                OutgoingRecord.deadLetter($0.letter, from: $0.partition, topic: topic)
             })
         try await coordinator.noteDeliveries(
             [.delivered(channel: Self.channelName, through: last.position)],

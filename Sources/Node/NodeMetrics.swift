@@ -1,4 +1,5 @@
 import API
+import Basics
 import Coordinator
 import Gateway
 import KafkaIngest
@@ -28,6 +29,9 @@ enum NodeMetrics {
         let paused = gauge("redoubt_is_paused", "1 while a restored cluster leaves webhooks and Kafka alone, else 0.")
         let auditWaiting = gauge("redoubt_audit_waiting", "Audit records of this node that are not committed yet.")
         let auditDropped = gauge("redoubt_audit_dropped", "Audit records for which this node had no room.")
+        let erasing = gauge(
+            "redoubt_erasure_age_seconds", "Age of the oldest erasure that this node has yet to finish.")
+        let resealing = gauge("redoubt_is_resealing", "1 while stored rows are put under a new sealing key, else 0.")
         backend.backups?.registerMetrics(in: registry)
         AccessMetrics().register(in: registry, coordinator: coordinator)
         if backend.kafka != nil {
@@ -54,6 +58,9 @@ enum NodeMetrics {
             transactions.set(Int64(store.transactions))
             conflicts.set(Int64(store.statistics.conflicts))
             migrating.set(Int64(store.migration?.left ?? 0))
+            let now = wallClockMicroseconds()
+            erasing.set(max(0, now - (coordinator.pendingErasureMicroseconds ?? now)) / 1_000_000)
+            resealing.set(Int64(coordinator.lifecycle.rotation.map { $0.end == nil } == true ? 1 : 0))
             waiting.set(Int64(coordinator.requestsWaiting))
         }
     }

@@ -21,7 +21,7 @@ public enum NodeService {
     /// starting.
     public static func check(configurationPath: String) async throws {
         let configuration = try NodeConfiguration.load(path: configurationPath)
-        _ = try SealingKey.load(path: configuration.sealingKeyPath)
+        _ = try KeyRing.load(path: configuration.sealingKeyPath)
         _ = try TokenKeyWatch(configuration.tokens, logger: Logger(label: "check") { _ in SwiftLogNoOpLogHandler() })
         _ = try configuration.backup?.archive(of: configuration.clusterID)
         try PeerTransport.check(configuration.transport(as: configuration.nodeID, knowing: .none))
@@ -54,9 +54,9 @@ public enum NodeService {
     private static func run(
         _ configuration: NodeConfiguration, at configurationPath: String, metrics: PrometheusRegistry, logger: Logger
     ) async throws {
-        let key = try SealingKey.load(path: configuration.sealingKeyPath)
-        let sealer = Sealer(key: key)
-        let blindIndex = BlindIndex(key: key)
+        let ring = try KeyRing.load(path: configuration.sealingKeyPath)
+        let sealer = Sealer(ring)
+        let blindIndex = BlindIndex(ring)
         let directory = try DataDirectory(configuration.dataDirectory)
         guard !directory.isBeingRestored else {
             throw NodeFault.dataDirectory(path: directory.path, reason: "a restore is unfinished: run it again")
@@ -103,7 +103,7 @@ public enum NodeService {
             configuration.learning, configurationPath: configurationPath, directory: directory, node: node,
             replica: core.replica, coordinator: core.coordinator, history: history, logger: logger)
         let backups = try BackupService(
-            configuration, at: configurationPath, core: core, members: membershipManager, sealingKeyID: key.keyID,
+            configuration, at: configurationPath, core: core, members: membershipManager, sealer: sealer,
             logger: logger)
         let services = try await services(
             configuration, core, directory, identity: outcome, membershipManager, administrator, upgrade, sealer,
@@ -144,7 +144,7 @@ public enum NodeService {
         }
         let deliveries = try NodeDeliveries(
             coordinator: coordinator, store: core.store, settings: configuration.deliveries, kafka: configuration.kafka,
-            keyID: sealer.keyID, logger: logger)
+            logger: logger)
         let departure = Departure(
             drain: .milliseconds(configuration.gateway.drainMilliseconds),
             limit: .milliseconds(2 * configuration.consensus.electionMilliseconds), logger: logger,
@@ -197,6 +197,10 @@ public enum NodeService {
         ]
         var services = clocks.map { ServiceGroupConfiguration.ServiceConfiguration(service: $0) }
         services.append(.init(service: tokens))
+        services.append(
+            .init(
+                service: LifecycleService(
+                    configuration, sealer: sealer, coordinator: coordinator, directory: directory, logger: logger)))
         if let backups { services.append(.init(service: backups)) }
         if let kafka { services.append(.init(service: kafka)) }
         services.append(.init(service: AuditEnd(audit: audit)))

@@ -121,6 +121,7 @@ enum TypeOID {
     static let int4: UInt32 = 23
     static let text: UInt32 = 25
     static let float4: UInt32 = 700
+    static let byteaArray: UInt32 = 1001
     static let int4Array: UInt32 = 1007
     static let textArray: UInt32 = 1009
     static let int8Array: UInt32 = 1016
@@ -158,6 +159,7 @@ public enum PostgresParameter: Sendable, Equatable {
     case int4Array([Int32])
     case int8Array([Int64])
     case textArray([String])
+    case byteaArray([[UInt8]])
     case uuidArray([UInt128])
     /// Microseconds since 1970 UTC.
     case timestampArray([Int64])
@@ -173,6 +175,7 @@ public enum PostgresParameter: Sendable, Equatable {
         case .int4Array: TypeOID.int4Array
         case .int8Array: TypeOID.int8Array
         case .textArray: TypeOID.textArray
+        case .byteaArray: TypeOID.byteaArray
         case .uuidArray: TypeOID.uuidArray
         case .timestampArray: TypeOID.timestamptzArray
         }
@@ -193,6 +196,8 @@ public enum PostgresParameter: Sendable, Equatable {
             bytes.appendArray(values, elementOID: TypeOID.int8) { $1.appendBigEndian($0) }
         case .textArray(let values):
             bytes.appendArray(values, elementOID: TypeOID.text) { $1.append(contentsOf: $0.utf8) }
+        case .byteaArray(let values):
+            bytes.appendArray(values, elementOID: TypeOID.bytea) { $1.append(contentsOf: $0) }
         case .uuidArray(let values):
             bytes.appendArray(values, elementOID: TypeOID.uuid) { $1.appendBigEndian($0) }
         case .timestampArray(let values):

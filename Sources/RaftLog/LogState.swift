@@ -66,6 +66,7 @@ struct LogState: Sendable {
     var phase = Phase.open
     /// The format in which the log is to be written.
     var version: UInt32 = 2
+    var wantsSegment = false
     private(set) var isClosed = false
     private(set) var table: EntryTable
     private(set) var cache = EntryCache()

@@ -68,7 +68,7 @@ final class LogWriter: @unchecked Sendable {
         return try finishGroup(ticket: .none)
     }
 
-    /// Goes on in a new segment of a later format, and marks it.
+    /// Goes on in a new segment of this format, and marks it.
     func begin(version: UInt32) throws(RaftLogError) -> GroupReceipt {
         position.version = version
         try rotate(span: Record.headBytes)

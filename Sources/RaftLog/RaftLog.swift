@@ -138,6 +138,9 @@ public final class RaftLog: Sendable {
         state.update { $0.version = max($0.version, number) }
     }
 
+    /// Begins a new segment before the next write, so that `compact` can remove all that is written now.
+    public func beginSegment() { state.update { $0.wantsSegment = true } }
+
     /// Whether the log has a later format than it would have in this version of the cluster.
     public func isNewer(than version: ClusterVersion) -> Bool {
         state.withLock { $0.version } > UInt32(version.version(of: .log))
@@ -185,13 +188,16 @@ public final class RaftLog: Sendable {
         _ onDurable: @Sendable (PersistTicket) -> Void
     ) throws(RaftLogError) {
         while true {
-            let (group, version): ([PersistRequest], UInt32) = state.wait { state in
+            let (group, version): ([PersistRequest], UInt32?) = state.wait { state in
                 // Without space for another segment, the rest of this one is for what must be written.
-                if state.version > writer.version, !keeper.isSpaceShort { return ([], state.version) }
+                if state.version > writer.version || state.wantsSegment, !keeper.isSpaceShort {
+                    state.wantsSegment = false
+                    return ([], state.version)
+                }
                 let group = state.takeGroup()
-                return group.isEmpty && state.phase == .open ? nil : (group, writer.version)
+                return group.isEmpty && state.phase == .open ? nil : (group, nil)
             }
-            if version > writer.version {
+            if let version {
                 let receipt = try writer.begin(version: version)
                 state.withLock { keeper.remove($0.complete(receipt)) }
                 continue

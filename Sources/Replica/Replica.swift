@@ -152,6 +152,9 @@ public actor Replica {
     /// Has the log written in the format of this version of the cluster.
     public nonisolated func upgradeLog(to version: ClusterVersion) { log.upgrade(to: version) }
 
+    /// See `RaftLog.beginSegment`.
+    public nonisolated func beginLogSegment() { log.beginSegment() }
+
     /// See `RaftLog.isNewer`.
     public nonisolated func isLogNewer(than version: ClusterVersion) -> Bool { log.isNewer(than: version) }
 

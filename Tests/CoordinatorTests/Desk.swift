@@ -129,8 +129,7 @@ final class Desk: Consensus, LedgerDatabase {
                     known.payments[label.id] = KnownPayment(
                         userKey: before.userKey, body: before.body, judged: before.judged, verdict: label.verdict)
                 }
-            case .access: break
-            case .verify, .change, .stream, .reviews, .outbox, .upgrade, .audit: break
+            case .verify, .access, .audit, .lifecycle, .change, .stream, .reviews, .outbox, .upgrade: break
             }
         }
         return known

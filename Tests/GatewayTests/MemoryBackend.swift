@@ -92,6 +92,8 @@ final class MemoryBackend: GatewayBackend, LedgerBackend {
     var submissions: [Submission] { state.withLock { $0.submissions } }
     var ledger: any LedgerBackend { self }
     let access: any AccessBackend = MemoryAccess()
+    let memoryLifecycle = MemoryLifecycle()
+    var lifecycle: any LifecycleBackend { memoryLifecycle }
 
     @discardableResult
     private func note(_ call: Call, _ author: String? = nil) throws(BackendError) -> State {

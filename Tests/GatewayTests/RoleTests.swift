@@ -36,6 +36,8 @@ struct RoleTests {
         "POST /models", "POST /models/rollback", "DELETE /models/shadow", "DELETE /models/{id}",
         "POST /models/{id}/activate", "POST /models/{id}/shadow",
         "POST /approvals/{id}/approve", "POST /approvals/{id}/reject", "POST /approvals/{id}/withdraw",
+        "GET /retention", "POST /retention/dry-run", "GET /holds", "PUT /users/{id}/hold", "DELETE /users/{id}/hold",
+        "GET /users/{id}/export", "POST /users/{id}/erasure", "GET /erasures/{number}",
     ]
     private static let `operator`: Set = [
         "PUT /approvals/setting", "POST /approvals/{id}/emergency",
@@ -43,6 +45,7 @@ struct RoleTests {
         "DELETE /revocations/subjects/{name}",
         "GET /webhooks", "GET /webhooks/{name}", "PUT /webhooks/{name}", "DELETE /webhooks/{name}",
         "POST /webhooks/{name}/test", "POST /webhooks/{name}/replay",
+        "GET /keys", "POST /keys/{id}/activate", "PUT /retention", "DELETE /retention",
         "GET /pipeline", "POST /pipeline/pause", "POST /pipeline/resume", "POST /pipeline/reset",
         "GET /pipeline/dead-letters",
         "POST /cluster/verify", "GET /cluster/digest/{index}", "GET /cluster/history", "POST /cluster/members",

@@ -33,7 +33,7 @@ import Testing
             from: 12, clusterID: "c")
         let letter = try #require(batch.deadLetters.first)
         try await publisher.publish([
-            OutgoingRecord.deadLetter(letter, from: StreamPartition(origin), keyID: sealer.keyID, topic: "dead-letters")
+            OutgoingRecord.deadLetter(letter, from: StreamPartition(origin), topic: "dead-letters")
         ])
         await publisher.close(flushMilliseconds: 1_000)
 

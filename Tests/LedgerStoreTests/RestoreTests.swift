@@ -8,6 +8,7 @@ import Raft
 import RaftLog
 import Testing
 
+import struct Security.KeyRing
 import struct Security.SealingKey
 
 /// A backup in a folder: full ones at the entries 4, 9 and 14, and log files of three entries each, from 3 through 20.
@@ -62,7 +63,9 @@ private struct TestBackup: Sendable {
 
     func restore(_ goal: RestoreGoal, key: SealingKey = testKey) async throws -> RestoreReport {
         try await onOwnThread("restore") {
-            try Restore.test(archive, to: goal, scratch: scratch, sealingKey: key, snapshotPath: folder.file()) { _ in }
+            try Restore.test(archive, to: goal, scratch: scratch, keys: KeyRing(key), snapshotPath: folder.file()) {
+                _ in
+            }
         }
     }
 
@@ -92,7 +95,7 @@ private struct TestBackup: Sendable {
 
     @Test func `has each damaged, exchanged or missing file named`() async throws {
         let backup = try await TestBackup()
-        let levels = [nil, ArchiveCheck.Blocks(sealingKey: testKey, snapshotPath: backup.folder.file())]
+        let levels = [nil, ArchiveCheck.Blocks(keys: KeyRing(testKey), snapshotPath: backup.folder.file())]
         let files = try ["full", "parts", "log", "digests"].flatMap(backup.files)
         let needed = try backup.files("parts") + backup.files("log").dropLast()
         for (name, other) in zip(files, files.dropFirst() + files) {

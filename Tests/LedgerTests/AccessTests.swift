@@ -131,7 +131,7 @@ private func addition(_ key: UInt64, sealed: [UInt8] = [1], until: Int64? = nil)
         #expect(try pair.close(1) == "closed")
         #expect(try pair.close(9) == "unknownRequest")
         var approvals = pair.leader.approvals
-        approvals.drop(because: "erased", at: newYear) { $0 == addition(3) }
+        approvals.erase([3], at: newYear)
         #expect(approvals.pending.map(\.id) == [4] && approvals[3]?.state == .dropped)
         pair.now += Approvals.lifetimeMicroseconds - 1
         #expect(!pair.leader.hasEndedAccess(at: pair.now))

@@ -124,8 +124,7 @@ struct TestDatabase {
                     userKey: before.userKey, body: before.body, judged: before.judged,
                     verdict: review.label?.verdict ?? before.verdict, alert: review.standing)
             }
-        case .access: break
-        case .verify, .change, .stream, .outbox, .upgrade, .audit: break
+        case .verify, .access, .audit, .lifecycle, .change, .stream, .outbox, .upgrade: break
         }
     }
 

@@ -228,6 +228,19 @@ tests:
           - { labels: '{alertname="RedoubtCertificateExpiresSoon",use="kafka"}', value: 1 }
           - { labels: '{alertname="RedoubtCertificateUnusable",use="peer"}', value: 1 }
 
+  - name: an erasure that waits for more than an hour
+    interval: 1m
+    input_series:
+      - { series: 'redoubt_erasure_age_seconds{node="1"}', values: "0+60x70" }
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="RedoubtErasureUnfinished",alertstate="firing"})
+        eval_time: 59m
+        exp_samples: []
+      - expr: count(ALERTS{alertname="RedoubtErasureUnfinished",alertstate="firing"})
+        eval_time: 63m
+        exp_samples:
+          - { labels: '{}', value: 1 }
+
   - name: backups that fail, in a cluster that nobody has resumed
     interval: 10s
     input_series:

@@ -248,6 +248,12 @@ groups:
         annotations:
           summary: No restore has proved the backup for two days.
           description: The nightly test fails, or the nodes have no backup.scratch_postgres.
+      - alert: RedoubtErasureUnfinished
+        expr: redoubt_erasure_age_seconds > 3600
+        labels: { severity: warning }
+        annotations:
+          summary: Node {{ $labels.node }} has not finished an erasure within an hour.
+          description: It waits for a member, a snapshot, PostgreSQL or the backup. See `redoubt users receipt`.
       - alert: RedoubtPaused
         expr: max(redoubt_is_paused) == 1
         for: 15m

@@ -119,17 +119,17 @@ struct BackupVerifyCommand: AsyncParsableCommand {
         guard let keyPath = sealingKey ?? node?.sealingKeyPath else {
             throw ValidationError("This level needs --sealing-key or --config.")
         }
-        let key = try SealingKey.load(path: keyPath)
+        let keys = try KeyRing.load(path: keyPath)
         let path = snapshot ?? "\(NSTemporaryDirectory())/redoubt-\(UUID()).snapshot"
         guard !FileSystem.exists(path) else { throw CommandFailure("\(path) exists, and would be deleted.") }
         guard level == .restore else {
-            return try format.print(try ArchiveCheck(archive, blocks: .init(sealingKey: key, snapshotPath: path)))
+            return try format.print(try ArchiveCheck(archive, blocks: .init(keys: keys, snapshotPath: path)))
         }
         guard let scratch = postgres ?? node?.backup?.scratchPostgres else {
             throw ValidationError("This level needs an empty database: --postgres, or backup.scratch_postgres.")
         }
         let report = try Restore.test(
-            archive, to: try goal.goal(), scratch: scratch, sealingKey: key, snapshotPath: path
+            archive, to: try goal.goal(), scratch: scratch, keys: keys, snapshotPath: path
         ) {
             if !format.json { StandardError.line($0) }
         }

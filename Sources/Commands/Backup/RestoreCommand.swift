@@ -50,7 +50,7 @@ extension RestoreReport: CommandResult {
                 "Restored cluster \(cluster) at entry \(index) of \(time): \(transactions) payments.",
                 "Digest: \(digest)",
                 proof,
-            ]).joined(separator: "\n")
+            ] + (erasures == 0 ? [] : ["Later erasures, which were repeated: \(erasures)."])).joined(separator: "\n")
     }
 }
 

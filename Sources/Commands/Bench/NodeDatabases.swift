@@ -1,4 +1,5 @@
 import Dispatch
+import LedgerStore
 import Postgres
 
 /// The PostgreSQLs of all nodes, reached directly.
@@ -21,7 +22,7 @@ struct NodeDatabases {
         let rows = try await NodeDatabases(uris: Array(uris.prefix(1))).onEach { database in
             var rows: [UInt8] = []
             // Else the query would read the whole table.
-            try database.execute("SELECT brin_summarize_new_values('transactions_log_index'); SET enable_seqscan = off")
+            try database.execute("\(LedgerHistory.summarize); SET enable_seqscan = off")
             let count = try database.copyOut(
                 """
                 COPY (SELECT * FROM transactions WHERE log_index > \(after) AND log_index <= \(through) \

@@ -62,6 +62,38 @@ extension AdministrationRequest {
     package static func history(limit: Int) -> Self { get("/cluster/history?limit=\(limit)") }
 }
 
+// MARK: - Keys, retention and single customers
+
+extension AdministrationRequest {
+    static let keys = get("/keys")
+    static let pipeline = get("/pipeline")
+    static let retention = get("/retention")
+    static let endRetention = delete("/retention")
+    static let holds = get("/holds")
+
+    static func activateKey(_ id: String) -> Self { post("/keys/\(id)/activate") }
+
+    static func setRetention(_ policy: RetentionAnswer) throws -> Self {
+        Self(method: "PUT", path: "/retention", body: try json(policy))
+    }
+
+    static func countExpired(_ policy: RetentionAnswer, cursor: String?) throws -> Self {
+        Self(method: "POST", path: "/retention/dry-run" + query([("cursor", cursor)]), body: try json(policy))
+    }
+
+    static func hold(_ user: String, reason: String) throws -> Self {
+        Self(method: "PUT", path: "/users/\(HTTPSRequest.escaped(user))/hold", body: try json(["reason": reason]))
+    }
+
+    static func release(_ user: String) -> Self { delete("/users/\(HTTPSRequest.escaped(user))/hold") }
+    static func erase(_ user: String) -> Self { post("/users/\(HTTPSRequest.escaped(user))/erasure") }
+    static func erasure(_ number: UInt64) -> Self { get("/erasures/\(number)") }
+
+    static func export(_ user: String, cursor: String?) -> Self {
+        get("/users/\(HTTPSRequest.escaped(user))/export" + query([("cursor", cursor)]))
+    }
+}
+
 // MARK: - Labels
 
 extension AdministrationRequest {

@@ -17,6 +17,11 @@ package struct ClusterClient: Sendable {
     /// Asks one node after the other until one does it: any of them can. Repeats that while no leader is known or another
     /// change is under way, until the time is up.
     func send<Answer: Decodable>(_ request: AdministrationRequest, patienceSeconds: Int = 10) async throws -> Answer {
+        try await response(to: request, patienceSeconds: patienceSeconds).decoded()
+    }
+
+    /// Like `send`, for an answer that is passed on as it is.
+    func response(to request: AdministrationRequest, patienceSeconds: Int = 10) async throws -> HTTPSResponse {
         let deadline = ContinuousClock.now + .seconds(patienceSeconds)
         var interruption: String?
         var progress = ProgressLine()
@@ -27,7 +32,7 @@ package struct ClusterClient: Sendable {
             var refusal: AdministrationFailure?
             for endpoint in endpoints {
                 do {
-                    return try await send(request, to: endpoint)
+                    return try await response(to: request, at: endpoint)
                 } catch AdministrationFailure.unreachable(let reasons) {
                     unreachable += reasons
                 } catch AdministrationFailure.untrusted(let reasons) {
@@ -69,6 +74,10 @@ package struct ClusterClient: Sendable {
     /// One try at one node. Throws `.unreachable` or `.untrusted` if the request did not leave, `.unknown` if there was no
     /// answer. While the token's subject is above its rate, waits for as long as the node asks, up to ten times.
     func send<Answer: Decodable>(_ request: AdministrationRequest, to endpoint: HTTPSEndpoint) async throws -> Answer {
+        try await response(to: request, at: endpoint).decoded()
+    }
+
+    private func response(to request: AdministrationRequest, at endpoint: HTTPSEndpoint) async throws -> HTTPSResponse {
         var response = try await exchange(request, with: endpoint)
         for _ in 0..<10 {
             guard let pause = response.rateLimitPause else { break }
@@ -80,7 +89,7 @@ package struct ClusterClient: Sendable {
         }
         guard response.isSuccess else { throw AdministrationFailure(response, endpoint) }
         if let awaited = AwaitedApproval(response) { throw awaited }
-        return try response.decoded()
+        return response
     }
 
     private func exchange(_ request: AdministrationRequest, with endpoint: HTTPSEndpoint) async throws -> HTTPSResponse

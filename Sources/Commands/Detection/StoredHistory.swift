@@ -22,7 +22,7 @@ struct StoredHistory: HistorySource {
     /// - Parameter configurationPath: the node's configuration names its PostgreSQL and the key that decrypts the payments.
     init(configurationPath: String) throws {
         let configuration = try NodeConfiguration.load(path: configurationPath)
-        opener = HistoryOpener(sealer: Sealer(key: try SealingKey.load(path: configuration.sealingKeyPath)))
+        opener = HistoryOpener(sealer: Sealer(try KeyRing.load(path: configuration.sealingKeyPath)))
         history = try LedgerHistory(connectionString: configuration.postgres)
         registry = try history.registry()
         rules = try registry.activeRulesText.map { text throws(RuleError) in try RuleProgram(yaml: text) } ?? .standard

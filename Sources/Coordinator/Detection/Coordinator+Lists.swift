@@ -109,7 +109,7 @@ extension Coordinator {
         for name in registry.listNames {
             guard let list = registry.list(name), ![.country, .currency].contains(list.kind) else { continue }
             var missing: [String] = []
-            for value in list.page(offset: 0, limit: list.count) {
+            for value in list.page(offset: 0, limit: list.count) where !value.value.sealed.isEmpty {
                 let text = try open(value.value.sealed, value.value.key)
                 guard let form = try? Self.form(of: text, list.kind), !form.utf8.elementsEqual(text.utf8),
                     list[keys(form, list.kind)[0]] == nil
@@ -165,13 +165,14 @@ extension Coordinator {
         return text
     }
 
-    private func seal(_ text: String, _ key: UInt64) -> [UInt8] {
+    func seal(_ text: String, _ key: UInt64) -> [UInt8] {
         Array(text.utf8).withUnsafeBytes { plain in
             withUnsafeBytes(of: key.littleEndian) { sealer.seal(plain, associatedData: $0) }
         }
     }
 
     func open(_ sealed: [UInt8], _ key: UInt64) throws(BackendError) -> String {
+        guard !sealed.isEmpty else { return "(erased)" }
         var plain: [UInt8] = []
         do {
             try withUnsafeBytes(of: key.littleEndian) { associatedData in

@@ -140,7 +140,7 @@ extension Coordinator {
         return Page(letters, next: stored.hasMore ? letters.last?.position : nil)
     }
 
-    private func view(_ stored: StoredDeadLetter) throws(BackendError) -> DeadLetterView {
+    func view(_ stored: StoredDeadLetter) throws(BackendError) -> DeadLetterView {
         let letter = stored.letter
         let content: DeadLetterView.Content
         if let id = letter.transactionID {

@@ -150,6 +150,8 @@ public struct Profiles: Sendable {
         if let user = undo.user { users.undo(user) }
     }
 
+    public mutating func removeUsers(_ keys: [UInt64]) { users.remove(keys) }
+
     /// Whether a fraud's amount is unusual for the user, so that it is no strong sign against the merchant.
     private static func explains(_ user: UserProfile?, _ payment: PaymentEvent) -> Bool {
         guard let user, let ratio = user.state.ratio(euros: payment.amountEuros) else { return false }

@@ -71,14 +71,7 @@ extension Responder {
             throw Problem(.notFound, "there is no alert \(id)")
         }
         request.notes?.name(.user, [alert.transaction.transaction.userID])
-        let encodedReviews = try JSONDocument.encode(request.shown(reviews))
-        var json = JSONWriter(capacity: 1024 + encodedReviews.count)
-        json.object { json in
-            json.writeFields(of: request.shown(alert))
-            json.name("reviews")
-            json.json(encodedReviews)
-        }
-        return Reply(.ok, json.bytes)
+        return Reply(.ok, try request.shown(alert).document(with: request.shown(reviews)))
     }
 
     func postReview(_ request: Request) async throws -> Reply {
@@ -252,6 +245,17 @@ extension AlertView {
     public var document: [UInt8] {
         var json = JSONWriter(capacity: 768)
         json.object { $0.writeFields(of: self) }
+        return json.bytes
+    }
+
+    func document(with reviews: [AlertReview]) throws -> [UInt8] {
+        let encodedReviews = try JSONDocument.encode(reviews)
+        var json = JSONWriter(capacity: 1024 + encodedReviews.count)
+        json.object { json in
+            json.writeFields(of: self)
+            json.name("reviews")
+            json.json(encodedReviews)
+        }
         return json.bytes
     }
 }

@@ -65,7 +65,7 @@ extension Responder {
 }
 
 extension JSONWriter {
-    fileprivate mutating func write(_ dead: DeadLetterView) {
+    mutating func write(_ dead: DeadLetterView) {
         object { json in
             json.field("position", dead.position.description)
             json.field("topic", dead.partition.topic)

@@ -170,13 +170,15 @@ extension JSONWriter {
             json.write(view.scores)
             guard let label = view.label else { return }
             json.name("label")
-            json.object { json in
-                json.field("label", label.verdict.name)
-                json.field("source", label.source)
-                json.field("labelled_at", time: label.labelledAtMicroseconds)
-                json.field("log_index", label.logIndex.rawValue)
-            }
+            json.object { $0.writeFields(of: label) }
         }
+    }
+
+    mutating func writeFields(of label: StoredLabel) {
+        field("label", label.verdict.name)
+        field("source", label.source)
+        field("labelled_at", time: label.labelledAtMicroseconds)
+        field("log_index", label.logIndex.rawValue)
     }
 
     /// Writes the fields as the client sent them.

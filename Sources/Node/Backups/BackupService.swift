@@ -26,7 +26,7 @@ final class BackupService: Service {
     private let configurationPath: String
     private let archive: Archive
     private let shipper: LogShipper
-    private let sealingKeyID: KeyID
+    private let sealer: Sealer
     private let replica: Replica
     private let coordinator: Coordinator
     private let members: MembershipManager
@@ -35,7 +35,7 @@ final class BackupService: Service {
     /// Nil without a target. Works while the target is away.
     init?(
         _ configuration: NodeConfiguration, at path: String, core: NodeCore, members: MembershipManager,
-        sealingKeyID: KeyID, logger: Logger
+        sealer: Sealer, logger: Logger
     ) throws {
         guard let settings = configuration.backup else { return nil }
         self.settings = settings
@@ -45,7 +45,7 @@ final class BackupService: Service {
         (replica, coordinator) = (core.replica, core.coordinator)
         shipper = LogShipper(archive, settings, replica: replica, coordinator: coordinator, logger: logger)
         self.members = members
-        self.sealingKeyID = sealingKeyID
+        self.sealer = sealer
         self.logger = logger
     }
 
@@ -90,11 +90,23 @@ final class BackupService: Service {
                     defer { watch.cancel() }
                     try await shipper.ship()
                 }
+                if isLeading { try await recordErasures() }
             } catch {
                 if isLeading { await report(error, of: .log) }
                 try? await Task.sleep(for: .seconds(1))
             }
         }
+    }
+
+    private func recordErasures() async throws {
+        let lifecycle = coordinator.lifecycle
+        guard lifecycle.erasureCount > lifecycle.erasuresBackedUp, coordinator.backups.log != nil else { return }
+        try await onOwnThread("backup-erasures") { [archive] in
+            for erasure in lifecycle.erasures where erasure.number > lifecycle.erasuresBackedUp {
+                try archive.record(erasure)
+            }
+        }
+        try await coordinator.make(.erasuresBackedUp(through: lifecycle.erasureCount))
     }
 
     /// The leader takes the work itself only if no other node is ready for it.
@@ -149,6 +161,7 @@ final class BackupService: Service {
     private func makeFull() async throws {
         guard let log = coordinator.backups.log else { return }
         try await onOwnThread("backup-full") { [archive] in try archive.checkEnd(at: log) }
+        let sealingKeyID = sealer.keyID
         let writer = FullBackupWriter(archive, nowMicroseconds: wallClockMicroseconds())
         let pace = Pace(bytesPerSecond: settings.bytesPerSecond)
         var isExported = false

@@ -24,7 +24,7 @@ package enum NodeRestore {
                 "a restore makes a new cluster, and \(archive.target) has backups of \(configuration.clusterID): "
                     + "choose another cluster_id, with certificates that name it")
         }
-        let sealingKey = try SealingKey.load(path: configuration.sealingKeyPath)
+        let keys = try KeyRing.load(path: configuration.sealingKeyPath)
         let directory = try DataDirectory(configuration.dataDirectory)
         let lock = try directory.lock()
         defer { close(lock) }
@@ -37,18 +37,19 @@ package enum NodeRestore {
         let snapshotPath = directory.snapshots + "/ledger-restored.snapshot"
         defer { try? FileSystem.remove(snapshotPath) }
         let plan = try RestorePlan(archive, to: goal, snapshotPath: snapshotPath) { full in
-            try full.check(sealingKey)
+            try full.check(keys)
             try check(configuration.capacities, against: full.capacities)
         }
 
         // The download may have taken hours, and a node may have started here meanwhile.
         try checkAreFree(directory, database)
         try directory.beginRestore()
-        var (report, state, term) = try Restore.run(plan, into: database, sealingKey: sealingKey, progress: progress)
+        var (report, state, term) = try Restore.run(plan, into: database, keys: keys, progress: progress)
+        let last = state.applied
         // No cluster writes an entry each microsecond. So the clock is beyond every position that the old cluster has given
         // out, and any other that was restored from it.
-        state.beginNewCluster(after: max(LogIndex(UInt64(wallClockMicroseconds())), plan.last.advanced(by: 1 << 32)))
-        try database.skip(from: plan.last, to: state.applied)
+        state.beginNewCluster(after: max(LogIndex(UInt64(wallClockMicroseconds())), last.advanced(by: 1 << 32)))
+        try database.skip(from: last, to: state.applied)
         try write(state, term: term, configuration, to: directory)
         try directory.endRestore()
         return report

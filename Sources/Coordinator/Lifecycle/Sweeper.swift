@@ -1,0 +1,99 @@
+import Basics
+import Ledger
+import LedgerStore
+import Logging
+import Raft
+
+/// The leader's passes over stored rows: resealing after a change of the key, and retention.
+///
+/// It finds the next range in its own PostgreSQL and proposes a small entry. Every node then changes its own rows at that
+/// entry, so their digests stay equal.
+package struct Sweeper {
+    private static let retentionInterval = Duration.seconds(3_600)
+
+    private let coordinator: Coordinator
+    private let rowsPerSecond: Int
+    private var pass: RetentionPass?
+
+    private struct RetentionPass {
+        let policy: RetentionPolicy
+        var holds: Int
+        let start = ContinuousClock.now
+        /// Nil after the end.
+        var place: Expiry.Place? = .start
+        var deleted = 0
+    }
+
+    package init(_ coordinator: Coordinator, rowsPerSecond: Int) {
+        self.coordinator = coordinator
+        self.rowsPerSecond = rowsPerSecond
+    }
+
+    /// Few enough that payments wait for the applier no longer than a moment.
+    private var rowsPerStep: Int { min(max(rowsPerSecond / 10, 1), 2_000) }
+
+    /// Takes one step of each pass that is under way, and rests for its share of time. False if there was none.
+    package mutating func step() async throws -> Bool {
+        // A restored cluster may be there to look at the past.
+        guard coordinator.sequencer.notices.term != nil, coordinator.isPaused == false else {
+            pass = nil
+            return false
+        }
+        let start = ContinuousClock.now
+        let rows = [try await reseal(), try await expire()].compactMap(\.self)
+        guard !rows.isEmpty else { return false }
+        try await Task.sleep(until: start + .milliseconds(max(5, 1_000 * rows.reduce(0, +) / rowsPerSecond)))
+        return true
+    }
+
+    /// Returns the number of rows; nil if there is nothing to do.
+    private func reseal() async throws -> Int? {
+        guard let known = coordinator.lifecycle.rotation, known.end == nil else { return nil }
+        let (rotation, index) = try await coordinator.read { state, _ in (state.lifecycle.rotation, state.applied) }
+        guard let rotation, rotation.end == nil else { return nil }
+        guard let first = rotation.next else {
+            if coordinator.backups.log != nil { try await coordinator.note(.wanted(index: index.rawValue)) }
+            try await coordinator.make(.finishResealing(rotation.key, index: index.rawValue))
+            coordinator.logger.notice(
+                "all rows have the new sealing key", metadata: ["key": "\(rotation.key)", "rows": "\(rotation.rows)"])
+            return 0
+        }
+        let step = try await coordinator.store.resealStep(
+            of: rotation, from: first, rows: rowsPerStep, atLeast: index, deadline: .now + .seconds(60))
+        try await coordinator.make(.reseal(step))
+        return Int(step.rows)
+    }
+
+    /// Like `reseal`. A new policy or a released hold begins a new pass at once.
+    private mutating func expire() async throws -> Int? {
+        let lifecycle = coordinator.lifecycle
+        guard let policy = lifecycle.retention else {
+            pass = nil
+            return nil
+        }
+        var pass = pass ?? RetentionPass(policy: policy, holds: lifecycle.holds.count)
+        let isDue =
+            pass.place == nil && (.now - pass.start > Self.retentionInterval || lifecycle.holds.count < pass.holds)
+        if pass.policy != policy || isDue { pass = RetentionPass(policy: policy, holds: lifecycle.holds.count) }
+        pass.holds = max(pass.holds, lifecycle.holds.count)
+        defer { self.pass = pass }
+        guard let place = pass.place else { return nil }
+
+        let (store, now, held) = (coordinator.store, wallClockMicroseconds(), lifecycle.heldUsers)
+        let scan = try await store.scanExpiry(
+            ExpiryQuery(policy, heldUsers: held, at: now, after: place), limit: rowsPerStep,
+            atLeast: coordinator.foldedIndex)
+        let rows = scan.expired.count + (try await store.expiredDeadLetters(policy, at: now, limit: 1_000))
+        if rows > 0 {
+            let expiry = Expiry(
+                policy: policy, heldUsers: held, after: place, through: scan.last ?? place, rows: UInt32(rows))
+            guard try await coordinator.make(.expire(expiry)).outcome == .changed else { return 0 }
+        }
+        pass.deleted += rows
+        pass.place = scan.last ?? (rows > 0 ? place : nil)
+        if pass.place == nil, pass.deleted > 0 {
+            coordinator.logger.notice("expired rows are deleted", metadata: ["rows": "\(pass.deleted)"])
+        }
+        return rows
+    }
+}

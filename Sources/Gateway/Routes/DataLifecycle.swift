@@ -1,0 +1,145 @@
+public import API
+import Basics
+public import Coordinator
+import Detection
+import HTTPTypes
+public import Ledger
+public import LedgerStore
+import NIOCore
+import Raft
+public import Security
+
+/// The coordinator's operations on keys, retention and single customers. Any node performs them.
+public protocol LifecycleBackend: Sendable {
+    func keyStatus() async throws(BackendError) -> KeyStatus
+    func activateKey(_ key: KeyID, author: String) async throws(BackendError) -> LifecycleReceipt
+    func retentionPolicy() async throws(BackendError) -> RetentionAnswer
+    func setRetention(_ policy: RetentionPolicy?, author: String) async throws(BackendError) -> LifecycleReceipt
+    func countExpired(by policy: RetentionPolicy, after cursor: TransactionCursor?) async throws(BackendError)
+        -> RetentionCounts
+    func holds() async throws(BackendError) -> HoldCollection
+    func hold(_ userID: String, reason: String?, author: String) async throws(BackendError) -> LifecycleReceipt
+    func erase(_ userID: String, author: String) async throws(BackendError) -> ErasureReceipt
+    func erasure(_ number: UInt64) async throws(BackendError) -> ErasureReceipt
+    func export(_ userID: String, after cursor: UserExport.Cursor?) async throws(BackendError) -> UserExport
+}
+
+extension Coordinator: LifecycleBackend {}
+
+/// The node's log must not name a customer, so no note here has an id.
+extension Responder {
+    func activateKey(_ request: Request) async throws -> Reply {
+        guard let key = KeyID(String(request.parameter)) else {
+            throw Problem(.notFound, "a key's id has 8 hexadecimal digits")
+        }
+        note("activate the sealing key \(key)", request)
+        return try .json(try await backend.lifecycle.activateKey(key, author: request.subject))
+    }
+
+    func setRetention(_ policy: RetentionPolicy?, _ request: Request) async throws -> Reply {
+        try request.checkPreconditionWithoutTag()
+        note(policy.map { "delete payments after \($0.days) days" } ?? "keep payments for ever", request)
+        return try .json(try await backend.lifecycle.setRetention(policy, author: request.subject))
+    }
+
+    func countExpired(_ request: Request) async throws -> Reply {
+        let cursor = try request.query.value("cursor", QueryParameters.cursorFault) { try? TransactionCursor($0) }
+        return try .json(try await backend.lifecycle.countExpired(by: try request.retentionPolicy(), after: cursor))
+    }
+
+    func holds(_ request: Request) async throws -> Reply {
+        let collection = try await backend.lifecycle.holds()
+        request.notes?.name(.user, collection.holds.map(\.userID))
+        return try .json(collection)
+    }
+
+    func putHold(_ request: Request) async throws -> Reply {
+        let user = try request.userID()
+        var fields = try DocumentFields(request.body)
+        let reason = fields.string("reason")
+        if let reason, reason.isEmpty || !reason.hasAtMost(characters: LegalHold.maximumReasonLength) {
+            fields.note("reason", "must have 1 to \(LegalHold.maximumReasonLength) characters")
+        }
+        try fields.finish()
+        try request.checkPreconditionWithoutTag()
+        note("place a legal hold", request)
+        return try .json(try await backend.lifecycle.hold(user, reason: reason, author: request.subject))
+    }
+
+    func deleteHold(_ request: Request) async throws -> Reply {
+        let user = try request.userID()
+        try request.checkPreconditionWithoutTag()
+        note("release a legal hold", request)
+        return try .json(try await backend.lifecycle.hold(user, reason: nil, author: request.subject))
+    }
+
+    func erase(_ request: Request) async throws -> Reply {
+        let user = try request.userID()
+        note("erase a customer", request)
+        return try .json(try await backend.lifecycle.erase(user, author: request.subject), .accepted)
+    }
+
+    func erasure(_ request: Request) async throws -> Reply {
+        guard let number = QueryParameters.digits(request.parameter) else {
+            throw Problem(.notFound, "an erasure has a number")
+        }
+        return try .json(try await backend.lifecycle.erasure(number))
+    }
+
+    func export(_ request: Request) async throws -> Reply {
+        let user = try request.userID()
+        let cursor = try request.query.value("cursor", QueryParameters.cursorFault) { text -> UserExport.Cursor? in
+            if let position = OutboxPosition(sentBack: text) { return .deadLetters(position) }
+            return (try? TransactionCursor(text)).map { .payments($0) }
+        }
+        let export = try await backend.lifecycle.export(user, after: cursor)
+        let (profile, hold) = (try JSONDocument.encode(export.profile), try JSONDocument.encode(export.hold))
+        let lists = try JSONDocument.encode(export.lists)
+        let alerts = try export.alerts.map { try $0.alert.document(with: $0.reviews) }
+        var json = JSONWriter(capacity: 1_024 + export.payments.count * 512)
+        json.object { json in
+            json.field("user_id", user)
+            json.name("profile")
+            json.json(profile)
+            json.name("hold")
+            json.json(hold)
+            json.name("lists")
+            json.json(lists)
+            json.name("transactions")
+            json.array(export.payments) { $0.write($1) }
+            json.name("labels")
+            json.array(export.labels) { json, labelled in
+                json.object { json in
+                    json.field("transaction_id", labelled.id.description)
+                    json.writeFields(of: labelled.label)
+                }
+            }
+            json.name("alerts")
+            json.array(alerts) { $0.json($1) }
+            json.name("dead_letters")
+            json.array(export.deadLetters) { $0.write($1) }
+            json.field("next_cursor", nullable: export.next?.description)
+        }
+        return Reply(.ok, json.bytes)
+    }
+}
+
+extension Request {
+    fileprivate func userID() throws(Problem) -> String {
+        let user = try name()
+        guard user.hasAtMost(characters: Transaction.maximumUserIDLength) else {
+            throw Problem(.notFound, "a user's id has at most \(Transaction.maximumUserIDLength) characters")
+        }
+        return user
+    }
+
+    func retentionPolicy() throws(Problem) -> RetentionPolicy {
+        var fields = try DocumentFields(body)
+        let most = UInt64(RetentionPolicy.dayRange.upperBound)
+        let days = fields.integer("days", in: 1...most) ?? 1
+        let fraud = fields.optionalInteger("fraud_days", in: days...most) ?? days
+        let legitimate = fields.optionalInteger("legitimate_days", in: days...most) ?? days
+        try fields.finish()
+        return RetentionPolicy(days: UInt32(days), fraudDays: UInt32(fraud), legitimateDays: UInt32(legitimate))!
+    }
+}

@@ -1,0 +1,128 @@
+import Detection
+public import Ledger
+import Postgres
+public import Raft
+
+/// Selects the payments that are older than a policy's `days` at some time, from a place on.
+public struct ExpiryQuery: Sendable {
+    let policy: RetentionPolicy
+    let heldUsers: Set<UInt64>
+    let timeMicroseconds: Int64
+    public var after: Expiry.Place
+
+    public init(_ policy: RetentionPolicy, heldUsers: [UInt64], at timeMicroseconds: Int64, after: Expiry.Place) {
+        self.policy = policy
+        self.heldUsers = Set(heldUsers)
+        self.timeMicroseconds = timeMicroseconds
+        self.after = after
+    }
+}
+
+/// What a policy does to a range of the payments that are older than its `days`.
+public struct ExpiryScan: Sendable {
+    /// The most dead letters that one entry deletes.
+    fileprivate static let deadLettersAtOnce = 1_000
+
+    public fileprivate(set) var expired: [TransactionID] = []
+    public fileprivate(set) var keptByVerdict = 0
+    public fileprivate(set) var keptByHold = 0
+    /// The last payment of the range; nil if it has none.
+    public fileprivate(set) var last: Expiry.Place?
+}
+
+extension LedgerStore {
+    /// Looks at the next `limit` payments.
+    public func scanExpiry(_ query: ExpiryQuery, limit: Int, atLeast: LogIndex) async throws -> ExpiryScan {
+        try await read(atLeast: atLeast, deadline: .now + .seconds(5)) { connection in
+            let applied = try connection.query("SELECT applied_index FROM ledger").index(0, 0)
+            return (try connection.scanExpiry(query, limit: limit), applied)
+        }
+    }
+
+    /// The number of dead letters that have expired, up to `limit`.
+    public func expiredDeadLetters(_ policy: RetentionPolicy, at time: Int64, limit: Int) async throws -> Int {
+        try await read { connection in
+            let count = try connection.query(
+                "SELECT count(*) FROM (\(oldestDeadLetters)) d WHERE created_at < $2",
+                [.int8(Int64(limit)), .timestamp(policy.cutoff(for: nil, at: time))])
+            return (Int(try count.int8(0, 0)), .zero)
+        }
+    }
+}
+
+/// Times rise with the log.
+private let oldestDeadLetters =
+    "SELECT log_index, position, created_at FROM dead_letters ORDER BY log_index, position LIMIT $1"
+
+extension PostgresConnection {
+    fileprivate func scanExpiry(
+        _ wanted: ExpiryQuery, through: Expiry.Place? = nil, limit: Int = .max
+    ) throws(PostgresError) -> ExpiryScan {
+        let (policy, time, after) = (wanted.policy, wanted.timeMicroseconds, wanted.after)
+        var range = FilteredQuery()
+        range.add("occurred_at <", .timestamp(policy.cutoff(for: nil, at: time)))
+        range.add("(occurred_at, id) >", .timestamp(after.occurredAtMicroseconds), .uuid(after.id.rawValue))
+        if let through {
+            range.add("(occurred_at, id) <=", .timestamp(through.occurredAtMicroseconds), .uuid(through.id.rawValue))
+            // PostgreSQL ends the scan of an index only at a plain comparison.
+            range.add("occurred_at <=", .timestamp(through.occurredAtMicroseconds))
+        }
+        let rows = try query(
+            """
+            SELECT t.occurred_at, t.id, t.user_key, n.verdict FROM (
+                SELECT occurred_at, id, user_key FROM transactions \(range.condition)
+                ORDER BY occurred_at, id \(range.limit(limit))
+            ) t \(LedgerStore.newestLabel) ORDER BY t.occurred_at, t.id
+            """, range.parameters)
+        var scan = ExpiryScan()
+        for row in 0..<rows.rowCount {
+            let place = Expiry.Place(occurredAtMicroseconds: try rows.timestamp(row, 0), id: try rows.id(row, 1))
+            scan.last = place
+            if place.occurredAtMicroseconds >= policy.cutoff(for: try rows.optional(row, 3, rows.verdict), at: time) {
+                scan.keptByVerdict += 1
+            } else if wanted.heldUsers.contains(try rows.bits(row, 2)) {
+                scan.keptByHold += 1
+            } else {
+                scan.expired.append(place.id)
+            }
+        }
+        return scan
+    }
+
+    /// In the applier's transaction. Returns the number of deleted payments.
+    func expire(_ expiry: Expiry, at time: Int64, _ links: inout LinkReader) throws(PostgresError) -> Int {
+        let wanted = ExpiryQuery(expiry.policy, heldUsers: expiry.heldUsers, at: time, after: expiry.after)
+        let deleted = try deletePayments(try scanExpiry(wanted, through: expiry.through).expired)
+        // A block is written again when the range has passed its last payment.
+        let end = expiry.through.occurredAtMicroseconds
+        let isPassed = try query(
+            "SELECT NOT EXISTS (SELECT FROM transactions WHERE occurred_at = $1 AND id > $2)",
+            [.timestamp(end), .uuid(expiry.through.id.rawValue)]
+        ).bool(0, 0)
+        var blocks = FilteredQuery()
+        blocks.add("last_at >=", .timestamp(expiry.after.occurredAtMicroseconds))
+        blocks.add("last_at <", .timestamp(isPassed ? end + 1 : end))
+        try LinkWriter.rewrite(blocks, &links, self)
+        try query(
+            """
+            DELETE FROM dead_letters d USING (\(oldestDeadLetters)) o
+            WHERE (d.log_index, d.position) = (o.log_index, o.position) AND o.created_at < $2
+            """, [.int8(Int64(ExpiryScan.deadLettersAtOnce)), .timestamp(expiry.policy.cutoff(for: nil, at: time))])
+        return deleted
+    }
+
+    /// Deletes payments with their labels, alerts and reviews. Their links remain.
+    func deletePayments(_ ids: [TransactionID]) throws(PostgresError) -> Int {
+        try query(
+            """
+            WITH gone AS (DELETE FROM alerts WHERE id = ANY($1) RETURNING created_at, log_index, position),
+            searchable AS (
+                DELETE FROM alert_search s USING gone g
+                WHERE (s.created_at, s.log_index, s.position) = (g.created_at, g.log_index, g.position)),
+            reviewed AS (DELETE FROM alert_reviews WHERE transaction_id = ANY($1)),
+            labelled AS (DELETE FROM labels WHERE transaction_id = ANY($1))
+            DELETE FROM transactions WHERE id = ANY($1)
+            """, [.uuidArray(ids.map(\.rawValue))]
+        ).affectedRows
+    }
+}

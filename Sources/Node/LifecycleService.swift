@@ -1,0 +1,120 @@
+import Basics
+import Coordinator
+import Ledger
+import Logging
+import Raft
+import Security
+import ServiceLifecycle
+import Synchronization
+
+/// This node's part in changes of the sealing key, retention and erasure: it follows the key file, purges its files, and
+/// sweeps while it leads.
+final class LifecycleService: Service {
+    private let keyPath: String
+    private let node: UInt64
+    private let rowsPerSecond: Int
+    private let sealer: Sealer
+    private let coordinator: Coordinator
+    private let directory: DataDirectory
+    private let logger: Logger
+    /// The last purge of this process, and the keys that it found if it looked for them.
+    private let purged = Mutex<(number: UInt64, keys: [KeyID]?)>((0, nil))
+
+    init(
+        _ configuration: NodeConfiguration, sealer: Sealer, coordinator: Coordinator, directory: DataDirectory,
+        logger: Logger
+    ) {
+        keyPath = configuration.sealingKeyPath
+        node = configuration.nodeID.number
+        rowsPerSecond = configuration.limits.sweepRowsPerSecond
+        self.sealer = sealer
+        self.coordinator = coordinator
+        self.directory = directory
+        self.logger = logger
+    }
+
+    func run() async {
+        await cancelWhenGracefulShutdown { [self] in
+            await withTaskGroup(of: Void.self) { group in
+                group.addTask { await self.followKeyFile() }
+                group.addTask {
+                    await self.repeating("this node's keys and purges can't be reported") { try await self.report() }
+                }
+                group.addTask { await self.repeating("old files can't be purged yet") { try await self.purge() } }
+                group.addTask {
+                    var sweeper = Sweeper(self.coordinator, rowsPerSecond: self.rowsPerSecond)
+                    await self.repeating("resealing and retention wait") { while try await sweeper.step() {} }
+                }
+            }
+        }
+    }
+
+    /// Until the task is cancelled. Logs an error once, as long as it stays the same.
+    private func repeating(_ trouble: Logger.Message, _ work: () async throws -> Void) async {
+        var known: String?
+        while (try? await Task.sleep(for: FileWatch.interval)) != nil {
+            do {
+                try await work()
+                known = nil
+            } catch {
+                if known != "\(error)", !Task.isCancelled { logger.warning(trouble, metadata: ["reason": "\(error)"]) }
+                known = "\(error)"
+            }
+        }
+    }
+
+    private func followKeyFile() async {
+        // The file may have changed since the start.
+        var (watch, isDue) = (FileWatch([keyPath]), true)
+        await repeating("the key file is not taken, and the keys stay as they were") {
+            if watch.hasChanged() { isDue = true }
+            guard isDue else { return }
+            let (ring, before) = (try KeyRing.load(path: keyPath), sealer.ring.keyIDs)
+            let removed = before.filter { !ring.keyIDs.contains($0) }
+            if !removed.isEmpty {
+                let needed = try await coordinator.currentLifecycle().neededKeys(of: coordinator.members) ?? []
+                if let key = removed.first(where: needed.contains) { throw SecurityError.missingKey(key) }
+            }
+            try sealer.adopt(ring)
+            isDue = false
+            if ring.keyIDs != before { logger.notice("the key file is read again", metadata: ["keys": "\(ring)"]) }
+        }
+    }
+
+    private func report() async throws {
+        /// Nil if the cluster knows it all.
+        func news(_ lifecycle: DataLifecycle) -> NodeReport? {
+            let (known, purged) = (lifecycle.report(of: node), purged.withLock { $0 })
+            var report = known
+            report.keys = sealer.ring.keyIDs
+            if purged.number > known.purge {
+                (report.purge, report.foundKeys) = (purged.number, purged.keys ?? known.foundKeys)
+            }
+            let isOfUse = report.keys.count > 1 || report.purge > 0 || !known.keys.isEmpty || lifecycle.rotation != nil
+            return report != known && isOfUse ? report : nil
+        }
+        // A node that catches up passes through old states.
+        guard coordinator.clusterVersion >= .v0_2, news(coordinator.lifecycle) != nil,
+            let report = news(try await coordinator.currentLifecycle())
+        else { return }
+        try await coordinator.make(.report(report))
+    }
+
+    private func purge() async throws {
+        func last(_ lifecycle: DataLifecycle) -> UInt64 {
+            max(lifecycle.report(of: node).purge, purged.withLock { $0.number })
+        }
+        guard last(coordinator.lifecycle) < coordinator.lifecycle.purge else { return }
+        let (lifecycle, start) = (try await coordinator.currentLifecycle(), ContinuousClock.now)
+        guard last(lifecycle) < lifecycle.purge else { return }
+
+        let index = try await coordinator.purgeLog()
+        try directory.purge(through: index)
+        let isAfterResealing = last(lifecycle) < lifecycle.rotation?.end?.purge ?? 0
+        let keys = isAfterResealing ? try await coordinator.storedKeys().sorted { $0.rawValue < $1.rawValue } : nil
+        purged.withLock { $0 = (lifecycle.purge, keys ?? $0.keys) }
+        logger.info("old entries, checkpoints and snapshots are purged", metadata: ["through": "\(index)"])
+        // Erasures that come meanwhile share the next checkpoint.
+        try await Task.sleep(for: min(.now - start, .seconds(300)))
+    }
+}
