@@ -37,6 +37,8 @@ public final class IdentityProvider: Sendable {
     private let verifier: TokenVerifier
     private let logger: Logger
     private let state: Mutex<State>
+    /// Anybody can send a code, and each one is a request to the provider.
+    private let redemptions = Allowance(50, per: .seconds(5))
 
     /// Reads the files that the settings name, and asks nobody.
     package init(_ settings: ProviderSettings, verifier: TokenVerifier, logger: Logger) throws {
@@ -181,6 +183,9 @@ public final class IdentityProvider: Sendable {
         defer { state.withLock { $0.signOns -= 1 } }
         guard count <= Self.maxSignOns else {
             throw Problem(.overloaded, "\(Self.maxSignOns) sign-ons are in work on this node", retryAfterSeconds: 1)
+        }
+        guard redemptions.take() else {
+            throw Problem(.overloaded, "too many sign-ons at this node", retryAfterSeconds: 5)
         }
         let answer: Answer
         do {

@@ -98,7 +98,9 @@ struct RequestAudit: Sendable {
         var request = request
         if status != 401 { identify(&request) }
         admitted(request)
-        if !request.subject.isEmpty, status != 429, let kind = kind(of: request) {
+        if !request.subject.isEmpty, status != 429, let kind = kind(of: request),
+            status != 403 || responder.recordsWithoutRole.take()
+        {
             request.query = (try? QueryParameters(request.rawQuery, known: route.query)) ?? QueryParameters()
             add(kind, request, status: status, AuditNotes.Content())
         } else if status == 401 || status == 403 || kind(of: request) != nil {
@@ -117,12 +119,13 @@ struct RequestAudit: Sendable {
         let reply = await responder.respond(to: request)
         let (content, status) = (notes.content.withLock { $0 }, reply.status.code)
         if let principal = content.login {
-            _ = recorder.isFirstUse(of: principal)
-            logIn(principal, request)
+            if recorder.isFirstUse(of: principal) || responder.recordsWithoutRole.take() { logIn(principal, request) }
             return reply
         }
         identify(&request)
-        guard !request.subject.isEmpty, status != 429 else {
+        guard !request.subject.isEmpty, status != 429,
+            request.route?.access.needsToken == true || responder.recordsWithoutRole.take()
+        else {
             let reason = reply.status.reasonPhrase
             if status >= 400 { recorder.addRefusal(record(.refusal, request, detail: reason, status: status)) }
             return reply

@@ -18,6 +18,8 @@ final class Responder: Sendable {
     /// Those of clients, not those that only ask for health and metrics.
     let connections: Connections
     let date = DateField()
+    /// Audit records of forbidden requests and of the console's sessions. Further ones are only counted.
+    let recordsWithoutRole = Allowance(100, per: .seconds(60))
     let verifier: TokenVerifier
     let provider: IdentityProvider?
     private let registry: PrometheusRegistry

@@ -1,9 +1,11 @@
 import API
 import Coordinator
 import Gateway
+import HTTPSClient
 import Ledger
 import LedgerStore
 import Logging
+import NIOCore
 import Security
 import Synchronization
 import Testing
@@ -103,6 +105,22 @@ struct AuditRouteTests {
             _ = try await gateway.request("DELETE", "/lists/blocked")
             let details = gateway.backend.auditLog.committed.withLock { $0.filter { $0.kind == .change }.map(\.detail) }
             #expect(details == ["name=blocked delete the list blocked"])
+        }
+    }
+
+    @Test("A token without the role can't fill the log")
+    func forbidden() async throws {
+        try await TestGateway.run { gateway in
+            let token = try await gateway.material.token([.ingest])
+            let client = try HTTPSClient(authorityPath: gateway.material.certificatePath)
+            for _ in 0..<130 {
+                _ = try await client.request(
+                    HTTPSRequest("DELETE", "/lists/a", token: token),
+                    to: HTTPSEndpoint(host: "127.0.0.1", port: gateway.port),
+                    timeout: .seconds(30))
+            }
+            let records = await gateway.backend.newRecords()
+            #expect(records.count { $0.kind == .change } == 100 && records.count { $0.kind == .refusal } == 1)
         }
     }
 

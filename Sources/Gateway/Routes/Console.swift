@@ -20,13 +20,15 @@ extension Responder {
                 local: request[.authorization] != nil))
     }
 
+    /// Browsers ignore longer cookies.
+    private static let maxCookieTokenBytes = 4096 - ConsoleSession.cookie.utf8.count
+
     /// Puts a valid token into the cookie.
     func logIn(_ request: Request) async throws -> Reply {
         try request.checkOrigin()
         var fields = try DocumentFields(request.body)
         let token = try await token(in: &fields)
-        // Browsers ignore longer cookies.
-        let limit = 4096 - ConsoleSession.cookie.utf8.count
+        let limit = Self.maxCookieTokenBytes
         if token.utf8.count > limit { fields.note("token", "must have at most \(limit) bytes to fit into a cookie") }
         try fields.finish()
         let principal = try verified(token)
@@ -47,8 +49,10 @@ extension Responder {
             tokens = [(fields.string("token") ?? "").filter { !$0.isWhitespace }]
         }
         for token in tokens { await provider?.refresh(for: token)?.value }
-        // An access token may be opaque, or for another application. Then the ID token counts.
-        return tokens.dropLast().first { (try? verified($0))?.roles.isEmpty == false } ?? tokens[tokens.count - 1]
+        // An access token may be opaque, too long, or for another application. Then the ID token counts.
+        return tokens.dropLast().first {
+            $0.utf8.count <= Self.maxCookieTokenBytes && (try? verified($0))?.roles.isEmpty == false
+        } ?? tokens[tokens.count - 1]
     }
 
     func consoleSignOn() throws -> Reply {
