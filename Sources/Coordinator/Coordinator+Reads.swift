@@ -109,7 +109,9 @@ extension Coordinator {
                     var digest = NodeDigest(
                         node: node.number, index: index.rawValue, digest: content.text(with: fold),
                         transactions: UInt64(content.transactions))
-                    digest.audit = content.audit.map { AuditFindings($0, chain) }
+                    // A database that claims an older schema has lost all records.
+                    let check = content.audit ?? (chain.count > 0 ? AuditCheck() : nil)
+                    digest.audit = check.map { AuditFindings($0, chain) }
                     return digest
                 }
                 guard ContinuousClock.now < deadline else { return nil }

@@ -40,7 +40,11 @@ package class LongRun {
     ///   - timeout: how many seconds one verification may take. Another is begun until 600 s are up.
     func verify(_ what: String? = nil, at nodes: [Int]? = nil, timeout: Int = 600) async throws {
         struct Result: Decodable {
-            struct Node: Decodable { let digest: String? }
+            struct Audit: Decodable { let faults: [String] }
+            struct Node: Decodable {
+                let digest: String?
+                let audit: Audit?
+            }
             let equal: Bool
             let transactions: Int
             let nodes: [Node]
@@ -56,6 +60,6 @@ package class LongRun {
         } while result.equal && result.nodes.contains { $0.digest == nil } && attempts < 600 / timeout
         expect(
             (what.map { $0 + "; " } ?? "") + "\(nodes.count) nodes are equal, \(result.transactions) payments",
-            result.equal && result.nodes.allSatisfy { $0.digest != nil })
+            result.equal && result.nodes.allSatisfy { $0.digest != nil && $0.audit?.faults.isEmpty != false })
     }
 }
