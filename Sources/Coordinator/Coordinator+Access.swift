@@ -24,9 +24,13 @@ package struct PublishedAccess: Sendable {
 
     mutating func recall(_ entries: [LogEntry]) {
         for entry in entries where entry.kind == .command && Command.isAccess(entry.payload) {
-            guard case .access(_, _, .revoke(let revocation))? = try? Command.decode(entry.payload) else { continue }
+            guard case .access(_, _, let change)? = try? Command.decode(entry.payload) else { continue }
             var all = recalled?.revocations ?? Revocations()
-            _ = all.add(revocation)
+            switch change {
+            case .revoke(let revocation): _ = all.add(revocation)
+            case .lift(let target): _ = all.lift(target)
+            default: continue
+            }
             recalled = (all, entry.index, entry.term)
         }
     }

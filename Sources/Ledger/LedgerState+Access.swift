@@ -110,6 +110,12 @@ extension LedgerState {
         var version: UInt64?
         if action.makesChange, let change = request.change {
             if let reason = staleness(of: request) { return .refused(.stale, reason) }
+            switch change {
+            case .putList(_, _, _, _, let details) where details.until ?? .max <= time,
+                .addToList(_, _, let details) where details.until ?? .max <= time:
+                return .refused(.stale, "the end of the entries of request \(id) has passed")
+            default: break
+            }
             switch registry.apply(change, author: request.author, timeMicroseconds: time) {
             case .changed(let number): version = number
             case .unchanged: return .refused(.stale, "request \(id) changes nothing any more")

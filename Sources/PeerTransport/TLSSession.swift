@@ -45,12 +45,12 @@ package final class TLSContext: @unchecked Sendable {
     var objectionToOwnCertificate: String? {
         var chain: OpaquePointer?
         SSL_CTX_ctrl(pointer, SSL_CTRL_GET_CHAIN_CERTS, 0, &chain)
-        return objection(to: SSL_CTX_get0_certificate(pointer), chain, as: [.dialler, .acceptor])
+        return objection(to: SSL_CTX_get0_certificate(pointer), chain, as: [.dialler, .acceptor], checksTimes: true)
     }
 
-    /// Nil if the authorities vouch for the certificate in these roles. Times are not checked.
+    /// Nil if the authorities vouch for the certificate in these roles.
     fileprivate func objection(
-        to certificate: OpaquePointer?, _ chain: OpaquePointer?, as roles: [TLSSession.Role]
+        to certificate: OpaquePointer?, _ chain: OpaquePointer?, as roles: [TLSSession.Role], checksTimes: Bool = false
     ) -> String? {
         defer { ERR_clear_error() }
         for role in roles {
@@ -59,7 +59,7 @@ package final class TLSContext: @unchecked Sendable {
             guard X509_STORE_CTX_init(check, SSL_CTX_get_cert_store(pointer), certificate, chain) == 1,
                 X509_STORE_CTX_set_default(check, role == .dialler ? "ssl_client" : "ssl_server") == 1
             else { return OpenSSLError.text() }
-            X509_STORE_CTX_set_flags(check, UInt(X509_V_FLAG_NO_CHECK_TIME))
+            if !checksTimes { X509_STORE_CTX_set_flags(check, UInt(X509_V_FLAG_NO_CHECK_TIME)) }
             if X509_verify_cert(check) == 1 { continue }
             let verdict = X509_STORE_CTX_get_error(check)
             if verdict == X509_V_ERR_INVALID_PURPOSE { return "it needs both serverAuth and clientAuth" }

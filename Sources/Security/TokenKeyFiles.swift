@@ -31,9 +31,10 @@ package struct TokenKeyFiles: Sendable {
         return String(decoding: bytes.prefix { $0 != 10 && $0 != 13 }, as: UTF8.self)
     }
 
-    /// A file with a fault keeps the key that it has in `earlier`, and does not hold up changes of the others.
+    /// A file with a fault keeps the key that it has in `earlier`, and does not hold up changes of the others. A key
+    /// whose file is gone is withdrawn.
     package func read(after earlier: TokenKeys? = nil) -> (keys: TokenKeys, faults: [TokenError]) {
-        let earlier = earlier?.entries ?? []
+        let earlier = earlier?.entries.filter { FileSystem.exists($0.path) } ?? []
         var entries: [TokenKeys.Entry] = []
         var faults: [TokenError] = []
         func add(_ path: String, id: String?, _ read: () throws(TokenError) -> [TokenKey]) {

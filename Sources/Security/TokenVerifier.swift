@@ -161,6 +161,9 @@ public final class TokenVerifier: Sendable {
         return Principal(
             subject: subject, roles: roles, validUntilSeconds: expiry + policy.leewaySeconds,
             tokenID: id ?? SHA256Digest(of: token.text).description,
-            issuedAtSeconds: claims.iat.flatMap { Int64(exactly: $0.rounded(.down)) })
+            // A time in the future must not put a token beyond the revocation of its subject.
+            issuedAtSeconds: claims.iat.flatMap {
+                $0 <= Double(nowSeconds + policy.leewaySeconds) ? Int64(exactly: $0.rounded(.down)) : nil
+            })
     }
 }

@@ -114,6 +114,15 @@ struct KeySetTests {
         _ = try verifier.verify(bearer: new)
     }
 
+    @Test("A deleted secret is withdrawn, although the configuration names it")
+    func deletedSecret() throws {
+        let path = try directory.file("main", String(repeating: "m", count: 32))
+        let files = TokenKeyFiles(hs256SecretPath: path, es256PublicKeyPath: nil)
+        let before = files.read().keys
+        try FileManager.default.removeItem(atPath: path)
+        #expect(before.count == 1 && files.read(after: before).keys.count == 0)
+    }
+
     @Test("The secret takes tokens of any kid, and the folder beside it counts unless others may write it")
     func besideTheSecret() async throws {
         let first = try await token(try secret("token", "t"), kid: "any")
