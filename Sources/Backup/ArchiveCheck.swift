@@ -29,10 +29,11 @@ package struct ArchiveCheck: Encodable, Sendable {
         let (readable, unreadable) = try archive.fullBackups()
         guard !readable.isEmpty || unreadable.contains(where: \.error.isDamage) else { throw archive.lack(unreadable) }
         cluster = archive.clusterID
-        faults = unreadable.map { "\($0.error)" } + (try archive.erasures(after: 0).faults)
+        faults = unreadable.map { "\($0.error)" }
         for full in readable {
             let before = faults
-            if let blocks {
+            // Those from before a change of the sealing key are checked as files.
+            if let blocks, full == readable.last || (try? full.check(blocks.keys)) != nil {
                 try noteDamage { try Self.readBlocks(of: full, archive, blocks) }
             } else {
                 for number in full.partHashes.indices { try noteDamage { _ = try archive.part(number, of: full) } }
@@ -40,6 +41,7 @@ package struct ArchiveCheck: Encodable, Sendable {
             // Retention may have deleted it meanwhile.
             if try archive.target.exists(archive.path(.full, full.name)) { fullBackups += 1 } else { faults = before }
         }
+        if let blocks { try noteDamage { _ = try archive.erasures(after: 0, keys: blocks.keys) } }
         for var chain in readable.byChain {
             let before = (faults, logFiles)
             while !chain.isEmpty {

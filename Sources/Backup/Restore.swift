@@ -60,14 +60,14 @@ package final class Restore {
             try restore.replay(through: plan.last, progress)
             digest = try restore.digest()
         }
-        let (erasures, faults) = try plan.archive.erasures(after: restore.state.lifecycle.erasureCount)
+        let erasures = try plan.archive.erasures(after: restore.state.lifecycle.erasureCount, keys: keys)
         let time = restore.state.timeMicroseconds
         try restore.repeatErasures(erasures)
         let report = RestoreReport(
             cluster: plan.archive.clusterID, index: plan.last.rawValue,
             time: RFC3339.text(time),
             transactions: restore.store.progress.transactions, digest: digest,
-            provenIndex: plan.recorded.index.rawValue, erasures: erasures.count, warnings: plan.warnings + faults)
+            provenIndex: plan.recorded.index.rawValue, erasures: erasures.count, warnings: plan.warnings)
         return (report, restore.state, restore.term)
     }
 

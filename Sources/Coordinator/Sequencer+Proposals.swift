@@ -245,6 +245,7 @@ extension Sequencer {
     private static let lookUpPatience = Duration.seconds(1)
 
     private func lookUpPayments(_ proposal: QueuedProposal, _ ids: [TransactionID]) {
+        if proposal.payments != nil { hasVoidLookUp.store(true, ordering: .relaxed) }
         let deletions = publishedLifecycle.withLock { $0.deletions }
         lookUp(proposal) { [database, folded] proposal in
             (proposal.deletions, proposal.sealingKey) = (deletions, nil)

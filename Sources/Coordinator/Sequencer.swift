@@ -128,6 +128,8 @@ package final class Sequencer: @unchecked Sendable {
     /// For other threads, as committed.
     let publishedAccess = Mutex(PublishedAccess())
     let publishedLifecycle = Mutex(DataLifecycle())
+    /// A deletion has made a lookup void. The `Sweeper` then pauses, so that the next one counts.
+    let hasVoidLookUp = Atomic(false)
     /// Of the cluster, as committed; zero: not looked at yet.
     let version = Atomic<UInt8>(0)
 

@@ -7,8 +7,8 @@ import Synchronization
 public final class AlertDeliverer: Sendable {
     private struct State {
         var isLeading = false
-        /// How often this node has lost the leadership.
-        var losses: UInt64 = 0
+        /// How often all workers had to begin again.
+        var restarts: UInt64 = 0
         var channels: [String: any AlertChannel] = [:]
         var workers: [String: Worker] = [:]
         /// Commits cursors while this node leads.
@@ -17,8 +17,8 @@ public final class AlertDeliverer: Sendable {
 
     private struct Worker {
         let revision: UInt64
-        /// `State.losses` when it started.
-        let losses: UInt64
+        /// `State.restarts` when it started.
+        let restarts: UInt64
         let task: Task<Void, Never>
     }
 
@@ -53,12 +53,21 @@ public final class AlertDeliverer: Sendable {
     public func setLeading(_ isLeading: Bool) {
         state.withLock { state in
             if state.isLeading, !isLeading {
-                state.losses += 1
+                state.restarts += 1
                 Self.cancel(&state)
             }
             state.isLeading = isLeading
         }
         runningGauge.record(isLeading ? 1 : 0)
+        changed.yield()
+    }
+
+    /// Makes all channels read their alerts again from their cursors, because some were deleted.
+    public func restart() {
+        state.withLock { state in
+            state.restarts += 1
+            for worker in state.workers.values { worker.task.cancel() }
+        }
         changed.yield()
     }
 
@@ -98,14 +107,14 @@ public final class AlertDeliverer: Sendable {
         if state.commits?.isCancelled != false { state.commits = Task { [keeper] in await keeper.run() } }
         for (name, channel) in state.channels {
             let former = state.workers[name]
-            if let former, former.revision == channel.revision, former.losses == state.losses { continue }
+            if let former, former.revision == channel.revision, former.restarts == state.restarts { continue }
             let worker = ChannelWorker(channel, source: source, cursors: cursors, keeper: keeper, logger: logger)
             let task = Task {
                 // The previous worker must have ended, so that users' alerts stay in order.
                 await former?.task.value
                 await worker.run()
             }
-            state.workers[name] = Worker(revision: channel.revision, losses: state.losses, task: task)
+            state.workers[name] = Worker(revision: channel.revision, restarts: state.restarts, task: task)
         }
     }
 

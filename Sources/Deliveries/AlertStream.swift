@@ -111,6 +111,13 @@ public final class AlertStream: Sendable {
         return AlertSubscription { try await reader.next() }
     }
 
+    /// Takes the alerts of erased users out of the buffer.
+    public func forget(_ userKeys: Set<UInt64>, through last: OutboxPosition) {
+        state.withLock { state in
+            state.kept.removeAll { userKeys.contains($0.userKey) && $0.position <= last }
+        }
+    }
+
     func noteDropped() { droppedCounter.increment() }
 
     func leave() {

@@ -222,7 +222,7 @@ struct LinkSearch: Sendable {
 /// Puts payments into blocks.
 struct LinkWriter {
     private static let columns = "log_index, position, first_at, last_at, filter, entries"
-    private var blocks: [LinkBlock] = []
+    private(set) var blocks: [LinkBlock] = []
 
     /// Goes on with the newest block if it has room: that block is taken out of the table.
     static func continuing(_ connection: PostgresConnection) throws(PostgresError) -> LinkWriter {
@@ -253,23 +253,23 @@ struct LinkWriter {
         _ selection: FilteredQuery, _ reader: inout LinkReader, _ connection: PostgresConnection
     ) throws(PostgresError) {
         let old = try connection.query(
-            "DELETE FROM payment_links \(selection.condition) RETURNING log_index, position, entries",
-            selection.parameters)
-        var writer = LinkWriter()
+            "SELECT log_index, position FROM payment_links \(selection.condition)", selection.parameters)
         for row in 0..<old.rowCount {
-            let ids = LinkSearch(.zero, nil).candidates(in: try old.bytea(row, 2)).map { $0.id }
+            var block = LinkBlock(index: try old.index(row, 0), position: try old.int4(row, 1))
+            let entries = try connection.query(
+                "DELETE FROM payment_links WHERE (log_index, position) = ($1, $2) RETURNING entries",
+                [.bits(block.index.rawValue), .int4(block.position)])
+            let ids = LinkSearch(.zero, nil).candidates(in: try entries.bytea(0, 0)).map { $0.id }
             let left = try connection.query(
                 "SELECT id, occurred_at, decision, body FROM transactions WHERE id = ANY($1)", [.uuidArray(ids)])
-            var block = LinkBlock(index: try old.index(row, 0), position: try old.int4(row, 1))
             for payment in 0..<left.rowCount {
                 let id = try left.id(payment, 0)
                 block.add(
                     id, try reader.keys(id, try left.bytea(payment, 3)), try left.decision(payment, 2),
                     occurredAtMicroseconds: try left.timestamp(payment, 1))
             }
-            if left.rowCount > 0 { writer.blocks.append(block) }
+            if left.rowCount > 0 { try LinkWriter(blocks: [block]).write(connection) }
         }
-        try writer.write(connection)
     }
 
     func write(_ connection: PostgresConnection) throws(PostgresError) {

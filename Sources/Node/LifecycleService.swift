@@ -40,7 +40,10 @@ final class LifecycleService: Service {
                 group.addTask {
                     await self.repeating("this node's keys and purges can't be reported") { try await self.report() }
                 }
-                group.addTask { await self.repeating("old files can't be purged yet") { try await self.purge() } }
+                group.addTask {
+                    var purge: Purge?
+                    await self.repeating("old files can't be purged yet") { try await self.advance(&purge) }
+                }
                 group.addTask {
                     var sweeper = Sweeper(self.coordinator, rowsPerSecond: self.rowsPerSecond)
                     await self.repeating("resealing and retention wait") { while try await sweeper.step() {} }
@@ -100,21 +103,39 @@ final class LifecycleService: Service {
         try await coordinator.make(.report(report))
     }
 
-    private func purge() async throws {
-        func last(_ lifecycle: DataLifecycle) -> UInt64 {
+    /// One that is under way. It begins one segment, however long it has to wait.
+    private struct Purge {
+        let number: UInt64
+        let isAfterResealing: Bool
+        let last: LogIndex
+        let start = ContinuousClock.now
+        var hasCheckpoint = false
+    }
+
+    private func advance(_ pending: inout Purge?) async throws {
+        func done(_ lifecycle: DataLifecycle) -> UInt64 {
             max(lifecycle.report(of: node).purge, purged.withLock { $0.number })
         }
-        guard last(coordinator.lifecycle) < coordinator.lifecycle.purge else { return }
-        let (lifecycle, start) = (try await coordinator.currentLifecycle(), ContinuousClock.now)
-        guard last(lifecycle) < lifecycle.purge else { return }
-
-        let index = try await coordinator.purgeLog()
-        try directory.purge(through: index)
-        let isAfterResealing = last(lifecycle) < lifecycle.rotation?.end?.purge ?? 0
-        let keys = isAfterResealing ? try await coordinator.storedKeys().sorted { $0.rawValue < $1.rawValue } : nil
-        purged.withLock { $0 = (lifecycle.purge, keys ?? $0.keys) }
-        logger.info("old entries, checkpoints and snapshots are purged", metadata: ["through": "\(index)"])
+        if pending == nil, done(coordinator.lifecycle) < coordinator.lifecycle.purge {
+            let lifecycle = try await coordinator.currentLifecycle()
+            guard done(lifecycle) < lifecycle.purge else { return }
+            pending = Purge(
+                number: lifecycle.purge, isAfterResealing: done(lifecycle) < lifecycle.rotation?.end?.purge ?? 0,
+                last: coordinator.beginPurge())
+        }
+        guard let purge = pending else { return }
+        if !purge.hasCheckpoint {
+            try await coordinator.purgeCheckpoints()
+            pending?.hasCheckpoint = true
+        }
+        guard coordinator.hasCompacted(through: purge.last) else { return }
+        try directory.purge(through: purge.last)
+        let keys =
+            purge.isAfterResealing ? try await coordinator.storedKeys().sorted { $0.rawValue < $1.rawValue } : nil
+        purged.withLock { $0 = (purge.number, keys ?? $0.keys) }
+        pending = nil
+        logger.info("old entries, checkpoints and snapshots are purged", metadata: ["through": "\(purge.last)"])
         // Erasures that come meanwhile share the next checkpoint.
-        try await Task.sleep(for: min(.now - start, .seconds(300)))
+        try await Task.sleep(for: min(.now - purge.start, .seconds(60)))
     }
 }

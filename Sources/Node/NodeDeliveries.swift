@@ -65,6 +65,7 @@ final class NodeDeliveries: Service {
                 group.addTask { await self.stream.run() }
                 group.addTask { await self.deliverer.run() }
                 group.addTask { await self.followWebhooks() }
+                group.addTask { await self.followErasures() }
                 group.addTask { await self.followLeadership() }
             }
         }
@@ -94,6 +95,19 @@ final class NodeDeliveries: Service {
         await withTaskGroup(of: Void.self) { group in
             group.addTask { await self.forwarder?.run() }
             group.addTask { await self.auditForwarder?.run() }
+        }
+    }
+
+    /// Streams and channels hold alerts in memory, and must not send those of an erased customer later.
+    private func followErasures() async {
+        var known: UInt64 = 0
+        while (try? await Task.sleep(for: FileWatch.interval)) != nil {
+            guard coordinator.lifecycle.erasureCount > known,
+                let (erasures, index) = try? await coordinator.appliedErasures(after: known)
+            else { continue }
+            stream.forget(Set(erasures.flatMap(\.userKeys)), through: .end(of: index))
+            deliverer.restart()
+            known = erasures.last?.number ?? known
         }
     }
 

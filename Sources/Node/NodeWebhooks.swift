@@ -3,6 +3,8 @@ import Coordinator
 import Deliveries
 import Gateway
 import Ledger
+import LedgerStore
+import Raft
 
 /// Tests and replays, which the node that gets the request performs.
 extension NodeBackend {
@@ -32,9 +34,17 @@ extension NodeBackend {
             throw .notFound(what: "a delivery of webhook \"\(name)\" that was given up there")
         }
         var given: [GivenUpDelivery] = []
+        var deleted = 0
         for failure in wanted {
+            guard let id = failure.id else { continue }
             // This node's PostgreSQL may lag.
-            guard let id = failure.id, let (alert, _) = try await coordinator.alert(id, consistency: .local) else {
+            let isApplied = store.appliedIndex >= failure.position.index
+            guard let (alert, _) = try await coordinator.alert(id, consistency: .local) else {
+                // Retention or an erasure has deleted it.
+                if isApplied {
+                    try await coordinator.noteDeliveries([.settled(channel: channel.name, failure.position)])
+                }
+                deleted += isApplied ? 1 : 0
                 continue
             }
             given.append(
@@ -47,7 +57,7 @@ extension NodeBackend {
                 try await coordinator.noteDeliveries([.settled(channel: $0.channel, $0.alert.position)])
             }
             // The failures beyond the limit, and those whose alerts this node does not have yet.
-            answer.left += (position == nil ? failures.count : wanted.count) - given.count
+            answer.left += (position == nil ? failures.count : wanted.count) - given.count - deleted
             return answer
         } catch let error as BackendError {
             throw error

@@ -59,6 +59,10 @@ public struct KeyRing: Sendable, CustomStringConvertible {
     }
 
     public var indexKeyID: KeyID { indexKey.keyID }
+    /// Encrypts the erasures in a backup, which must open with every later file of the cluster.
+    public var erasureKey: SealingKey {
+        SealingKey(bytes: KeyDerivation.expand(indexKey.bytes, info: "redoubt erasures v1"))
+    }
     public var keyIDs: [KeyID] { keys.map(\.keyID) }
 
     /// Appends a random key. Nil if the ring is full.

@@ -120,6 +120,17 @@ import Testing
         #expect(leader.isCovered(by: KnownPayments(through: leader.applied), [ledger.label(1)]))
     }
 
+    @Test mutating func `leave another entry's reason alone, although it has the same text`() throws {
+        for (key, sealed) in [(ada, UInt8(1)), (7, 2)] {
+            let addition = RegistryChange.addToList(
+                name: "a", values: [ListedValue(key: key, keys: [key], sealed: [9])],
+                details: ListEntryDetails(reason: SealedText(key: 5, sealed: [sealed])))
+            try commit(leader.takeChange(addition, author: "", nowMicroseconds: newYear))
+        }
+        try make(.erase(request: 7, userKeys: [ada], payments: 2))
+        #expect([ada, 7].map { leader.registry.list("a")?[$0]?.details.reason?.sealed } == [[], [2]])
+    }
+
     @Test mutating func `refuse a deletion that was prepared before a hold`() throws {
         let policy = try #require(RetentionPolicy(days: 1, fraudDays: 2, legitimateDays: 1))
         let expiry = LifecycleChange.expire(

@@ -71,6 +71,7 @@ def strict_load(cluster: Cluster, token: Callable[[], str] | None = None) -> Ite
 
     `token` is asked before each request; by default it reads the operator's from its file."""
     load = StrictLoad(cluster, token or (lambda: (cluster.keys / "operator.token").read_text().strip()))
+    cluster.digest()
     pids, stored = [cluster.pid(node) for node in NODES], cluster.stored()
     threads = [threading.Thread(target=load.run, args=lane) for lane in load.paid]
     for thread in threads:

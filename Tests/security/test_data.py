@@ -2,10 +2,13 @@
 
 import json
 import shutil
+from contextlib import closing
 from datetime import UTC, datetime, timedelta
+from http.client import HTTPResponse
 
 from clusters import PROGRAM, Cluster, ClusterTest, eventually
 from confluent_kafka import Producer
+from rotation import connect
 from sealed import keys_of, places_with, rotate_sealing_key
 
 EVERYWHERE = {"transactions", "alert_reviews", "dead_letters", "detection_changes", "data/log", "data/checkpoints"}
@@ -52,6 +55,14 @@ class StoredData(ClusterTest):
         new = self.cluster()
         return new, new.script("restore", "--from", self.target, "--keys", keys, *options)
 
+    def open_stream(self, after: bytes | None = None) -> HTTPResponse:
+        connection = self.enterContext(closing(connect(self.old, 1)))
+        headers = {"Authorization": f"Bearer {self.old.environment['REDOUBT_TOKEN']}"}
+        connection.request(
+            "GET", "/alerts/stream", headers=headers | ({"Last-Event-ID": after.decode()} if after else {})
+        )
+        return connection.getresponse()
+
     def export(self, cluster: Cluster, user: str) -> dict:
         return json.loads(cluster.run(PROGRAM, "users", "export", user))
 
@@ -70,19 +81,25 @@ class StoredData(ClusterTest):
 
         self.assertIn("legal hold", cluster.refusal("users", "erase", "ada.lovelace"))
         cluster.redoubt("users", "release", "ada.lovelace")
+        stream = self.open_stream()
+        self.pay("ada.lovelace")
         cluster.script("stop", 3)
         receipt = cluster.redoubt("users", "erase", "ada.lovelace", "--wait", 0)
-        self.assertEqual((receipt["payments"], receipt["complete"]), (2, False))
+        self.assertEqual((receipt["payments"], receipt["complete"]), (3, False))
         cluster.script("start", 3)
         eventually("a complete receipt", lambda: cluster.redoubt("users", "receipt", receipt["number"])["complete"])
         self.assertEqual(places_with("ada.lovelace", cluster, keys), set())
         self.assertEqual(places_with("grace.hopper", cluster, keys), EVERYWHERE - {"data/log"})
+        # The first stream keeps alerts in the node's memory, and a second one reads from there.
+        self.pay("alan.turing")
+        events = self.open_stream(after=next(line for line in stream if line.startswith(b"id:"))[3:].strip())
+        self.assertIn(b"alan.turing", next(line for line in events if line.startswith(b"data:")))
         with self.assertRaisesRegex(OSError, "404"):
             cluster.ask("POST", f"/transactions/{alert}/label", '{"label": "legitimate"}')
         export = self.export(cluster, "ada.lovelace")
         self.assertEqual((export["profile"], export["lists"][0]["entry"]["value"]), (None, "(erased)"))
-        self.assertEqual(cluster.redoubt("verify")["transactions"], 2)
-        self.assertEqual(cluster.redoubt("rules", "backtest")["processed"], 2)
+        self.assertEqual(cluster.redoubt("verify")["transactions"], 3)
+        self.assertEqual(cluster.redoubt("rules", "backtest")["processed"], 3)
 
         new, report = self.restore("--to", before)
         self.assertIn("Later erasures, which were repeated: 1.", report)
@@ -132,3 +149,4 @@ class StoredData(ClusterTest):
         index, digest = cluster.digest()
         cluster.wait_for("log", index)
         self.assertEqual(cluster.restored_digest(index), digest)
+        self.assertEqual(cluster.redoubt("backup", "verify", "--level", "blocks")["faults"], [])

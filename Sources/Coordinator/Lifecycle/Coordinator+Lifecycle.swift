@@ -124,23 +124,21 @@ extension Coordinator {
 
     // MARK: Purges
 
-    /// Removes this node's checkpoints and log entries up to now, and returns the last of those entries.
-    ///
-    /// Waits while PostgreSQL, a member, a snapshot or the backup needs them.
-    package func purgeLog() async throws -> LogIndex {
-        let last = foldedIndex
-        replica.beginLogSegment()
-        // The checkpoint must cover all of the old segment.
+    /// Begins a new segment of the log. Returns the last entry that the purge must remove.
+    package func beginPurge() -> LogIndex {
+        defer { replica.beginLogSegment() }
+        return foldedIndex
+    }
+
+    /// Replaces all checkpoints by one that covers the segments from before `beginPurge`.
+    package func purgeCheckpoints() async throws {
         let covered = LogIndex(try await make(.beginPurge).index)
         while foldedIndex < covered { try await Task.sleep(for: .milliseconds(20)) }
         try await checkpoints.purge(keeping: try await sequencer.committedFold())
-        for _ in 0..<600 {
-            if replica.overview.current.first > last { return last }
-            try await Task.sleep(for: .milliseconds(500))
-        }
-        throw BackendError.unavailable(
-            reason: "the log is kept for a member, a snapshot, PostgreSQL or the backup", retryAfterSeconds: 60)
     }
+
+    /// False while PostgreSQL, a member, a snapshot or the backup needs the entries.
+    package func hasCompacted(through index: LogIndex) -> Bool { replica.overview.current.first > index }
 
     /// The keys of all sealed values in this node's tables and state.
     package func storedKeys() async throws -> Set<KeyID> {

@@ -3,7 +3,7 @@ import Basics
 import Detection
 public import Ledger
 public import LedgerStore
-import Raft
+package import Raft
 import Security
 
 /// One page of all that the cluster has about a customer.
@@ -88,6 +88,13 @@ extension Coordinator {
             number: erasure.number, requestedBy: erasure.author, requestedAt: RFC3339.text(erasure.timeMicroseconds),
             payments: erasure.payments, waitingForNodes: lifecycle.unpurged(erasure.purge, among: members),
             waitingForBackup: backups.log != nil && lifecycle.erasuresBackedUp < erasure.number)
+    }
+
+    /// Those with higher numbers, once this node's PostgreSQL has applied them, and an entry at or after the last.
+    package func appliedErasures(after number: UInt64) async throws -> (erasures: [Erasure], index: LogIndex) {
+        let (lifecycle, index) = try await read { state, _ in (state.lifecycle, state.applied) }
+        try await store.waitUntilApplied(index, deadline: requestDeadline)
+        return (lifecycle.erasures.filter { $0.number > number }, index)
     }
 
     /// When the oldest erasure was requested that this node's files, or the backup, do not follow yet. Never waits.

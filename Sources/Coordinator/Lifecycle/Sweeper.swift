@@ -3,6 +3,7 @@ import Ledger
 import LedgerStore
 import Logging
 import Raft
+import Synchronization
 
 /// The leader's passes over stored rows: resealing after a change of the key, and retention.
 ///
@@ -85,6 +86,9 @@ package struct Sweeper {
             atLeast: coordinator.foldedIndex)
         let rows = scan.expired.count + (try await store.expiredDeadLetters(policy, at: now, limit: 1_000))
         if rows > 0 {
+            if coordinator.sequencer.hasVoidLookUp.exchange(false, ordering: .relaxed) {
+                try await Task.sleep(for: .milliseconds(100))
+            }
             let expiry = Expiry(
                 policy: policy, heldUsers: held, after: place, through: scan.last ?? place, rows: UInt32(rows))
             guard try await coordinator.make(.expire(expiry)).outcome == .changed else { return 0 }

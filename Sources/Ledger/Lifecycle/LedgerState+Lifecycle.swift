@@ -71,11 +71,11 @@ extension DetectionRegistry {
         }
     }
 
-    /// As `RegistryChange.erasing`. Entries that came together share their reason.
+    /// As `RegistryChange.erasing`. Only entries that came together have the same sealed reason.
     fileprivate mutating func erase(_ userKeys: [UInt64]) {
         let entries = lists.values.flatMap { list in userKeys.compactMap { list[$0] } }
         guard !entries.isEmpty else { return }
-        let keys = userKeys + entries.compactMap(\.details.reason?.key)
-        replaceTexts { keys.contains($1) ? [] : $0 }
+        let reasons = entries.compactMap(\.details.reason?.sealed)
+        replaceTexts { userKeys.contains($1) || reasons.contains($0) ? [] : $0 }
     }
 }

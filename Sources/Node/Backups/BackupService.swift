@@ -101,9 +101,9 @@ final class BackupService: Service {
     private func recordErasures() async throws {
         let lifecycle = coordinator.lifecycle
         guard lifecycle.erasureCount > lifecycle.erasuresBackedUp, coordinator.backups.log != nil else { return }
-        try await onOwnThread("backup-erasures") { [archive] in
+        try await onOwnThread("backup-erasures") { [archive, sealer] in
             for erasure in lifecycle.erasures where erasure.number > lifecycle.erasuresBackedUp {
-                try archive.record(erasure)
+                try archive.record(erasure, keys: sealer.ring)
             }
         }
         try await coordinator.make(.erasuresBackedUp(through: lifecycle.erasureCount))
