@@ -1,3 +1,4 @@
+import Basics
 import Coordinator
 import Detection
 import Ledger
@@ -9,6 +10,7 @@ import Synchronization
 import Testing
 
 import struct Security.BlindIndex
+import struct Security.KeyID
 import struct Security.SHA256Digest
 import class Security.Sealer
 import struct Security.SealingKey
@@ -51,6 +53,37 @@ import struct Security.SealingKey
         sequencer.committed(through: LogIndex(2))
         #expect(isAccepted(await answers.wait(for: 1)))
         sequencer.stop()
+    }
+
+    @Test func `what was sealed before a new key counts goes into the log under that key`() async throws {
+        let (sequencer, oldKey, late) = (desk.sequencer(), desk.sealer.keyID, desk.group(2))
+        defer { sequencer.stop() }
+        var ring = desk.sealer.ring
+        let added = ring.addKey()
+        let key = try #require(added)
+        try desk.sealer.adopt(ring)
+        lead(sequencer, term: 1)
+        let label = ProposedLabel(
+            id: TransactionID(rawValue: 1), verdict: .fraud, source: "test", labelledAtMicroseconds: 0)
+        let proposals: [Proposal] = [
+            .upgrade(author: "", to: .latest), .groups([desk.group(1)]),
+            .lifecycle(author: "", .activateKey(key, indexKey: ring.indexKeyID, earlierKeys: [oldKey])),
+            .groups([late]), .labels([label]),
+        ]
+        for (number, proposal) in proposals.enumerated() {
+            sequencer.submit(proposal, reply: answers.reply(number))
+            try #require(await desk.eventually { $0.log.count >= number + 2 })
+            sequencer.committed(through: LogIndex(UInt64(number + 2)))
+        }
+        let bodies = try desk.content.withLock { $0.log }.dropFirst().flatMap { entry -> [[UInt8]] in
+            switch try Command.decode(entry.payload) {
+            case .transactions(_, let groups, _): groups.flatMap(\.records).map(\.body)
+            case .labels(_, let labels): labels.map(\.body)
+            default: []
+            }
+        }
+        #expect(bodies.map { KeyID(ofSealed: $0) } == [oldKey, key, key])
+        #expect(desk.sealer.keyID == key)
     }
 
     @Test func `a repetition of what is not committed yet waits for it`() async throws {

@@ -86,7 +86,7 @@ import Testing
     /// Profiles are part of it, so this also holds how they are computed.
     @Test("The replicated state", arguments: ClusterVersion.allCases)
     func replicatedState(version: ClusterVersion) throws {
-        let known: [ClusterVersion: String] = [.v0_1: "c0274ccf53376e2e", .v0_2: "344a5782fe3fe5c6"]
+        let known: [ClusterVersion: String] = [.v0_1: "c0274ccf53376e2e", .v0_2: "f84dbaa86ee7cbca"]
         let bytes = try state(version).encode()
         #expect(Int(bytes[0]) == version.version(of: .state))
         #expect(text(bytes) == known[version])

@@ -39,6 +39,21 @@ struct UpgradeTests {
         #expect(try Set(formats(directory).dropFirst()) == [3])
     }
 
+    @Test("A segment that is begun on request lets all entries before it go")
+    func segmentOnRequest() throws {
+        let directory = try TestDirectory()
+        let bench = try TestLog(directory)
+        bench.write(entries(1...3))
+        bench.log.compact(through: LogIndex(3))
+        #expect(bench.log.firstIndex == LogIndex(1))
+        bench.log.beginSegment()
+        bench.write(entries(4...5))
+        bench.log.compact(through: LogIndex(3))
+        bench.log.close()
+        #expect(try formats(directory) == [2])
+        #expect(try TestLog(directory).entries() == entries(4...5))
+    }
+
     @Test("Entries that replace others while the format changes are the ones that stay")
     func replacedMeanwhile() throws {
         for _ in 0..<20 {
