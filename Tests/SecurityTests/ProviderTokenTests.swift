@@ -45,7 +45,7 @@ struct ProviderTokenTests {
         }
         let claims = Self.claims(
             #"""
-            "iat":1800000000,"jti":"onrtac:5f0c","aud":["redoubt","account"],"sub":"0b7e","typ":"Bearer","acr":"1",
+            "iat":1700000000,"jti":"onrtac:5f0c","aud":["redoubt","account"],"sub":"0b7e","typ":"Bearer","acr":"1",
             "realm_access":{"roles":["offline_access","staff","operator"]},"groups":["/fraud/leads"],
             "resource_access":{"fraud.desk":{"roles":["review"]},"account":{"roles":["view-profile"]}},
             "scope":"email profile","email_verified":true,"preferred_username":"ada"
@@ -54,7 +54,7 @@ struct ProviderTokenTests {
             try verifier.verify(bearer: key.token(claims, kid: "k"))
                 == Principal(
                     subject: "ada", roles: [.viewer, .analyst, .supervisor], validUntilSeconds: 9_999_999_999 + 30,
-                    tokenID: "onrtac:5f0c", issuedAtSeconds: 1_800_000_000))
+                    tokenID: "onrtac:5f0c", issuedAtSeconds: 1_700_000_000))
         let (encrypted, padded) = (try encrypting.token(claims, kid: "e"), try key.token(claims, as: "PS256"))
         #expect(throws: TokenError.unknownKey("e")) { try verifier.verify(bearer: encrypted) }
         #expect(throws: TokenError.algorithmNotAccepted("PS256")) { try verifier.verify(bearer: padded) }
