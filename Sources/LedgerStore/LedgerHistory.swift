@@ -66,11 +66,17 @@ public final class LedgerHistory {
         on: "transactions USING brin (log_index int8_minmax_multi_ops) WITH (pages_per_range = 32)",
         replacing: "transactions_log_index")
 
-    /// Brings the index by the log's order up to date.
+    /// Brings the index by the log's order up to date, unless a migration or a vacuum has the table. Waiting for an index
+    /// that is built concurrently would be a deadlock, and a stale index only costs time.
     package static let summarize = """
-        SELECT brin_summarize_new_values(coalesce((
-            SELECT indexrelid::regclass FROM pg_index WHERE indexrelid = to_regclass('transactions_log_order') AND indisvalid
-        ), to_regclass('transactions_log_index')))
+        DO $$ BEGIN
+            SET LOCAL lock_timeout = '100ms';
+            PERFORM brin_summarize_new_values(coalesce((
+                SELECT indexrelid::regclass FROM pg_index
+                WHERE indexrelid = to_regclass('transactions_log_order') AND indisvalid
+            ), to_regclass('transactions_log_index')));
+        EXCEPTION WHEN lock_not_available THEN NULL;
+        END $$
         """
 
     /// Throws if the database can't be reached, or holds no ledger.

@@ -65,6 +65,19 @@ import Testing
         return (history, store)
     }
 
+    @Test(.timeLimit(.minutes(1))) func `is read while an index is built`() async throws {
+        let database = try SharedPostgres.get().makeDatabase()
+        let (history, store) = try await history(database)
+        defer { store.close() }
+        let builder = try PostgresConnection(
+            PostgresConfiguration(connectionString: database, applicationName: "builder"))
+        try builder.execute("BEGIN; LOCK transactions IN SHARE UPDATE EXCLUSIVE MODE")
+        var payments = 0
+        try LedgerHistory(connectionString: database).read { if case .transaction = $0 { payments += 1 } }
+        #expect(payments == history.judged.count)
+        try builder.execute("ROLLBACK")
+    }
+
     @Test func `lived through again, gives every payment what it was given`() async throws {
         let database = try SharedPostgres.get().makeDatabase()
         let (history, store) = try await history(database)
