@@ -18,21 +18,7 @@ struct AuditForwarder: Sendable {
     let logger: Logger
 
     /// Runs until the task is cancelled.
-    func run() async {
-        var isKnown = false
-        while !Task.isCancelled {
-            do {
-                if try await forward() { continue }
-                isKnown = false
-            } catch {
-                if !isKnown, !Task.isCancelled {
-                    logger.warning("audit records can't be forwarded", metadata: ["error": "\(error)"])
-                }
-                isKnown = true
-            }
-            try? await Task.sleep(for: .seconds(1))
-        }
-    }
+    func run() async { await keepForwarding("audit records", logger: logger, forward) }
 
     /// Sends one page; true if more follow.
     private func forward() async throws -> Bool {

@@ -270,7 +270,6 @@ struct DeadLetterForwarder: Sendable {
     static let channelName = "kafka:dead-letters"
     private static let pageLimit = 100
     private static let deadlineMilliseconds = 5_000
-    private static let pause = Duration.seconds(1)
 
     let coordinator: Coordinator
     let store: LedgerStore
@@ -279,21 +278,7 @@ struct DeadLetterForwarder: Sendable {
     let logger: Logger
 
     /// Runs until the task is cancelled.
-    func run() async {
-        var isKnown = false
-        while !Task.isCancelled {
-            do {
-                if try await forward() { continue }
-                isKnown = false
-            } catch {
-                if !isKnown, !Task.isCancelled {
-                    logger.warning("dead letters can't be forwarded", metadata: ["error": "\(error)"])
-                }
-                isKnown = true
-            }
-            try? await Task.sleep(for: Self.pause)
-        }
-    }
+    func run() async { await keepForwarding("dead letters", logger: logger, forward) }
 
     /// Sends one page; false if there was none.
     private func forward() async throws -> Bool {
