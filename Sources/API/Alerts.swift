@@ -195,6 +195,8 @@ public struct WebhookStatus: Codable, Equatable, Sendable {
     public var createdBy, createdAt, changedBy, changedAt: String
     /// Differs after each change. Nil from a node of version 0.1.
     public var version: UInt64?
+    /// Whether two secrets sign. Nil from a node of version 0.1.
+    public var hasNextSecret: Bool?
     /// Everything up to here is delivered or has failed for good.
     public var position: String
     /// The number of failed deliveries that are stored. A list of webhooks contains only the oldest of them.
@@ -205,7 +207,7 @@ public struct WebhookStatus: Codable, Equatable, Sendable {
 
     public init(
         name: String, url: String, enabled: Bool, createdBy: String, createdAt: String, changedBy: String,
-        changedAt: String, version: UInt64?, deliveries: DeliveryChannel
+        changedAt: String, version: UInt64?, hasNextSecret: Bool = false, deliveries: DeliveryChannel
     ) {
         self.name = name
         self.url = url
@@ -215,6 +217,7 @@ public struct WebhookStatus: Codable, Equatable, Sendable {
         self.changedBy = changedBy
         self.changedAt = changedAt
         self.version = version
+        self.hasNextSecret = hasNextSecret
         position = deliveries.position
         failureCount = deliveries.failureCount
         failures = deliveries.failures

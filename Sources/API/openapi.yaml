@@ -3749,6 +3749,7 @@ components:
         changed_by: { type: string }
         changed_at: { type: string, format: date-time }
         version: { type: integer, format: int64, description: Of the webhook's settings; its ETag. }
+        has_next_secret: { type: boolean, description: True while two secrets sign. }
         position:
           description: Everything up to here is delivered or has failed for good.
           $ref: "#/components/schemas/Position"
@@ -3765,6 +3766,13 @@ components:
           description: >-
             Signs the deliveries; 16 to 256 bytes. Required for a new webhook. An existing one keeps its secret if this is
             absent.
+          type: [string, "null"]
+          minLength: 16
+          maxLength: 256
+        next_secret:
+          description: >-
+            Signs the header webhook-signature beside the secret, until a request has `secret` without `next_secret`. A 409
+            until an upgrade from 0.1 is finished.
           type: [string, "null"]
           minLength: 16
           maxLength: 256

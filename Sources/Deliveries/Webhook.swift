@@ -9,17 +9,22 @@ public struct WebhookEndpoint: Sendable, Equatable, CustomStringConvertible {
     public let url: WebhookURL
     /// Signs the deliveries.
     let secret: [UInt8]
-    /// Changes with the URL and the secret.
+    /// Also signs them for Standard Webhooks, while the secret is being changed.
+    let nextSecret: [UInt8]?
+    /// Changes with the URL and the secrets.
     public let revision: UInt64
 
     /// Throws `secretTooShort`.
-    public init(name: String, url: WebhookURL, secret: [UInt8], revision: UInt64) throws(WebhookError) {
-        guard secret.count >= Self.minSecretBytes else {
+    public init(name: String, url: WebhookURL, secret: [UInt8], nextSecret: [UInt8]? = nil, revision: UInt64)
+        throws(WebhookError)
+    {
+        guard secret.count >= Self.minSecretBytes, (nextSecret ?? secret).count >= Self.minSecretBytes else {
             throw .secretTooShort(minimumBytes: Self.minSecretBytes)
         }
         self.name = name
         self.url = url
         self.secret = secret
+        self.nextSecret = nextSecret
         self.revision = revision
     }
 

@@ -14,6 +14,8 @@ public final class WebhookSender: Sendable {
         public let duration: Duration
     }
 
+    private static let testID = "test"
+
     private let options: WebhookOptions
     private let resolver: any AddressResolver
     private let connections: WebhookConnections
@@ -31,7 +33,7 @@ public final class WebhookSender: Sendable {
 
     /// Sends one test message, so an operator can check the endpoint.
     public func test(_ endpoint: WebhookEndpoint) async -> Report {
-        await post(WebhookBody.test(endpoint.name), id: "test", to: endpoint, attempt: 1)
+        await post(WebhookBody.test(endpoint.name), id: Self.testID, to: endpoint, attempt: 1)
     }
 
     private func post(_ body: [UInt8], id: String, to endpoint: WebhookEndpoint, attempt: Int) async -> Report {
@@ -55,12 +57,19 @@ public final class WebhookSender: Sendable {
         _ body: [UInt8], id: String, with endpoint: WebhookEndpoint, attempt: Int
     ) async throws -> (Int, Duration?) {
         let address = try await target(of: endpoint.url, attempt: attempt)
+        let now = Int64(Date().timeIntervalSince1970)
+        // Receivers of Standard Webhooks drop an id that they have seen, so each test has its own.
+        let messageID = id == Self.testID ? "test_\(UUID().uuidString)" : id
         let request = HTTPSRequest(
             "POST", endpoint.url.requestTarget, token: nil, contentType: "application/json",
             fields: [
                 "User-Agent": "redoubt", "Redoubt-Alert-Id": id, "Redoubt-Delivery-Attempt": "\(attempt)",
                 WebhookSignature.headerName: WebhookSignature.header(
-                    body: body, unixSeconds: Int64(Date().timeIntervalSince1970), secret: endpoint.secret),
+                    body: body, unixSeconds: now, secret: endpoint.secret),
+                "webhook-id": messageID, "webhook-timestamp": "\(now)",
+                "webhook-signature": StandardWebhookSignature.header(
+                    id: messageID, body: body, unixSeconds: now,
+                    secrets: [endpoint.secret, endpoint.nextSecret].compactMap { $0 }),
             ])
         let answer = try await connections.send(
             request, body, to: .init(endpoint: endpoint.url.endpoint, address: address))
@@ -138,6 +147,34 @@ package enum WebhookSignature {
     package static func header(body: [UInt8], unixSeconds: Int64, secret: [UInt8]) -> String {
         let code = MessageAuthentication.code(of: Array("\(unixSeconds).".utf8) + body, key: secret)
         return "t=\(unixSeconds),v1=\(hexadecimal(code))"
+    }
+}
+
+/// The header `webhook-signature` of Standard Webhooks: for each secret `v1,<base64>`, the HMAC-SHA256 of
+/// `<id>.<unix seconds>.<body>`.
+package enum StandardWebhookSignature {
+    private static let prefix = Array("whsec_".utf8)
+    private static let alphabet = Set("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/".utf8)
+
+    package static func header(id: String, body: [UInt8], unixSeconds: Int64, secrets: [[UInt8]]) -> String {
+        let message = Array("\(id).\(unixSeconds).".utf8) + body
+        return secrets.map {
+            "v1," + Data(MessageAuthentication.code(of: message, key: key(of: $0))).base64EncodedString()
+        }
+        .joined(separator: " ")
+    }
+
+    /// What follows `whsec_`, decoded, if that is Base64 with or without padding. Any other secret is its own key.
+    package static func key(of secret: [UInt8]) -> [UInt8] {
+        guard secret.starts(with: prefix) else { return secret }
+        let padding = UInt8(ascii: "=")
+        var digits = Array(secret.dropFirst(prefix.count))
+        while digits.last == padding { digits.removeLast() }
+        guard !digits.isEmpty, digits.count % 4 != 1, digits.allSatisfy({ alphabet.contains($0) }) else {
+            return secret
+        }
+        while digits.count % 4 != 0 { digits.append(padding) }
+        return Data(base64Encoded: Data(digits)).map { [UInt8]($0) } ?? secret
     }
 }
 

@@ -156,7 +156,8 @@ public protocol LedgerBackend: Sendable {
 
     func webhooks(failures: Int, consistency: ReadConsistency) async throws(BackendError) -> [WebhookStatus]
     func putWebhook(
-        _ name: String, url: String, secret: [UInt8]?, isEnabled: Bool, if precondition: Precondition?, author: String
+        _ name: String, url: String, secret: [UInt8]?, nextSecret: [UInt8]?, isEnabled: Bool,
+        if precondition: Precondition?, author: String
     ) async throws(BackendError) -> WebhookReceipt
     func removeWebhook(_ name: String, if precondition: Precondition?, author: String)
         async throws(BackendError) -> WebhookReceipt

@@ -21,7 +21,10 @@ public struct Outbox: Sendable, Equatable {
     mutating func beginNewCluster() { (backups, isPaused) = (BackupProgress(), true) }
 
     mutating func reseal(_ resealer: Resealer) {
-        for (name, webhook) in webhooks { webhooks[name]?.secret = resealer.secret(webhook.secret, of: name) }
+        for (name, webhook) in webhooks {
+            webhooks[name]?.secret = resealer.secret(webhook.secret, of: name)
+            webhooks[name]?.nextSecret = webhook.nextSecret.map { resealer.secret($0, of: name) }
+        }
     }
 
     /// Makes a change. What is refused or unchanged changes nothing.
@@ -35,8 +38,8 @@ public struct Outbox: Sendable, Equatable {
                 channel.failures.removeAll { $0.position == position }
                 return channel.failures.count < before ? .changed : .refused(.unknownDelivery)
             }
-        case .putWebhook(let name, let url, let secret, let isEnabled, let from):
-            return put(name, url, secret, isEnabled, from, author, time)
+        case .putWebhook(let name, let url, let secret, let nextSecret, let isEnabled, let from):
+            return put(name, url, secret, nextSecret, isEnabled, from, author, time)
         case .removeWebhook(let name):
             guard webhooks.removeValue(forKey: name) != nil else { return .refused(.unknownWebhook) }
             channels[Webhook.channel(of: name)] = nil
@@ -54,7 +57,7 @@ public struct Outbox: Sendable, Equatable {
     /// Whether the condition holds for the webhook that the change concerns.
     func meets(_ precondition: Precondition, _ change: OutboxChange) -> Bool {
         switch change {
-        case .putWebhook(let name, _, _, _, _), .removeWebhook(let name):
+        case .putWebhook(let name, _, _, _, _, _), .removeWebhook(let name):
             precondition.holds(for: webhooks[name]?.version)
         case .delivered, .failed, .settled, .backup, .resume: true
         }
@@ -92,11 +95,14 @@ public struct Outbox: Sendable, Equatable {
     }
 
     private mutating func put(
-        _ name: String, _ url: String, _ secret: [UInt8]?, _ isEnabled: Bool, _ from: OutboxPosition,
-        _ author: String, _ time: Int64
+        _ name: String, _ url: String, _ secret: [UInt8]?, _ nextSecret: [UInt8]?, _ isEnabled: Bool,
+        _ from: OutboxPosition, _ author: String, _ time: Int64
     ) -> OutboxOutcome {
         let before = webhooks[name]
-        if let before, before.url == url, before.isEnabled == isEnabled, secret == nil || secret == before.secret {
+        let nextSecret = nextSecret ?? (secret == nil ? before?.nextSecret : nil)
+        if let before, before.url == url, before.isEnabled == isEnabled, secret == nil || secret == before.secret,
+            nextSecret == before.nextSecret
+        {
             return .unchanged
         }
         guard let secret = secret ?? before?.secret else { return .refused(.noSecret) }
@@ -107,7 +113,8 @@ public struct Outbox: Sendable, Equatable {
             channels[channel] = OutboxChannel(position: from)
         }
         webhooks[name] = Webhook(
-            name: name, url: url, secret: secret, isEnabled: isEnabled, createdBy: before?.createdBy ?? author,
+            name: name, url: url, secret: secret, nextSecret: nextSecret, isEnabled: isEnabled,
+            createdBy: before?.createdBy ?? author,
             createdAtMicroseconds: before?.createdAtMicroseconds ?? time, changedBy: author,
             changedAtMicroseconds: time)
         return .changed

@@ -10,8 +10,10 @@ public enum OutboxChange: Sendable, Equatable {
     /// What was given up is delivered after all, or shall not be.
     case settled(channel: String, OutboxPosition)
     /// A webhook comes into being, or changes. A new one is told of what comes after `from`, and must have a secret;
-    /// another one keeps its secret if none is given, and its place.
-    case putWebhook(name: String, url: String, secret: [UInt8]?, isEnabled: Bool, from: OutboxPosition)
+    /// another one keeps its secret if none is given, and its place. A `secret` ends an earlier `nextSecret`, which exists
+    /// from version 0.2 on.
+    case putWebhook(
+        name: String, url: String, secret: [UInt8]?, nextSecret: [UInt8]? = nil, isEnabled: Bool, from: OutboxPosition)
     /// With its channel, and what that has given up.
     case removeWebhook(name: String)
     /// From version 0.2 on.
@@ -67,7 +69,9 @@ extension OutboxChange: ByteCodable {
     public static let minimumByteCount = 1
 
     /// About as many as it encodes to.
-    package var byteCount: Int { if case .putWebhook(_, let url, _, _, _) = self { 512 + url.utf8.count } else { 512 } }
+    package var byteCount: Int {
+        if case .putWebhook(_, let url, _, _, _, _) = self { 1_024 + url.utf8.count } else { 512 }
+    }
 
     public func encode(into writer: inout ByteWriter) {
         switch self {
@@ -83,12 +87,12 @@ extension OutboxChange: ByteCodable {
             writer.write(Tag.settled.rawValue)
             writer.writeString(channel)
             position.encode(into: &writer)
-        case .putWebhook(let name, let url, let secret, let isEnabled, let from):
+        case .putWebhook(let name, let url, let secret, let nextSecret, let isEnabled, let from):
             writer.write(Tag.putWebhook.rawValue)
             writer.writeString(name)
             writer.writeString(url)
             writer.writeOptional(secret)
-            isEnabled.encode(into: &writer)
+            writer.write(isEnabled: isEnabled, nextSecret: nextSecret)
             from.encode(into: &writer)
         case .removeWebhook(let name):
             writer.write(Tag.removeWebhook.rawValue)
@@ -114,9 +118,10 @@ extension OutboxChange: ByteCodable {
             let name = try reader.readString(where: Webhook.isValid(name:))
             let url = try reader.readString(where: Webhook.isValid(url:))
             let secret = try Bool(from: &reader) ? try reader.readWebhookSecret() : nil
-            let isEnabled = try Bool(from: &reader)
+            let (isEnabled, nextSecret) = try reader.readEnabledAndNextSecret()
             self = .putWebhook(
-                name: name, url: url, secret: secret, isEnabled: isEnabled, from: try OutboxPosition(from: &reader))
+                name: name, url: url, secret: secret, nextSecret: nextSecret, isEnabled: isEnabled,
+                from: try OutboxPosition(from: &reader))
         case .removeWebhook: self = .removeWebhook(name: try reader.readString(where: Webhook.isValid(name:)))
         case .backup: self = .backup(try BackupNote(from: &reader))
         case .resume: self = .resume
@@ -155,6 +160,8 @@ public struct Webhook: Sendable, Equatable {
     public let url: String
     /// What deliveries are signed with; sealed, see `WebhookSecret`.
     public internal(set) var secret: [UInt8]
+    /// Signs too, while the secret is being changed; sealed in the same way.
+    public internal(set) var nextSecret: [UInt8]?
     /// Nothing is delivered while it is not, and nothing is lost: deliveries go on from where they were.
     public let isEnabled: Bool
     public let createdBy: String
@@ -210,7 +217,7 @@ extension Webhook: ByteCodable {
         writer.writeString(name)
         writer.writeString(url)
         writer.writeBlock(secret)
-        isEnabled.encode(into: &writer)
+        writer.write(isEnabled: isEnabled, nextSecret: nextSecret)
         writer.writeString(createdBy)
         writer.write(createdAtMicroseconds)
         writer.writeString(changedBy)
@@ -221,7 +228,9 @@ extension Webhook: ByteCodable {
         name = try reader.readString(where: Self.isValid(name:))
         url = try reader.readString(where: Self.isValid(url:))
         secret = try reader.readWebhookSecret()
-        isEnabled = try Bool(from: &reader)
+        let (isEnabled, nextSecret) = try reader.readEnabledAndNextSecret()
+        self.isEnabled = isEnabled
+        self.nextSecret = nextSecret
         createdBy = try reader.readString(where: Command.isValid(author:))
         createdAtMicroseconds = try reader.read()
         changedBy = try reader.readString(where: Command.isValid(author:))
@@ -229,7 +238,21 @@ extension Webhook: ByteCodable {
     }
 }
 
+extension ByteWriter {
+    /// Bit 0 of a byte is `isEnabled`, and bit 1 announces a next secret. Without one this is the format of version 0.1.
+    fileprivate mutating func write(isEnabled: Bool, nextSecret: [UInt8]?) {
+        write(UInt8(isEnabled ? 1 : 0) | UInt8(nextSecret == nil ? 0 : 2))
+        if let nextSecret { writeBlock(nextSecret) }
+    }
+}
+
 extension ByteReader {
+    fileprivate mutating func readEnabledAndNextSecret() throws(MalformedBytes) -> (Bool, [UInt8]?) {
+        let flags = try read(UInt8.self)
+        guard flags < 4 else { throw MalformedBytes(offset: offset, reason: "a webhook with the flags \(flags)") }
+        return (flags & 1 != 0, flags & 2 != 0 ? try readWebhookSecret() : nil)
+    }
+
     fileprivate mutating func readWebhookSecret() throws(MalformedBytes) -> [UInt8] {
         let secret = try readBlock()
         guard secret.count <= WebhookSecret.maximumSealedBytes else {

@@ -147,10 +147,11 @@ extension WebhookEndpoint {
         var hasher = Hasher()
         hasher.combine(target.url)
         hasher.combine(target.secret)
-        // The revision is a hash of URL and secret. It is comparable within one process only.
+        hasher.combine(target.nextSecret)
+        // The revision is a hash of URL and secrets. It is comparable within one process only.
         try self.init(
             name: target.name, url: try WebhookURL(target.url, policy: policy), secret: target.secret ?? [],
-            revision: UInt64(bitPattern: Int64(hasher.finalize())))
+            nextSecret: target.nextSecret, revision: UInt64(bitPattern: Int64(hasher.finalize())))
     }
 }
 

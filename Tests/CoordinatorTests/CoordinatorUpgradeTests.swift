@@ -41,6 +41,24 @@ import Testing
         }
     }
 
+    @Test func `a webhook has no next secret`() async throws {
+        let node = try SoloNode.leading()
+        defer { node.stop() }
+        let (secret, next) = ([UInt8](repeating: 5, count: 32), [UInt8](repeating: 6, count: 32))
+        func put() async throws {
+            _ = try await node.coordinator.putWebhook(
+                "shop", url: "https://example.com", secret: secret, nextSecret: next, isEnabled: true, author: "ada")
+        }
+        guard case .conflict(.upgradeNotFinished, _) = await refusal({ try await put() }) else {
+            Issue.record("a next secret was taken")
+            return
+        }
+        _ = try await node.coordinator.upgrade(to: .latest, author: "ada")
+        try await eventually("the new version") { node.coordinator.clusterVersion == .latest }
+        try await put()
+        #expect(try await node.coordinator.webhookTarget("shop").nextSecret == next)
+    }
+
     @Test func `it gets no text that it can't read, and no precondition`() async throws {
         let node = try SoloNode.leading()
         defer { node.stop() }

@@ -67,6 +67,26 @@ struct WebhookSenderTests {
         }
     }
 
+    @Test("The signature of Standard Webhooks is that of the standard's own example, once for each secret")
+    func standardSignature() {
+        let secret = Array("whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw".utf8)
+        let header = StandardWebhookSignature.header(
+            id: "msg_p5jXN8AQM9LWM0D4loKWxJek", body: Array(#"{"test": 2432232314}"#.utf8), unixSeconds: 1_614_265_330,
+            secrets: [secret, StandardWebhookSignature.key(of: secret)])
+        let known = "v1,g0hM9SsE+OTPJTGt/tmIKtSyZlE3uFJELVlNIOLJ1OE="
+        #expect(header == "\(known) \(known)")
+    }
+
+    @Test("Base64 after whsec_ is decoded, and any other secret is its own key")
+    func standardKey() {
+        for secret in ["whsec_YWJjZA==", "whsec_YWJjZA", "whsec_YWJjZB"] {
+            #expect(StandardWebhookSignature.key(of: Array(secret.utf8)) == Array("abcd".utf8), "\(secret)")
+        }
+        for secret in ["YWJjZA==", "whsec_", "whsec_====", "whsec_YWJjZ", "whsec_YW-_", "whsec_YQ==YQ=="] {
+            #expect(StandardWebhookSignature.key(of: Array(secret.utf8)) == Array(secret.utf8), "\(secret)")
+        }
+    }
+
     @Test("A test delivery is marked as a test, and the report has its result")
     func testDelivery() async throws {
         try await TestReceiver.run(script: { _ in .answer(503) }) { receiver in

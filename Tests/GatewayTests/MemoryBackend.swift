@@ -22,7 +22,7 @@ final class MemoryBackend: GatewayBackend, LedgerBackend {
         case list(String, offset: Int, limit: Int)
         case startBacktest(BacktestRequest)
         case cancelBacktest(String)
-        case putWebhook(String, url: String, secret: String?, isEnabled: Bool)
+        case putWebhook(String, url: String, secret: String?, nextSecret: String? = nil, isEnabled: Bool)
         case removeWebhook(String)
         case testWebhook(String)
         case replayWebhook(String, OutboxPosition?)
@@ -251,11 +251,13 @@ final class MemoryBackend: GatewayBackend, LedgerBackend {
     }
 
     func putWebhook(
-        _ name: String, url: String, secret: [UInt8]?, isEnabled: Bool, if precondition: Precondition?, author: String
+        _ name: String, url: String, secret: [UInt8]?, nextSecret: [UInt8]?, isEnabled: Bool,
+        if precondition: Precondition?, author: String
     ) async throws(BackendError) -> WebhookReceipt {
         state.withLock { $0.preconditions.append(precondition) }
         let text = secret.map { String(decoding: $0, as: UTF8.self) }
-        let state = try note(.putWebhook(name, url: url, secret: text, isEnabled: isEnabled), author)
+        let next = nextSecret.map { String(decoding: $0, as: UTF8.self) }
+        let state = try note(.putWebhook(name, url: url, secret: text, nextSecret: next, isEnabled: isEnabled), author)
         return WebhookReceipt(name: name, changed: state.changes, logIndex: 21)
     }
 

@@ -29,6 +29,7 @@ struct WebhookRouteTests {
             let bodies = [
                 ("desk", #"{"url":"https://example.com/a","secret":"\#(Self.secret)"}"#),
                 ("de%73k-2", #"{"url":"https://example.com/b","enabled":false,"secret":null}"#),
+                ("desk", #"{"url":"https://example.com/a","next_secret":"\#(Self.secret)"}"#),
             ]
             for (name, body) in bodies {
                 let response = try await gateway.administer("PUT", "/webhooks/\(name)", body)
@@ -40,6 +41,8 @@ struct WebhookRouteTests {
                 gateway.backend.calls == [
                     .putWebhook("desk", url: "https://example.com/a", secret: Self.secret, isEnabled: true),
                     .putWebhook("desk-2", url: "https://example.com/b", secret: nil, isEnabled: false),
+                    .putWebhook(
+                        "desk", url: "https://example.com/a", secret: nil, nextSecret: Self.secret, isEnabled: true),
                 ])
             gateway.backend.state.withLock { $0.changes = false }
             let again = try await gateway.administer("PUT", "/webhooks/desk", bodies[0].1).json()
@@ -53,6 +56,7 @@ struct WebhookRouteTests {
             (#"{}"#, ["url"]), (#"{"url":""}"#, ["url"]), (#"{"url":"https://ü"}"#, ["url"]),
             (#"{"url":"https://example.com","secret":"fifteen bytes!!"}"#, ["secret"]),
             (#"{"url":"https://example.com","secret":""}"#, ["secret"]),
+            (#"{"url":"https://example.com","next_secret":"fifteen bytes!!"}"#, ["next_secret"]),
             (#"{"url":"https://example.com","enabled":"yes","token":"x"}"#, ["enabled", "token"]),
         ])
     func faults(body: String, fields: [String]) async throws {

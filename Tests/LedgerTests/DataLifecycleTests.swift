@@ -27,7 +27,7 @@ import Testing
         try commit(leader.takeChange(list, author: "", nowMicroseconds: newYear))
         let secret = WebhookSecret.seal(Array(0..<32), of: "a", ledger.sealer)
         let webhook = OutboxChange.putWebhook(
-            name: "a", url: "https://a", secret: secret, isEnabled: true, from: .start)
+            name: "a", url: "https://a", secret: secret, nextSecret: secret, isEnabled: true, from: .start)
         try commit(leader.takeOutbox([webhook], author: "", nowMicroseconds: newYear))
     }
 

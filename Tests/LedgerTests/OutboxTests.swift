@@ -28,11 +28,26 @@ import Testing
     }
 
     private func webhook(
-        _ name: String, secret: [UInt8]? = [1, 2], isEnabled: Bool = true, from index: UInt64 = 7
+        _ name: String, secret: [UInt8]? = [1, 2], next: [UInt8]? = nil, isEnabled: Bool = true, from index: UInt64 = 7
     ) -> OutboxChange {
         .putWebhook(
-            name: name, url: "https://example.com/\(name)", secret: secret, isEnabled: isEnabled,
+            name: name, url: "https://example.com/\(name)", secret: secret, nextSecret: next, isEnabled: isEnabled,
             from: position(index))
+    }
+
+    @Test mutating func aNextSecretStaysUntilASecretIsGiven() throws {
+        #expect(try make(webhook("a", secret: nil, next: [3])) == [.refused(.noSecret)])
+        #expect(try make(webhook("a")) == [.changed])
+        let version = state.outbox.webhooks["a"]?.version
+        #expect(try make(webhook("a", secret: nil, next: [3]), webhook("a", next: [3])) == [.changed, .unchanged])
+        #expect(state.outbox.webhooks["a"]?.version != version)
+        #expect(try make(webhook("a", secret: nil, isEnabled: false)) == [.changed])
+        #expect(state.outbox.webhooks["a"]?.secret == [1, 2] && state.outbox.webhooks["a"]?.nextSecret == [3])
+        for _ in 0..<3 { state.confirm(at: state.applied.next) }
+        #expect(
+            try LedgerState(decoding: state.encode()[...], configuration: state.configuration).outbox == state.outbox)
+        #expect(try make(webhook("a", secret: [3], isEnabled: false)) == [.changed])
+        #expect(state.outbox.webhooks["a"]?.secret == [3] && state.outbox.webhooks["a"]?.nextSecret == nil)
     }
 
     @Test mutating func aCursorMovesForwardOnly() throws {

@@ -1,4 +1,5 @@
 public import API
+import Basics
 public import Ledger
 import LedgerStore
 import Raft
@@ -10,12 +11,15 @@ public struct WebhookTarget: Sendable, Equatable {
     public let url: String
     /// Signs deliveries. Nil if this node lacks the key that the secret is sealed with.
     public let secret: [UInt8]?
+    /// Signs too, while the secret is being changed.
+    public let nextSecret: [UInt8]?
     public let isEnabled: Bool
 
-    public init(name: String, url: String, secret: [UInt8]?, isEnabled: Bool) {
+    public init(name: String, url: String, secret: [UInt8]?, nextSecret: [UInt8]? = nil, isEnabled: Bool) {
         self.name = name
         self.url = url
         self.secret = secret
+        self.nextSecret = nextSecret
         self.isEnabled = isEnabled
     }
 }
@@ -80,6 +84,7 @@ extension Coordinator {
                 name: webhook.name, url: webhook.url, enabled: webhook.isEnabled, createdBy: webhook.createdBy,
                 createdAt: RFC3339.text(webhook.createdAtMicroseconds), changedBy: webhook.changedBy,
                 changedAt: RFC3339.text(webhook.changedAtMicroseconds), version: webhook.version,
+                hasNextSecret: webhook.nextSecret != nil,
                 deliveries: DeliveryChannel(webhook.channel, outbox.channels[webhook.channel], failures: failures))
         }
     }
@@ -89,7 +94,9 @@ extension Coordinator {
         try await outbox().webhooks.values.sorted { $0.name < $1.name }.map { webhook in
             WebhookTarget(
                 name: webhook.name, url: webhook.url,
-                secret: try? WebhookSecret.open(webhook.secret, of: webhook.name, sealer), isEnabled: webhook.isEnabled)
+                secret: try? WebhookSecret.open(webhook.secret, of: webhook.name, sealer),
+                nextSecret: webhook.nextSecret.flatMap { try? WebhookSecret.open($0, of: webhook.name, sealer) },
+                isEnabled: webhook.isEnabled)
         }
     }
 
@@ -103,16 +110,20 @@ extension Coordinator {
     }
 
     /// Creates or changes a webhook. A new webhook needs a secret and gets the alerts from now on; an existing one
-    /// keeps its secret if `secret` is nil. The caller has checked the fields and whether the URL may be called. Throws
-    /// `conflict` (`preconditionFailed`) if the webhook does not meet the precondition.
+    /// keeps its secret if `secret` is nil, and its next secret if both are. The caller has checked the fields and whether
+    /// the URL may be called. Throws `conflict` (`preconditionFailed`) if the webhook does not meet the precondition.
     public func putWebhook(
-        _ name: String, url: String, secret: [UInt8]?, isEnabled: Bool, if precondition: Precondition? = nil,
-        author: String
+        _ name: String, url: String, secret: [UInt8]?, nextSecret: [UInt8]? = nil, isEnabled: Bool,
+        if precondition: Precondition? = nil, author: String
     ) async throws(BackendError) -> WebhookReceipt {
-        try await change(
+        guard nextSecret == nil || clusterVersion >= .v0_2 else {
+            throw .conflict(code: .upgradeNotFinished, detail: "a webhook has one secret until the upgrade is finished")
+        }
+        return try await change(
             .putWebhook(
                 name: name, url: url, secret: secret.map { WebhookSecret.seal($0, of: name, sealer) },
-                isEnabled: isEnabled, from: .end(of: foldedIndex)), of: name, if: precondition, author: author)
+                nextSecret: nextSecret.map { WebhookSecret.seal($0, of: name, sealer) }, isEnabled: isEnabled,
+                from: .end(of: foldedIndex)), of: name, if: precondition, author: author)
     }
 
     public func removeWebhook(

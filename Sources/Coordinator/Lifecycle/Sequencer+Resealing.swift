@@ -39,11 +39,12 @@ extension Proposal {
             return .change(author: author, resealer.change(change), if: precondition)
         case .outbox(let author, let changes, let precondition):
             let changes = changes.map { change -> OutboxChange in
-                guard case .putWebhook(let name, let url, let secret?, let isEnabled, let from) = change else {
+                guard case .putWebhook(let name, let url, let secret, let next, let isEnabled, let from) = change else {
                     return change
                 }
                 return .putWebhook(
-                    name: name, url: url, secret: resealer.secret(secret, of: name), isEnabled: isEnabled, from: from)
+                    name: name, url: url, secret: secret.map { resealer.secret($0, of: name) },
+                    nextSecret: next.map { resealer.secret($0, of: name) }, isEnabled: isEnabled, from: from)
             }
             return .outbox(author: author, changes, if: precondition)
         case .lifecycle(let author, .hold(let keys, let sealedUser, let reason)):

@@ -30,11 +30,8 @@ extension Responder {
                 fields.note("url", "\(error)")
             }
         }
-        let secret = fields.optionalString("secret").map { Array($0.utf8) }
-        let counts = WebhookSecret.byteCounts
-        if let secret, !counts.contains(secret.count) {
-            fields.note("secret", "must have \(counts.lowerBound) to \(counts.upperBound) bytes")
-        }
+        let secret = fields.secret("secret")
+        let nextSecret = fields.secret("next_secret")
         let isEnabled = fields.optionalBoolean("enabled") ?? true
         try fields.finish()
         let precondition = try request.precondition()
@@ -42,7 +39,8 @@ extension Responder {
         note("put the webhook \(name)", request)
         return try .json(
             try await ledger.putWebhook(
-                name, url: url!, secret: secret, isEnabled: isEnabled, if: precondition, author: request.subject))
+                name, url: url!, secret: secret, nextSecret: nextSecret, isEnabled: isEnabled, if: precondition,
+                author: request.subject))
     }
 
     func deleteWebhook(_ request: Request) async throws -> Reply {
@@ -67,6 +65,15 @@ extension Responder {
         try fields.finish()
         note("replay \(position.map { "\($0)" } ?? "failed deliveries") to the webhook \(name)", request)
         return try .json(try await backend.replayWebhook(name, position: position))
+    }
+}
+
+extension DocumentFields {
+    fileprivate mutating func secret(_ name: String) -> [UInt8]? {
+        guard let secret = optionalString(name).map({ Array($0.utf8) }) else { return nil }
+        let counts = WebhookSecret.byteCounts
+        if !counts.contains(secret.count) { note(name, "must have \(counts.lowerBound) to \(counts.upperBound) bytes") }
+        return secret
     }
 }
 

@@ -56,7 +56,8 @@ extension LedgerState {
             entries.map(\.value.sealed) + entries.compactMap(\.details.reason?.sealed)
             + outbox.webhooks.values.map(\.secret) + lifecycle.holds.map(\.sealedUser)
         let waiting = approvals.pending.flatMap { $0.change?.listedValues ?? [] }.map(\.sealed)
-        return Set((sealed + waiting).compactMap(KeyID.init(ofSealed:)))
+        let nextSecrets = outbox.webhooks.values.compactMap(\.nextSecret)
+        return Set((sealed + waiting + nextSecrets).compactMap(KeyID.init(ofSealed:)))
     }
 }
 
