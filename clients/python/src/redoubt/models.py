@@ -1,0 +1,247 @@
+"""What calls take and return. The fields have the names that they have in `openapi.yaml`."""
+
+from __future__ import annotations
+
+import os
+import time
+from dataclasses import dataclass, field
+from datetime import datetime
+from decimal import Decimal
+from typing import Literal
+
+AlertState = Literal["open", "assigned", "confirmed", "dismissed"]
+Channel = Literal["card_present", "online", "mobile", "atm", "transfer", "other"]
+Consistency = Literal["linearizable", "local"]
+Decision = Literal["approve", "review", "block"]
+Engine = Literal["rules", "hybrid"]
+LabelStatus = Literal["accepted", "changed", "unchanged", "unknown_transaction", "invalid"]
+LabelValue = Literal["fraud", "legitimate"]
+ReviewAction = Literal["assign", "confirm", "dismiss", "note"]
+ReviewStatus = Literal["reviewed", "unchanged", "alert_changed", "unknown_alert", "invalid"]
+
+
+def new_transaction_id() -> str:
+    """`txn_` and a ULID of the present time. Store it with your order to repeat the payment at any later time."""
+    number = time.time_ns() // 1_000_000 << 80 | int.from_bytes(os.urandom(10), "big")
+    return "txn_" + "".join(["0123456789ABCDEFGHJKMNPQRSTVWXYZ"[number >> shift & 31] for shift in range(125, -1, -5)])
+
+
+def _require_zone(name: str, moment: datetime | None) -> None:
+    if moment is not None and (not isinstance(moment, datetime) or moment.utcoffset() is None):
+        raise ValueError(f"{name} must be a datetime with a time zone, not {moment!r}")
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Payment:
+    """A payment to send. One object is one payment: it is stored once, however often you send it."""
+
+    user_id: str
+    amount: Decimal | int | str
+    """In whole units, such as `Decimal("12.50")`. It is never rounded."""
+    currency: str
+    merchant: str
+    location: str
+    occurred_at: datetime | None = None
+    merchant_id: str | None = None
+    device_id: str | None = None
+    ip: str | None = None
+    channel: Channel | None = None
+    transaction_id: str | None = None
+    _id: str = field(default_factory=new_transaction_id, init=False, repr=False, compare=False)
+
+    def __post_init__(self) -> None:
+        if isinstance(self.amount, bool) or not isinstance(self.amount, Decimal | int | str):
+            raise TypeError(f"amount must be exact: a Decimal, an int or a str, not {type(self.amount).__name__}")
+        _require_zone("occurred_at", self.occurred_at)
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Label:
+    """What a payment has turned out to be."""
+
+    transaction_id: str
+    label: LabelValue
+    labelled_at: datetime | None = None
+    source: str | None = None
+
+    def __post_init__(self) -> None:
+        _require_zone("labelled_at", self.labelled_at)
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Review:
+    """What an analyst does with an alert."""
+
+    transaction_id: str
+    action: ReviewAction
+    assignee: str | None = None
+    note: str | None = None
+    expected_revision: int | None = None
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class FieldError:
+    detail: str
+    field: str | None = None
+    line: int | None = None
+    """The number of the item among all that the call was given, from 1."""
+    column: int | None = None
+
+    def __str__(self) -> str:
+        return ": ".join(filter(None, [f"line {self.line}" if self.line else None, self.field, self.detail]))
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Reason:
+    code: str
+    text: str
+    points: float
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Scores:
+    """The scores of the engine's parts."""
+
+    model: str | None = None
+    rules: float | None = None
+    forest: float | None = None
+    transformer: float | None = None
+    probability: float | None = None
+    shadow_model: str | None = None
+    shadow: float | None = None
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Result:
+    """The decision about a payment."""
+
+    transaction_id: str
+    decision: Decision
+    score: float
+    reasons: tuple[Reason, ...]
+    duplicate: bool
+    """An earlier request has stored the payment. That may be an earlier attempt of the same call."""
+    engine: Engine | None = None
+    scores: Scores | None = None
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class StoredLabel:
+    label: LabelValue
+    source: str
+    labelled_at: datetime
+    log_index: int
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class StoredPayment:
+    transaction_id: str
+    user_id: str
+    amount: Decimal
+    currency: str
+    merchant: str
+    location: str
+    occurred_at: datetime
+    accepted_at: datetime
+    log_index: int
+    decision: Decision
+    score: float
+    reasons: tuple[Reason, ...]
+    merchant_id: str | None = None
+    device_id: str | None = None
+    ip: str | None = None
+    channel: str | None = None
+    engine: Engine | None = None
+    scores: Scores | None = None
+    label: StoredLabel | None = None
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class LabelReceipt:
+    transaction_id: str
+    status: LabelStatus
+    log_index: int
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class LabelResult:
+    """What has become of one of many labels."""
+
+    line: int
+    """The number of the label among all that the call was given, from 1."""
+    status: LabelStatus
+    transaction_id: str | None = None
+    errors: tuple[FieldError, ...] = ()
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Alert:
+    """A payment with the decision `review` or `block`. It has the payment's id."""
+
+    id: str
+    position: str
+    created_at: datetime
+    state: AlertState
+    assignee: str | None
+    revision: int
+    transaction: StoredPayment
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class StoredReview:
+    revision: int
+    reviewed_at: datetime
+    author: str
+    action: ReviewAction
+    state: AlertState
+    assignee: str | None
+    note: str | None
+    log_index: int
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class AlertWithReviews(Alert):
+    reviews: tuple[StoredReview, ...]
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class AlertCounts:
+    open: int
+    assigned: int
+    confirmed: int
+    dismissed: int
+    mine: int
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class ReviewReceipt:
+    id: str
+    state: AlertState
+    assignee: str | None
+    revision: int
+    repeated: bool
+    label: LabelReceipt | None
+    log_index: int
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class ReviewResult:
+    """What has become of one of many reviews."""
+
+    transaction_id: str | None
+    status: ReviewStatus
+    state: AlertState | None
+    assignee: str | None
+    revision: int | None
+    errors: tuple[FieldError, ...] = ()
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class WebhookEvent:
+    """A delivery of a webhook: an alert with `id` and `position`, or a test with the name of the `webhook`."""
+
+    type: Literal["alert", "test"]
+    id: str | None = None
+    position: str | None = None
+    alert: Alert | None = None
+    webhook: str | None = None
