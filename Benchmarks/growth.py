@@ -16,6 +16,8 @@ import subprocess
 import time
 from array import array
 from collections.abc import Iterable, Iterator
+from datetime import UTC, date, datetime, timedelta
+from itertools import groupby
 from pathlib import Path
 from statistics import median
 
@@ -37,7 +39,7 @@ CONSTANTS = {
     "fingerprint": "0",
     "body": "''",
 }
-COPY = "copy transactions (id, occurred_at, user_key) FROM PSTDIN (FORMAT binary{})"
+COPY = "\\copy {} (id, occurred_at, user_key) FROM PSTDIN (FORMAT binary{})"
 
 
 def sql(database: str, *commands: str, data: Iterable[bytes] = ()) -> str:
@@ -52,48 +54,54 @@ def sql(database: str, *commands: str, data: Iterable[bytes] = ()) -> str:
     return output.decode().strip()
 
 
-def rows(days: range, users: list[int]) -> Iterator[bytes]:
-    """COPY data for these days, counted from now. Each day has the users' payments in their order."""
+def rows(days: list[date], users: list[int]) -> Iterator[bytes]:
+    """COPY data for these days. Each day has the users' payments in their order."""
     blank = struct.pack("!hi16xi8xi8x", 3, 16, 8, 8)
-    day = bytearray(blank * PER_DAY)
+    data = bytearray(blank * PER_DAY)
 
     def put(offset: int, numbers: Iterable[int]) -> None:
         column = array("q", numbers).tobytes()
         for byte in range(8):
-            day[offset + byte :: len(blank)] = column[7 - byte :: 8]
+            data[offset + byte :: len(blank)] = column[7 - byte :: 8]
 
     put(38, users)
-    now, step = time.time_ns() // 1_000, DAY // PER_DAY
     yield b"PGCOPY\n\xff\r\n\0" + bytes(8)
-    for start in (now + number * DAY for number in days):
-        first_id = start // 1_000 << 16
-        put(6, range(first_id, first_id + PER_DAY))
-        put(26, range(start - EPOCH, start - EPOCH + DAY, step))
-        yield bytes(day)
+    for start in map(microseconds, days):
+        put(6, range(start // 1_000 << 16, (start // 1_000 << 16) + PER_DAY))
+        put(26, range(start - EPOCH, start - EPOCH + DAY, DAY // PER_DAY))
+        yield bytes(data)
     yield b"\xff\xff"
 
 
+def microseconds(day: date) -> int:
+    return (day - date(1970, 1, 1)).days * DAY
+
+
 def fill(database: str, millions: int) -> None:
-    """A million payments a day. The last day has rows of full size, which enter the indexes one by one. The days before
-    have no bodies, and are indexed at once."""
+    """A million payments a day, in the partitions that a node would make. The last day has rows of full size, which
+    enter the indexes one by one. The days before have no bodies, and are indexed at once."""
     if sql(database, "SELECT EXISTS (SELECT FROM transactions)") == "t":
         raise SystemExit("the cluster has payments: start a new one with cluster/up --no-sample")
     users = random.choices([random.getrandbits(64) - 2**63 for _ in range(CUSTOMERS)], k=PER_DAY)
-    found = "SELECT string_agg({}) FROM pg_indexes WHERE tablename = 'transactions' AND indexname NOT LIKE '%pkey'"
-    alter = "ALTER TABLE transactions "
-    sql(
-        database,
-        "DROP INDEX " + sql(database, found.format("indexname, ','")),
-        alter + "DROP CONSTRAINT transactions_pkey",
-        alter + ", ".join(f"ALTER {column} SET DEFAULT {value}" for column, value in CONSTANTS.items()),
-        "TRUNCATE transactions; SET max_parallel_maintenance_workers = 0; SET maintenance_work_mem = '1GB'",
-        "\\" + COPY.format(", FREEZE"),
-        alter + "ADD PRIMARY KEY (id)",
-        sql(database, found.format("indexdef, ';'")),
-        data=rows(range(-millions, -1), sorted(users)),
-    )
-    body = alter + "ALTER body SET DEFAULT repeat('x', 260)::bytea"
-    sql(database, body, "\\" + COPY.format(""), "ANALYZE transactions", data=rows(range(-1, 0), users))
+    yesterday = datetime.now(UTC).date() - timedelta(1)
+    past = [yesterday - timedelta(number) for number in reversed(range(millions))]
+    for month, group in groupby(past, lambda day: day.replace(day=1)):
+        days, table = list(group), f"transactions_{month:%Y_%m}"
+        first, end = (microseconds(day) // 1_000 << 80 for day in (month, (month + timedelta(31)).replace(day=1)))
+        sql(
+            database,
+            f"CREATE TABLE {table} (LIKE transactions INCLUDING STORAGE)",
+            f"ALTER TABLE {table} "
+            + ", ".join(f"ALTER {name} SET DEFAULT {value}" for name, value in CONSTANTS.items()),
+            "SET max_parallel_maintenance_workers = 0; SET maintenance_work_mem = '1GB'",
+            COPY.format(table, ", FREEZE"),
+            f"ALTER TABLE transactions ATTACH PARTITION {table} FOR VALUES FROM ('{first:032x}') TO ('{end:032x}')",
+            f"ALTER TABLE {table} ALTER body SET DEFAULT repeat('x', 260)::bytea; ANALYZE {table}",
+            *(f"INSERT INTO payment_days VALUES ('{day} 00:00Z', '{first:032x}', '{end - 1:032x}')" for day in days),
+            f"UPDATE ledger SET transactions = transactions + {len(days) * PER_DAY}",
+            data=rows([day for day in days if day < yesterday], sorted(users)),
+        )
+    sql(database, COPY.format(table, ""), f"ANALYZE {table}", data=rows([yesterday], users))
 
 
 def search_milliseconds(node: int) -> float:
@@ -107,7 +115,7 @@ def search_milliseconds(node: int) -> float:
 
 
 def measure(databases: list[str]) -> None:
-    size = "SELECT round(reltuples / 1e6) FROM pg_class WHERE relname = 'transactions'"
+    size = "SELECT round(transactions / 1e6) FROM ledger"
     sizes = [sql(database, size) for database in databases]
     budget = json.loads(subprocess.check_output([PROGRAM, "bench", "budget", "--passes", "5", "--json"]))
     print("scored by", budget["scoring"])

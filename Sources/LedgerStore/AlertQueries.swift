@@ -180,7 +180,7 @@ extension LedgerStore {
     /// Of the alert `a`, behind those of its transaction.
     private static let alertColumns =
         "a.log_index, a.position, a.created_at, a.user_key, a.state::text, a.assignee, a.revision, a.last_review"
-    private static let withTransaction = "LEFT JOIN transactions t ON t.id = a.id \(newestLabel)"
+    private static let withTransaction = "LEFT JOIN \(transaction(withID: "a.id")) ON true \(newestLabel)"
 
     /// The alerts behind `position`, in the order of the log. Throws `invalidLimit` unless `limit` is in `pageLimits`.
     public func alerts(

@@ -137,14 +137,16 @@ final class Applier {
         logger.info(
             "database ready",
             metadata: ["applied": "\(position.index)", "transactions": "\(position.transactions)"])
-        becameReady(at: position)
+        becameReady(session)
     }
 
-    private func becameReady(at position: AppliedPosition) {
+    private func becameReady(_ session: ApplySession) {
+        let position = session.position
         status.update { progress in
             progress.applied = position.index
             progress.flushed = flush.flushed
             progress.transactions = position.transactions
+            progress.lacksPartitions = session.lacksPartitions
             progress.state = .ready
             // Perhaps by an earlier session, of which nobody has heard.
             progress.alerts = max(progress.alerts, position.index)
@@ -195,7 +197,7 @@ final class Applier {
             if isClosing { return }
             if signal.withLock({ $0.installation != nil }) {
                 let installed = try installIfAsked(&session)
-                becameReady(at: session.position)
+                becameReady(session)
                 if let installed { try installer.conclude(.success(installed)) }
             } else if signal.withLock({ signal in
                 defer { signal.hasFilledSearch = false }
@@ -219,16 +221,19 @@ final class Applier {
     private func installIfAsked(_ session: inout ApplySession) throws -> LedgerSnapshot? {
         guard let snapshot = try installer.prepared() else { return nil }
         status.update { $0.state = .installing(through: snapshot.header.appliedIndex) }
-        digests.giveUp()
-        for exporter in exporters {
-            exporter.stop(LedgerSnapshotError.interrupted(reason: "another snapshot is being installed"))
-        }
+        endLongReaders(reason: "another snapshot is being installed")
         background.stop()
         guard let position = try installer.install(snapshot, session.connection) else { return nil }
         session.position = position
         flush.replaced(at: position.index)
         digests.contentWasReplaced(through: position.index)
+        session.partitions = try Partitions(session.connection)
         return snapshot
+    }
+
+    private func endLongReaders(reason: String) {
+        digests.giveUp(reason: reason)
+        for exporter in exporters { exporter.stop(LedgerSnapshotError.interrupted(reason: reason)) }
     }
 
     /// Larger transactions cost the server less; but nobody shall wait for that.
@@ -334,20 +339,26 @@ final class Applier {
         let started = ContinuousClock.now
         let (position, connection) = (session.position, session.connection)
         let usual = try session.defaultReasons.prepare(for: batch, connection)
-        let reached = try connection.transaction { () throws(PostgresError) in
-            try batch.write(at: position, way, defaultReasons: usual, &links, connection)
+        try session.prepare(for: batch)
+        let (reached, changed) = try connection.transaction { () throws(PostgresError) in
+            let reached = try batch.write(at: position, way, defaultReasons: usual, &links, connection) {
+                endLongReaders(reason: "an expired partition is being dropped")
+            }
+            return (reached, batch.isExpiry || reached.schema > position.schema ? try Partitions(connection) : nil)
         }
+        if let changed { session.partitions = changed }
         precondition(reached.index > position.index, "the applied index only rises")
         session.position = reached
         if let verifyID = batch.verifyID { digests.begin(at: reached.index, verifyID: verifyID) }
         if reached.schema > position.schema {
             logger.notice("the database has a new schema", metadata: ["version": "\(reached.schema)"])
-            background.begin()
         }
+        if changed != nil, reached.schema >= LedgerSchema.linksVersion { background.begin() }
         let added = max(0, reached.transactions - position.transactions)
         status.update { progress in
             progress.applied = reached.index
             progress.transactions = reached.transactions
+            progress.lacksPartitions = session.lacksPartitions
             progress.statistics.databaseTransactions += 1
             progress.statistics.entries += batch.entries.count
             progress.statistics.rows += added

@@ -78,16 +78,19 @@ extension ApplyBatch {
 
     /// Deletes or reseals stored rows. Returns the number of deleted payments.
     func rewrite(
-        _ change: LifecycleChange, _ links: inout LinkReader, _ connection: PostgresConnection
+        _ change: LifecycleChange, _ links: inout LinkReader, _ connection: PostgresConnection,
+        endLongReaders: () -> Void
     ) throws(PostgresError) -> Int {
         // The lock waits for a background step that copies payments. Each statement has an index to go by.
         try connection.execute(
             """
             SELECT FROM background_steps FOR UPDATE; SET LOCAL enable_seqscan = off; SET LOCAL enable_hashjoin = off;
-            SET LOCAL enable_mergejoin = off; SET LOCAL plan_cache_mode = force_custom_plan; SET LOCAL jit = off
+            SET LOCAL enable_mergejoin = off; SET LOCAL plan_cache_mode = force_custom_plan;
+            SET LOCAL max_parallel_workers_per_gather = 0
             """)
         switch change {
-        case .expire(let expiry): return try connection.expire(expiry, at: entries[0].time, &links)
+        case .expire(let expiry):
+            return try connection.expire(expiry, at: entries[0].time, endLongReaders: endLongReaders)
         case .erase(_, let userKeys, _): return try connection.erase(userKeys, &links)
         case .reseal(let step): try connection.reseal(step, links.sealer)
         default: break

@@ -62,6 +62,7 @@ struct ApplyBatch {
     var rows: Int { transactions + labels + changes + deadLetters + streamMoves + alerts + reviews }
     var verifyID: UInt64? { entries.last?.verifyID }
     private var clusterVersion: ClusterVersion? { entries.last?.clusterVersion }
+    var isExpiry: Bool { if case .expire = entries.last?.command?.rewrite { true } else { false } }
     /// No entry may follow in this batch.
     var isOver: Bool { verifyID != nil || clusterVersion != nil || entries.last?.command?.rewrite != nil }
 
@@ -131,7 +132,7 @@ extension ApplyBatch {
 
     func write(
         at position: AppliedPosition, _ way: Way, defaultReasons: [UInt8]?, _ links: inout LinkReader,
-        _ connection: PostgresConnection
+        _ connection: PostgresConnection, endLongReaders: () -> Void
     ) throws(PostgresError) -> AppliedPosition {
         let hasSearch = position.schema >= LedgerSchema.linksVersion
         if let time = entries.first(where: { $0.command != nil })?.time, Self.beginsHour(time, after: previousTime) {
@@ -153,11 +154,18 @@ extension ApplyBatch {
         if alerts > 0 { try insertAlerts(way, connection) }
         if reviews > 0 { try writeReviews(andSearch: hasSearch, connection) }
         if streamMoves > 0 { try writeStreams(connection) }
-        if let change = entries.last?.command?.rewrite { inserted -= try rewrite(change, &links, connection) }
+        if let change = entries.last?.command?.rewrite {
+            inserted -= try rewrite(change, &links, connection, endLongReaders: endLongReaders)
+        }
         var reached = try advance(from: position, inserted: inserted, connection)
         if let clusterVersion {
             reached.schema = try LedgerSchema.raise(
                 connection, from: position.schema, to: clusterVersion.version(of: .schema))
+            if !hasSearch, reached.schema >= LedgerSchema.linksVersion,
+                reached.transactions <= PostgresConnection.partitioningRowLimit
+            {
+                try connection.partitionPaymentsAtUpgrade()
+            }
         }
         return reached
     }

@@ -1,3 +1,4 @@
+import Ledger
 import Logging
 import Postgres
 import Raft
@@ -22,6 +23,10 @@ struct ApplySession {
     let connection: PostgresConnection
     var position: AppliedPosition
     var defaultReasons = DefaultReasons()
+    /// To be read again when anything but `prepare` has changed partitions or days.
+    var partitions: Partitions
+
+    var lacksPartitions: Bool? { position.schema >= LedgerSchema.linksVersion ? partitions.all == nil : nil }
 
     /// Connects, takes the lock, brings the schema up to date and checks whose database it is; claims a fresh one.
     ///
@@ -60,6 +65,21 @@ struct ApplySession {
         position = AppliedPosition(
             index: try row.index(0, 2), lastEntryMicroseconds: try row.timestamp(0, 3),
             transactions: Int(try row.int8(0, 4)), schema: schema)
+        partitions = try Partitions(connection)
+    }
+
+    /// Makes room for the payments of a batch. To be called between transactions: what it leaves does no harm if the
+    /// batch fails.
+    mutating func prepare(for batch: ApplyBatch) throws(PostgresError) {
+        guard batch.transactions > 0, position.schema >= LedgerSchema.linksVersion else { return }
+        var extent = PaymentExtent()
+        for group in batch.entries.lazy.flatMap(\.groups) {
+            for record in group.records {
+                extent.add(record.id.rawValue, occurredAtMicroseconds: record.occurredAtMicroseconds)
+            }
+        }
+        try partitions.add(for: extent, connection)
+        try partitions.noteDays(of: extent, connection)
     }
 
     private static func checkOwner(_ row: PostgresResult, _ identity: LedgerStoreIdentity) throws {

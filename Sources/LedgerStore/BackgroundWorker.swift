@@ -43,8 +43,8 @@ public struct BackgroundProgress: Equatable, Sendable, CustomStringConvertible {
     public var description: String { "the migration \(step) is done for \(done) of \(total) rows" }
 }
 
-/// Carries out the background steps of migrations, on a thread and over a connection of its own, so that nothing waits
-/// for it.
+/// Carries out the background steps of migrations, and removes the links of expired payments. It has a thread and a
+/// connection of its own, so that nothing waits for it.
 final class BackgroundWorker: Sendable {
     private struct Signal: Sendable {
         /// There may be something to do.
@@ -166,6 +166,37 @@ private struct BackgroundSession {
             }
             logger.notice("a migration is finished", metadata: ["step": "\(step.name)"])
         }
+        status.withLock { $0.migration = nil }
+        // Retention brings more for a while, and a new session for each entry would cost more than the work.
+        while try connection.query("SELECT FROM stale_links LIMIT 1").rowCount > 0 {
+            let isFinished = try inPieces(rest) { (session, limit) throws(PostgresError) in
+                try session.rewriteStaleLinks(limit)
+            }
+            guard isFinished, rest(1_000) else { return }
+        }
+    }
+
+    /// Writes the next blocks of links again that have deleted payments. True: there are no more.
+    private mutating func rewriteStaleLinks(_ limit: Int) throws(PostgresError) -> Bool {
+        let stale = try connection.query(
+            "SELECT number, first_at, last_at FROM stale_links ORDER BY number LIMIT 1 FOR UPDATE")
+        guard stale.rowCount > 0 else { return true }
+        let (number, first, last) = (try stale.int8(0, 0), try stale.timestamp(0, 1), try stale.timestamp(0, 2))
+        let border = try connection.query(
+            "SELECT last_at FROM payment_links WHERE last_at BETWEEN $1 AND $2 ORDER BY last_at OFFSET $3 LIMIT 1",
+            [.timestamp(first), .timestamp(last), .int8(Int64(limit / LinkBlock.capacity - 1))])
+        let end = border.rowCount > 0 ? try border.timestamp(0, 0) : last
+        var blocks = FilteredQuery()
+        blocks.add("last_at >=", .timestamp(first))
+        blocks.add("last_at <=", .timestamp(end))
+        try LinkWriter.rewrite(blocks, &links, connection)
+        if end < last {
+            try connection.query(
+                "UPDATE stale_links SET first_at = $2 WHERE number = $1", [.int8(number), .timestamp(end + 1)])
+        } else {
+            try connection.query("DELETE FROM stale_links WHERE number = $1", [.int8(number)])
+        }
+        return false
     }
 
     /// Columns: done, total.
@@ -224,7 +255,7 @@ private struct BackgroundSession {
             """
             SELECT \(SearchableAlert.sourceColumns) FROM (
                 SELECT * FROM alerts \(query.condition) ORDER BY id \(query.limit(limit))
-            ) a JOIN transactions t ON t.id = a.id
+            ) a, \(LedgerStore.transaction(withID: "a.id"))
             """, query.parameters)
         var alerts: [SearchableAlert] = []
         for row in 0..<rows.rowCount {

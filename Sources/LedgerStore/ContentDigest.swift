@@ -55,9 +55,16 @@ extension ContentDigest {
 }
 
 extension PostgresConnection {
+    /// Begins a transaction that sees one moment. The tables are locked before that moment: a snapshot would see no rows
+    /// in a table or a partition that is replaced after it.
+    func beginReading(_ tables: String) throws(PostgresError) {
+        try begin(.readOnlySnapshot)
+        try execute("LOCK TABLE \(tables) IN ACCESS SHARE MODE")
+    }
+
     /// Begins a transaction that sees the database as it is now, which must be at this entry.
     func beginSnapshot(at index: LogIndex) throws(PostgresError) {
-        try begin(.readOnlySnapshot)
+        try beginReading("transactions")
         let found = try query("SELECT applied_index FROM ledger").index(0, 0)
         guard found == index else {
             throw PostgresError(.unexpectedResult, "the database is at entry \(found), not at \(index)")
@@ -166,15 +173,14 @@ final class DigestWorker: Sendable {
         }
     }
 
-    /// Gives up all digests that are not made yet: the content is about to be replaced. Their snapshots would see the
-    /// new rows, and their locks would hold it up.
-    func giveUp() {
+    /// Gives up all digests that are not made yet, because their locks would hold the applier up.
+    func giveUp(reason: String) {
         let abandoned = state.withLock { state -> [Snapshot] in
             state.running?.interrupt()
             defer { state.pending = [] }
             return state.pending
         }
-        for snapshot in abandoned { fail(snapshot.index, "the content was about to be replaced") }
+        for snapshot in abandoned { fail(snapshot.index, reason) }
     }
 
     /// The content is that of a snapshot now, which went through this entry.

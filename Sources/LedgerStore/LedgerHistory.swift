@@ -69,13 +69,19 @@ public final class LedgerHistory {
     /// Brings the index by the log's order up to date, unless a migration or a vacuum has the table. Waiting for an index
     /// that is built concurrently would be a deadlock, and a stale index only costs time.
     package static let summarize = """
-        DO $$ BEGIN
+        DO $$ DECLARE
+            whole oid := coalesce((
+                SELECT indexrelid FROM pg_index WHERE indexrelid = to_regclass('transactions_log_order') AND indisvalid
+            ), to_regclass('transactions_log_index'));
+            part oid;
+        BEGIN
             SET LOCAL lock_timeout = '100ms';
-            PERFORM brin_summarize_new_values(coalesce((
-                SELECT indexrelid::regclass FROM pg_index
-                WHERE indexrelid = to_regclass('transactions_log_order') AND indisvalid
-            ), to_regclass('transactions_log_index')));
-        EXCEPTION WHEN lock_not_available THEN NULL;
+            FOR part IN SELECT oid FROM pg_class WHERE oid = whole AND relkind = 'i'
+                UNION SELECT inhrelid FROM pg_inherits WHERE inhparent = whole
+            LOOP BEGIN
+                PERFORM brin_summarize_new_values(part);
+            EXCEPTION WHEN lock_not_available OR undefined_table THEN NULL;
+            END; END LOOP;
         END $$
         """
 
@@ -195,7 +201,7 @@ public final class LedgerHistory {
         let result = try connection.query(
             """
             SELECT n.transaction_id, n.log_index, n.verdict, n.previous, n.labelled_at, t.user_key, t.body
-            FROM labels n JOIN transactions t ON t.id = n.transaction_id
+            FROM labels n, \(LedgerStore.transaction(withID: "n.transaction_id"))
             WHERE n.log_index > $1 AND n.log_index <= $2 ORDER BY n.log_index, n.position
             """, range)
         var items: [LedgerHistoryItem] = []

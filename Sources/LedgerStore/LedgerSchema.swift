@@ -16,7 +16,7 @@ package enum LedgerSchema {
     /// Every database has this version, or a later one. Later ones wait for the entry that finishes an upgrade.
     static let firstVersion = ClusterVersion.v0_1.version(of: .schema)
     static var latestVersion: Int { migrations.count }
-    /// The version that brought `payment_links`, `alert_search` and `background_steps`.
+    /// The version that brought `payment_links`, `alert_search`, `background_steps` and partitions.
     static let linksVersion = 4
 
     package static let migrations: [Migration] = [
@@ -249,6 +249,20 @@ package enum LedgerSchema {
                 ALTER TABLE payment_links ALTER COLUMN entries SET STORAGE EXTERNAL;
                 CREATE INDEX payment_links_last_at ON payment_links (last_at);
 
+                -- Blocks whose `last_at` is in one of these spans have deleted payments, and are yet to be written again.
+                CREATE TABLE stale_links (
+                    number bigserial PRIMARY KEY, first_at timestamptz NOT NULL, last_at timestamptz NOT NULL);
+
+                -- The days on which payments occurred, and between which ids they are: see `UserIndex`. Derived too.
+                CREATE TABLE payment_days (day timestamptz PRIMARY KEY, first_id uuid NOT NULL, last_id uuid NOT NULL);
+                INSERT INTO payment_days WITH RECURSIVE days (day) AS (
+                    SELECT date_bin('24 hours', min(occurred_at), 'epoch') FROM transactions
+                    UNION ALL SELECT (
+                        SELECT date_bin('24 hours', min(occurred_at), 'epoch') FROM transactions
+                        WHERE occurred_at >= day + interval '24 hours'
+                    ) FROM days WHERE day IS NOT NULL
+                ) SELECT day, repeat('0', 32)::uuid, repeat('f', 32)::uuid FROM days WHERE day IS NOT NULL;
+
                 -- Alerts with what a list selects them by: see `SearchableAlert`. Derived like `payment_links`.
                 CREATE TABLE alert_search (
                     id uuid NOT NULL,
@@ -359,7 +373,7 @@ package enum LedgerSchema {
         let found = try foundVersion(connection)
         // The steps first: that waits for a background session which has yet to notice that it must stop.
         if found >= linksVersion {
-            try connection.execute("DELETE FROM background_steps; TRUNCATE payment_links, alert_search")
+            try connection.execute("DELETE FROM background_steps; TRUNCATE stale_links, payment_links, alert_search")
         }
         return found
     }

@@ -58,9 +58,12 @@ public struct LedgerSnapshot: Equatable, Sendable {
     /// Reads the whole file and checks every byte of it. Blocks for as long as that takes; keeps the checkpoint, and no
     /// more than one block of the tables, in memory. Throws `FileError` or `LedgerSnapshotError`.
     ///
-    /// - Parameter isStopped: asked between blocks; true ends it with `interrupted`.
+    /// - Parameters:
+    ///   - isStopped: asked between blocks; true ends it with `interrupted`.
+    ///   - onPayments: gets each block of the table of transactions.
     package static func load(
-        path: String, clusterID: String, pace: Pace = .unlimited, isStopped: () -> Bool = { false }
+        path: String, clusterID: String, pace: Pace = .unlimited, isStopped: () -> Bool = { false },
+        onPayments: (UnsafeRawBufferPointer) -> Void = { _ in }
     ) throws -> LedgerSnapshot {
         let reader = try SnapshotReader(path: path)
         let header = try reader.header()
@@ -78,7 +81,7 @@ public struct LedgerSnapshot: Equatable, Sendable {
         guard checkpoint.clusterID == header.clusterID, checkpoint.index == header.index,
             checkpoint.term == header.term, checkpoint.membership == header.membership
         else { throw FileError.damaged(path: path, reason: "its checkpoint is another than its header says") }
-        for table in reader.tables { try read(table.section) { _ in } }
+        for table in reader.tables { try read(table.section) { if table == .transactions { onPayments($0) } } }
         let rows = try reader.finish()
         return LedgerSnapshot(header: header, checkpoint: checkpoint, rows: rows, byteCount: reader.offset)
     }

@@ -40,6 +40,8 @@ public struct LedgerStoreProgress: Equatable, Sendable {
     public var flushed = LogIndex.zero
     /// Rows in the table of transactions.
     public var transactions = 0
+    /// The table of transactions has stayed plain. Nil: the database is not reached yet, or has schema 3.
+    public var lacksPartitions: Bool?
     public var statistics = LedgerStoreStatistics()
     /// Of the background step under way; nil: there is none.
     public var migration: BackgroundProgress?

@@ -43,10 +43,11 @@ extension PostgresConnection {
 
     /// Begins a transaction that sees one snapshot. Returns the last entry in the database.
     func beginLinkSearch() throws -> LogIndex {
-        try begin(.readOnlySnapshot)
-        let row = try query("SELECT applied_index, to_regclass('payment_links') IS NOT NULL FROM ledger")
-        guard try row.bool(0, 1) else { throw LedgerStoreError.linksMissing }
-        return try row.index(0, 0)
+        guard try query("SELECT to_regclass('payment_links') IS NOT NULL").bool(0, 0) else {
+            throw LedgerStoreError.linksMissing
+        }
+        try beginReading("payment_links, transactions")
+        return try query("SELECT applied_index FROM ledger").index(0, 0)
     }
 
     /// The background step has yet to link payments that occurred up to `through`. Nil: none that occurred since `from`.

@@ -181,8 +181,10 @@ private struct LinkWalk {
         var parameters: [PostgresParameter] = [.int8Array(keys.map { Int64(bitPattern: $0) }), .int8(Int64(limit + 1))]
         var own = "SELECT * FROM transactions WHERE user_key = u.key ORDER BY occurred_at DESC, id DESC LIMIT $2"
         if try UserIndex.isBuilt(connection) {
-            parameters.append(.timestampArray(try newestDays(bounds.days / keys.count)))
-            own = UserIndex.payments(on: "SELECT unnest($3::timestamptz[])", where: ["user_key = u.key"], "LIMIT $2")
+            let days = PostgresParameter.int8(Int64(bounds.days / keys.count))
+            if try connection.query("\(UserIndex.days()) OFFSET $1 LIMIT 1", [days]).rowCount > 0 { isComplete = false }
+            parameters.append(days)
+            own = UserIndex.payments(on: "\(UserIndex.days()) LIMIT $3", where: ["user_key = u.key"], "LIMIT $2")
         }
         let newest = try connection.query(
             "SELECT id, decision, body, user_key FROM unnest($1::int8[]) AS u (key), LATERAL (\(own)) t", parameters)
@@ -190,14 +192,6 @@ private struct LinkWalk {
         for row in 0..<newest.rowCount { counts[try newest.int8(row, 3), default: 0] += 1 }
         if counts.values.contains(where: { $0 > limit }) { isComplete = false }
         try take(newest) { _ in true }
-    }
-
-    private mutating func newestDays(_ limit: Int) throws(PostgresError) -> [Int64] {
-        let found = try connection.query("\(UserIndex.days()) LIMIT $1", [.int8(Int64(limit + 1))])
-        if found.rowCount > limit { isComplete = false }
-        var days: [Int64] = []
-        for row in 0..<min(limit, found.rowCount) { days.append(try found.timestamp(row, 0)) }
-        return days
     }
 
     private mutating func findPayments(with shared: [LinkEnd]) throws(PostgresError) {

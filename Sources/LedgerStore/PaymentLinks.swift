@@ -259,6 +259,8 @@ struct LinkWriter {
             let entries = try connection.query(
                 "DELETE FROM payment_links WHERE (log_index, position) = ($1, $2) RETURNING entries",
                 [.bits(block.index.rawValue), .int4(block.position)])
+            // The applier may have taken the newest block meanwhile, to add later payments to it.
+            guard entries.rowCount > 0 else { continue }
             let ids = LinkSearch(.zero, nil).candidates(in: try entries.bytea(0, 0)).map { $0.id }
             let left = try connection.query(
                 "SELECT id, occurred_at, decision, body FROM transactions WHERE id = ANY($1)", [.uuidArray(ids)])

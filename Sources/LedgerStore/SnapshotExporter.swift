@@ -69,7 +69,7 @@ final class SnapshotExporter: Sendable {
             sessionSettings: [
                 "default_transaction_read_only": "on", "lock_timeout": "\(lockTimeoutMilliseconds)",
                 // From the beginning of the table: rows keep the order in which they were applied.
-                "synchronize_seqscans": "off",
+                "synchronize_seqscans": "off", "max_parallel_workers_per_gather": "0",
             ])
     }
 
@@ -93,7 +93,7 @@ final class SnapshotExporter: Sendable {
         let id = UInt64.random(in: 1...(.max))
         return try await run("backup", id: id) { [self] connection, interrupter in
             // A sort would run at full speed, whatever the pace.
-            try connection.execute("SET enable_sort = off; SET max_parallel_workers_per_gather = 0")
+            try connection.execute("SET enable_sort = off")
             let checkpoint = try makeCheckpoint(try connection.query("SELECT applied_index FROM ledger").index(0, 0))
             let snapshot = try write("backup", checkpoint, id, connection, interrupter) { bytes in
                 try output(bytes)
@@ -171,11 +171,9 @@ final class SnapshotExporter: Sendable {
 
     private func connect(_ interrupter: PostgresInterrupter) throws -> PostgresConnection {
         let connection = try PostgresConnection(configuration, interrupter: interrupter)
-        try connection.begin(.readOnlySnapshot)
-        // Before the snapshot is taken: an installation's TRUNCATE would empty the tables under it. It begins with
-        // those that every schema has.
+        // An installation begins with the tables that every schema has.
         let tables = LedgerTable.all(inSchema: LedgerSchema.firstVersion).map(\.rawValue).joined(separator: ", ")
-        try connection.execute("LOCK TABLE ledger, \(tables) IN ACCESS SHARE MODE")
+        try connection.beginReading("ledger, \(tables)")
         return connection
     }
 
@@ -242,7 +240,7 @@ final class SnapshotExporter: Sendable {
         var failure: (any Error)?
         do {
             return try connection.copyOut(
-                "COPY \(table.rawValue) (\(table.columnList)) TO STDOUT (FORMAT binary)"
+                "COPY (SELECT \(table.columnList) FROM \(table.rawValue)) TO STDOUT (FORMAT binary)"
             ) { bytes in
                 guard failure == nil else { return }
                 do {

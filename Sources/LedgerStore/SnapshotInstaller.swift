@@ -68,6 +68,8 @@ final class SnapshotInstaller {
     /// The snapshot of the request, once its file was checked: it is not checked again when the database comes and
     /// goes.
     private var checked: LedgerSnapshot?
+    /// That of its payments.
+    private var extent = PaymentExtent()
 
     /// Readers hold a table no longer than this, and exports are given up.
     private static let lockTimeoutMilliseconds = 30_000
@@ -89,9 +91,10 @@ final class SnapshotInstaller {
         }
         if let checked { return checked }
         do {
+            extent = PaymentExtent()
             let snapshot = try LedgerSnapshot.load(
                 path: request.path, clusterID: options.snapshotClusterID ?? identity.clusterID, pace: options.pace,
-                isStopped: { isStopped })
+                isStopped: { isStopped }, onPayments: { extent.add(copyData: $0) })
             try request.accept(snapshot)
             checked = snapshot
             return snapshot
@@ -198,9 +201,19 @@ final class SnapshotInstaller {
         func replace(_ table: LedgerTable) throws {
             try connection.execute("TRUNCATE \(table.rawValue)")
             guard reader.tables.contains(table) else { return }
+            // Nobody can have a snapshot from before that may still look: the table is locked.
+            var freeze = ", FREEZE"
+            if table == .transactions {
+                if snapshot.header.schemaVersion >= LedgerSchema.linksVersion {
+                    try connection.partitionPayments(for: extent)
+                }
+                var partitions = try Partitions(connection)
+                try partitions.add(for: extent, connection)
+                // PostgreSQL refuses it for a partitioned table.
+                if partitions.all != nil { freeze = "" }
+            }
             let taken = try connection.copyIn(
-                // Nobody can have a snapshot from before that may still look: the table is locked.
-                "COPY \(table.rawValue) (\(table.columnList)) FROM STDIN (FORMAT binary, FREEZE)"
+                "COPY \(table.rawValue) (\(table.columnList)) FROM STDIN (FORMAT binary\(freeze))"
             ) {
                 try stopIfAsked()
                 let block = try reader.next(of: table.section)
@@ -218,6 +231,7 @@ final class SnapshotInstaller {
         let reached = try LedgerSchema.raise(connection, from: schema, to: snapshot.header.schemaVersion)
         // These may not have existed before.
         for table in LedgerTable.all(inSchema: reached).dropFirst(first.count) { try replace(table) }
+        if reached >= LedgerSchema.linksVersion { try connection.replaceDays(by: extent) }
         _ = try reader.finish()
         return reached
     }

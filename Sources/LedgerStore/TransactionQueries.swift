@@ -149,6 +149,12 @@ extension LedgerStore {
         t.model_id, t.rules_score, t.forest_score, t.transformer_score, t.probability, t.shadow_model_id,
         t.shadow_probability, t.shadow_decision, n.verdict, n.source, n.labelled_at, n.log_index
         """
+    /// The transaction `t` whose id is in this column. PostgreSQL keeps no statistics of a partitioned table as a whole,
+    /// so it would misjudge a plain join.
+    static func transaction(withID column: String) -> String {
+        "LATERAL (SELECT * FROM transactions WHERE id = \(column) LIMIT 1) t"
+    }
+
     /// The newest label of the transaction `t`.
     static let newestLabel = """
         LEFT JOIN LATERAL (
@@ -272,8 +278,16 @@ extension PostgresConnection {
         if let from = filter.fromMicroseconds { query.add("occurred_at >=", .timestamp(from)) }
         if let to = filter.toMicroseconds { query.add("occurred_at <", .timestamp(to)) }
         let isByDay = ids == nil && !filter.userKeys.isEmpty ? try UserIndex.isBuilt(self) : false
-        if isByDay, let cursor { query.add("occurred_at <=", .timestamp(cursor.occurredAtMicroseconds)) }
-        let bounds = query.conditions
+        var days: [String] = []
+        if isByDay {
+            if let from = filter.fromMicroseconds {
+                days.append("day > \(query.place(.timestamp(from))) - interval '24 hours'")
+            }
+            for end in [filter.toMicroseconds, cursor?.occurredAtMicroseconds].compactMap(\.self) {
+                days.append("day <= \(query.place(.timestamp(end)))")
+            }
+            if let cursor { query.add("occurred_at <=", .timestamp(cursor.occurredAtMicroseconds)) }
+        }
         if let ids { query.conditions.append("id = ANY(\(query.place(.uuidArray(ids))))") }
         query.add("user_key", among: filter.userKeys)
         if let decision = filter.decision { query.conditions.append("decision = '\(decision.name)'") }
@@ -286,7 +300,7 @@ extension PostgresConnection {
         let end = query.limit(limit)
         let newest =
             isByDay
-            ? UserIndex.payments(on: UserIndex.days(within: bounds), where: query.conditions, end)
+            ? UserIndex.payments(on: UserIndex.days(where: days), where: query.conditions, end)
             : "SELECT * FROM transactions \(query.condition) ORDER BY occurred_at DESC, id DESC \(end)"
         let result = try self.query(
             """

@@ -93,7 +93,10 @@ final class LifecycleService: Service {
             if purged.number > known.purge {
                 (report.purge, report.foundKeys) = (purged.number, purged.keys ?? known.foundKeys)
             }
-            let isOfUse = report.keys.count > 1 || report.purge > 0 || !known.keys.isEmpty || lifecycle.rotation != nil
+            report.lacksPartitions = coordinator.lacksPartitions ?? known.lacksPartitions
+            let isOfUse =
+                report.keys.count > 1 || report.purge > 0 || report.lacksPartitions || !known.keys.isEmpty
+                || lifecycle.rotation != nil
             return report != known && isOfUse ? report : nil
         }
         // A node that catches up passes through old states.

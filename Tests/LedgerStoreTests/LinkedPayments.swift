@@ -26,8 +26,11 @@ struct LinkedPayments {
 
     /// Times of occurrence are multiples of it.
     private let microseconds: Int64
+    /// An id has the time at which its payment occurred.
+    private let hasTimedIDs: Bool
 
-    init(seed: UInt64, microseconds: Int64 = 1_000) {
+    init(seed: UInt64, microseconds: Int64 = 1_000, hasTimedIDs: Bool = false) {
+        self.hasTimedIDs = hasTimedIDs
         random = SeededRandom(seed: seed)
         self.microseconds = microseconds
     }
@@ -38,13 +41,20 @@ struct LinkedPayments {
     ]
 
     /// An entry with `count` new payments, which occurred in no particular order.
-    mutating func command(_ count: Int) -> Command {
+    mutating func command(_ count: Int, id: @autoclosure () -> TransactionID? = nil) -> Command {
         .transactions(
             timeMicroseconds: TestCommands.start,
-            groups: [LedgerGroup(key: nil, records: (0..<count).map { _ in next() })])
+            groups: [LedgerGroup(key: nil, records: (0..<count).map { _ in next(id()) })])
     }
 
-    private mutating func next() -> LedgerRecord {
+    func label(_ number: Int, _ verdict: Verdict) -> Command {
+        let label = LedgerLabel(
+            id: all[number].id, userKey: 1, verdict: verdict, previous: nil, source: "test",
+            labelledAtMicroseconds: TestCommands.start, judged: JudgedPayment(), body: [1])
+        return .labels(timeMicroseconds: TestCommands.start, [label])
+    }
+
+    private mutating func next(_ id: TransactionID?) -> LedgerRecord {
         let number = all.count
         func draw(_ name: String, _ bound: Int) -> String { "\(name)\(random.next(below: bound))" }
         let address = random.next(below: 8)
@@ -58,8 +68,9 @@ struct LinkedPayments {
             ip: spellings.isEmpty ? nil : spellings[random.next(below: spellings.count)],
             occurredAtMicroseconds: TestCommands.start + Int64(number / 500 * 500 + random.next(below: 1_000))
                 * microseconds)
+        let time = hasTimedIDs ? UInt128(transaction.occurredAtMicroseconds / 1_000) << 80 : 0
         let payment = Payment(
-            id: TestCommands.id(number), transaction: transaction,
+            id: id ?? TransactionID(rawValue: time + TestCommands.id(number).rawValue), transaction: transaction,
             decision: random.next(below: 10) > 0 ? .approve : random.next(below: 2) == 0 ? .review : .block,
             address: spellings.isEmpty ? nil : address)
         all.append(payment)
@@ -175,4 +186,23 @@ func awaitMigration(_ database: String) async throws {
             """)
         return try left.bool(0, 0)
     }
+}
+
+/// Opens a store whose table of payments stays plain at the upgrade, as a large one does.
+func openPlainStore(_ database: String, _ log: TestLog) async throws -> LedgerStore {
+    let store = try openStore(database, log)
+    try await store.waitUntilReady(deadline: soon)
+    try connect(database).execute("CREATE VIEW own_view AS SELECT id FROM transactions")
+    return store
+}
+
+/// The number of each partition's file, by the partition's name.
+func partitionFiles(_ database: String) throws -> [String: Int64] {
+    let rows = try connect(database).query(
+        """
+        SELECT relname::text, relfilenode::int8 FROM pg_class JOIN pg_inherits ON oid = inhrelid
+        WHERE inhparent = 'transactions'::regclass
+        """)
+    return Dictionary(
+        uniqueKeysWithValues: try (0..<rows.rowCount).map { (try rows.text($0, 0), try rows.int8($0, 1)) })
 }

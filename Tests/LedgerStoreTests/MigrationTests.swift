@@ -132,7 +132,7 @@ import struct Security.SHA256Digest
         var payments = LinkedPayments(seed: 5)
         for _ in 0..<40 { log.append(payments.command(1_000)) }
         log.finishUpgrade()
-        var store = try openStore(database, log)
+        var store = try await openPlainStore(database, log)
         try await store.applyAll(log)
         var seen = 0
         for round in 0..<4 {
@@ -194,6 +194,8 @@ import struct Security.SHA256Digest
         let store = try openStore(database, log) { $0.flushPollMilliseconds = 600_000 }
         try await store.applyAll(log)
         let connection = try connect(database)
+        // The view keeps the table plain. Dropping it would make the commit wait for the disk.
+        try connection.execute("CREATE VIEW own_view AS SELECT id FROM transactions")
         try connection.execute("CHECKPOINT")
         // From now on nobody writes what is committed.
         let writer = try connection.query("SELECT pid FROM pg_stat_activity WHERE backend_type = 'walwriter'")

@@ -16,7 +16,7 @@ import struct Security.BlindIndex
 
     init() throws {
         database = try SharedPostgres.get().makeDatabase()
-        var payments = LinkedPayments(seed: 1, microseconds: Self.hour)
+        var payments = LinkedPayments(seed: 1, microseconds: Self.hour, hasTimedIDs: true)
         log.append(payments.command(2_000))
         self.payments = payments
     }
@@ -27,8 +27,9 @@ import struct Security.BlindIndex
         try await awaitMigration(database)
     }
 
-    @Test func `are found in order by the old index, and by the one that replaces it`() async throws {
-        let store = try openStore(database, log)
+    @Test(arguments: [true, false])
+    func `are found in order by the old index, and by the one that replaces it`(isPlain: Bool) async throws {
+        let store = isPlain ? try await openPlainStore(database, log) : try openStore(database, log)
         defer { store.close() }
         try await store.applyAll(log)
         let span = TestCommands.start + 301 * Self.hour..<TestCommands.start + 1_700 * Self.hour

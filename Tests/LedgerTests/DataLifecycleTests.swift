@@ -134,7 +134,7 @@ import Testing
     @Test mutating func `refuse a deletion that was prepared before a hold`() throws {
         let policy = try #require(RetentionPolicy(days: 1, fraudDays: 2, legitimateDays: 1))
         let expiry = LifecycleChange.expire(
-            Expiry(policy: policy, heldUsers: [], after: .start, through: .start, rows: 0))
+            Expiry(policy: policy, heldUsers: [], scope: .rows(after: .start, through: .start, count: 0)))
         #expect(try make(expiry) == .stale)
         try make(.setRetention(policy))
         #expect(try make(expiry) == .changed)

@@ -35,10 +35,14 @@ def _stored(cluster: Cluster) -> Iterator[tuple[str, bytes]]:
             yield re.sub(r"/\d.*|/ledger-.*", "", "/".join(file.relative_to(cluster.home).parts[1:])), file.read_bytes()
         except (IsADirectoryError, FileNotFoundError):
             continue
-    tables = cluster.query("SELECT tablename FROM pg_tables WHERE schemaname = current_schema()").decode().split()
+    whole = "relkind IN ('r', 'p') AND NOT relispartition AND relnamespace = current_schema()::regnamespace"
+    tables = cluster.query(f"SELECT relname FROM pg_class WHERE {whole}").decode().split()
     for database in cluster.environment["REDOUBT_DATABASES"].split():
         for table in tables:
-            yield table, subprocess.check_output(["psql", database, "-Xqc", f"COPY {table} TO STDOUT (FORMAT binary)"])
+            yield (
+                table,
+                subprocess.check_output(["psql", database, "-Xqc", f"COPY (TABLE {table}) TO STDOUT (FORMAT binary)"]),
+            )
 
 
 def places_with(text: str, cluster: Cluster, keys: list[bytes]) -> set[str]:

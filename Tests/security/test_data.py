@@ -1,6 +1,7 @@
 """A new sealing key, retention and erasure, on a cluster with backups and Kafka."""
 
 import json
+import random
 import shutil
 from contextlib import closing
 from datetime import UTC, datetime, timedelta
@@ -14,6 +15,11 @@ from sealed import keys_of, places_with, rotate_sealing_key
 EVERYWHERE = {"transactions", "alert_reviews", "dead_letters", "detection_changes", "data/log", "data/checkpoints"}
 
 
+def id_at(time: datetime) -> str:
+    number = int(time.timestamp() * 1_000) << 80 | random.getrandbits(80)
+    return "txn_" + "".join("0123456789ABCDEFGHJKMNPQRSTVWXYZ"[number >> shift & 31] for shift in range(125, -1, -5))
+
+
 class StoredData(ClusterTest):
     def setUp(self) -> None:
         super().setUp()
@@ -22,10 +28,8 @@ class StoredData(ClusterTest):
 
     def pay(self, user: str, days_ago: int = 0, merchant: str = "kiosk") -> str:
         payment = {"user_id": user, "amount": 30, "currency": "EUR", "merchant": merchant, "location": "Berlin, DE"}
-        payment |= {
-            "device_id": f"phone of {user}",
-            "occurred_at": (datetime.now(UTC) - timedelta(days_ago)).isoformat(),
-        }
+        time = datetime.now(UTC) - timedelta(days_ago)
+        payment |= {"device_id": f"phone of {user}", "occurred_at": time.isoformat(), "transaction_id": id_at(time)}
         transaction = self.old.ask("POST", "/transactions", json.dumps(payment))["transaction_id"]
         stored = f"SELECT 1 FROM transactions WHERE txn(id) = '{transaction}'"
         eventually("the payment", lambda: self.old.query(stored))
@@ -111,6 +115,8 @@ class StoredData(ClusterTest):
         cluster, old_keys = self.old, keys_of(self.old)
         alert = self.leave_traces("ada.lovelace")
         cluster.redoubt("users", "hold", "held", "--reason", "case 17")
+        # In a partition of its own.
+        ancient = self.pay("ancient", days_ago=200)
         cluster.pay(1_500)
         self.back_up()
         self.assertIn("it is the active key", cluster.refusal("keys", "check", cluster.redoubt("keys")["active_key"]))
@@ -126,24 +132,29 @@ class StoredData(ClusterTest):
         )
         cluster.kill_all()
         cluster.script("up", "--no-sample")
-        eventually("all payments", lambda: cluster.stored() == 1_502 + len(acknowledged))
+        eventually("all payments", lambda: cluster.stored() == 1_503 + len(acknowledged))
         export = self.export(cluster, "ada.lovelace")
         self.assertEqual(export["alerts"][0]["reviews"][0]["note"], "Called ada.lovelace")
         self.assertEqual((export["lists"][0]["entry"]["value"], len(export["dead_letters"])), ("ada.lovelace", 1))
         self.assertEqual(cluster.ask("GET", f"/alerts/{alert}")["transaction"]["user_id"], "ada.lovelace")
         self.assertEqual(cluster.redoubt("users", "holds")["holds"][0]["user_id"], "held")
 
+        self.assertEqual(cluster.ask("GET", f"/transactions/{ancient}")["user_id"], "ancient")
+        partition = f"SELECT tableoid::regclass FROM transactions WHERE txn(id) = '{ancient}'"
+        is_dropped = f"SELECT 1 WHERE to_regclass('{cluster.query(partition).decode().strip()}') IS NULL"
+        self.assertFalse(cluster.query(is_dropped))
         payments = {user: self.pay(user, days_ago=50) for user in ("plain", "fraud", "legitimate", "held")}
         for verdict in ("fraud", "legitimate"):
             cluster.ask("POST", f"/transactions/{payments[verdict]}/label", json.dumps({"label": verdict}))
         policy, stored = ("retention", "set", "--days", 30, "--fraud-days", 60), cluster.stored()
         counts = cluster.redoubt(*policy, "--dry-run")
-        self.assertEqual((counts["payments"], counts["kept_by_verdict"], counts["kept_by_hold"]), (2, 1, 1))
+        self.assertEqual((counts["payments"], counts["kept_by_verdict"], counts["kept_by_hold"]), (3, 1, 1))
         self.assertEqual(cluster.stored(), stored)
         cluster.redoubt(*policy)
-        eventually("the deletion", lambda: cluster.stored() == stored - 2)
+        eventually("the deletion", lambda: cluster.stored() == stored - 3)
+        self.assertTrue(cluster.query(is_dropped))
         cluster.redoubt("users", "release", "held")
-        eventually("the deletion of what was held", lambda: cluster.stored() == stored - 3)
+        eventually("the deletion of what was held", lambda: cluster.stored() == stored - 4)
         self.assertEqual(cluster.ask("GET", f"/transactions/{payments['fraud']}")["label"]["label"], "fraud")
         # The newest backup needs the new key alone, and has the same deletions.
         index, digest = cluster.digest()

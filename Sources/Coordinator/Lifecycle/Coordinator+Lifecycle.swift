@@ -15,6 +15,8 @@ extension Coordinator {
     /// The numbers of the cluster's nodes.
     package var members: [UInt64] { replica.overview.current.membership.members.map(\.number) }
 
+    package var lacksPartitions: Bool? { store.progress.lacksPartitions }
+
     /// With all that any node has acknowledged.
     package func currentLifecycle() async throws(BackendError) -> DataLifecycle {
         try await read(.linearizable) { state, _ in state.lifecycle }

@@ -11,6 +11,7 @@ import Synchronization
 /// entry, so their digests stay equal.
 package struct Sweeper {
     private static let retentionInterval = Duration.seconds(3_600)
+    private static let dropTimeout = Duration.seconds(60)
 
     private let coordinator: Coordinator
     private let rowsPerSecond: Int
@@ -20,6 +21,9 @@ package struct Sweeper {
         let policy: RetentionPolicy
         var holds: Int
         let start = ContinuousClock.now
+        /// Whole partitions go first. This is the last id of the last one.
+        var dropped: TransactionID?
+        var hasPartitionsLeft = true
         /// Nil after the end.
         var place: Expiry.Place? = .start
         var deleted = 0
@@ -80,18 +84,33 @@ package struct Sweeper {
         defer { self.pass = pass }
         guard let place = pass.place else { return nil }
 
-        let (store, now, held) = (coordinator.store, wallClockMicroseconds(), lifecycle.heldUsers)
-        let scan = try await store.scanExpiry(
-            ExpiryQuery(policy, heldUsers: held, at: now, after: place), limit: rowsPerStep,
-            atLeast: coordinator.foldedIndex)
-        let rows = scan.expired.count + (try await store.expiredDeadLetters(policy, at: now, limit: 1_000))
-        if rows > 0 {
+        let (store, now) = (coordinator.store, wallClockMicroseconds())
+        let query = ExpiryQuery(policy, heldUsers: lifecycle.heldUsers, at: now, after: place)
+        func delete(_ scope: Expiry.Scope) async throws -> Bool {
             if coordinator.sequencer.hasVoidLookUp.exchange(false, ordering: .relaxed) {
                 try await Task.sleep(for: .milliseconds(100))
             }
-            let expiry = Expiry(
-                policy: policy, heldUsers: held, after: place, through: scan.last ?? place, rows: UInt32(rows))
-            guard try await coordinator.make(.expire(expiry)).outcome == .changed else { return 0 }
+            let expiry = Expiry(policy: policy, heldUsers: lifecycle.heldUsers, scope: scope)
+            return try await coordinator.make(.expire(expiry)).outcome == .changed
+        }
+        if pass.hasPartitionsLeft, !coordinator.members.contains(where: { lifecycle.report(of: $0).lacksPartitions }) {
+            try await store.waitUntilApplied(coordinator.foldedIndex, deadline: .now + Self.dropTimeout)
+            // If the search for a partition fails, rows are deleted until the next pass.
+            pass.hasPartitionsLeft = false
+            if let ids = try await store.expiredPartition(query, after: pass.dropped) {
+                pass.hasPartitionsLeft = true
+                guard try await delete(.partition(ids)) else { return 0 }
+                pass.dropped = ids.upperBound
+                coordinator.logger.notice("an expired partition is dropped", metadata: ["through": "\(ids.upperBound)"])
+                return 0
+            }
+        }
+        let scan = try await store.scanExpiry(query, limit: rowsPerStep, atLeast: coordinator.foldedIndex)
+        let rows = scan.expired.count + (try await store.expiredDeadLetters(policy, at: now, limit: 1_000))
+        if rows > 0 {
+            guard try await delete(.rows(after: place, through: scan.last ?? place, count: UInt32(rows))) else {
+                return 0
+            }
         }
         pass.deleted += rows
         pass.place = scan.last ?? (rows > 0 ? place : nil)

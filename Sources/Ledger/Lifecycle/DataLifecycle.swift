@@ -193,7 +193,7 @@ public struct Erasure: Sendable, Equatable {
     public let timeMicroseconds: Int64
 }
 
-/// What a node says of its keys and files.
+/// What a node says of its keys, files and tables.
 public struct NodeReport: Sendable, Equatable {
     public let node: UInt64
     /// In its key file.
@@ -202,6 +202,8 @@ public struct NodeReport: Sendable, Equatable {
     public var purge: UInt64 = 0
     /// The keys of all sealed records in its tables and its state, when it looked after the last resealing.
     public var foundKeys: [KeyID] = []
+    /// Its table of payments is that of version 0.1, where deleting a whole month at once would take minutes.
+    public var lacksPartitions = false
 }
 
 // MARK: - Bytes
@@ -302,18 +304,19 @@ extension Erasure: ByteCodable {
 }
 
 extension NodeReport: ByteCodable {
-    public static let minimumByteCount = 24
+    public static let minimumByteCount = 25
 
     public func encode(into writer: inout ByteWriter) {
         writer.write(node)
         writer.writeArray(keys)
         writer.write(purge)
         writer.writeArray(foundKeys)
+        lacksPartitions.encode(into: &writer)
     }
 
     public init(from reader: inout ByteReader) throws(MalformedBytes) {
         self.init(
             node: try reader.read(), keys: try reader.readArray(), purge: try reader.read(),
-            foundKeys: try reader.readArray())
+            foundKeys: try reader.readArray(), lacksPartitions: try Bool(from: &reader))
     }
 }

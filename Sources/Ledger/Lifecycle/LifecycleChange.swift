@@ -23,7 +23,7 @@ public enum LifecycleChange: Sendable, Equatable {
     public var rowCount: Int {
         switch self {
         case .reseal(let step): Int(step.rows)
-        case .expire(let expiry): Int(expiry.rows)
+        case .expire(let expiry): if case .rows(_, _, let count) = expiry.scope { Int(count) } else { 1 }
         case .erase(_, _, let payments): Int(clamping: payments)
         default: 0
         }
@@ -106,7 +106,7 @@ public struct RetentionPolicy: Sendable, Equatable {
     }
 }
 
-/// Deletes the payments of a range that have expired at the entry's time, and some expired dead letters.
+/// Deletes the payments of a range that have expired at the entry's time.
 public struct Expiry: Sendable, Equatable {
     /// A place in the order of occurrence, then id.
     public struct Place: Sendable, Equatable {
@@ -121,19 +121,23 @@ public struct Expiry: Sendable, Equatable {
         }
     }
 
+    public enum Scope: Sendable, Equatable {
+        /// A few payments, and some dead letters.
+        ///
+        /// - Parameter count: as many as the leader has counted.
+        case rows(after: Place, through: Place, count: UInt32)
+        /// The ids of one of the leader's partitions.
+        case partition(ClosedRange<TransactionID>)
+    }
+
     public let policy: RetentionPolicy
     public let heldUsers: [UInt64]
-    public let after: Place
-    public let through: Place
-    /// As many as the leader has counted.
-    public let rows: UInt32
+    public let scope: Scope
 
-    public init(policy: RetentionPolicy, heldUsers: [UInt64], after: Place, through: Place, rows: UInt32) {
+    public init(policy: RetentionPolicy, heldUsers: [UInt64], scope: Scope) {
         self.policy = policy
         self.heldUsers = heldUsers
-        self.after = after
-        self.through = through
-        self.rows = rows
+        self.scope = scope
     }
 }
 
@@ -170,11 +174,7 @@ extension LifecycleChange {
             writer.write(Tag.expire.rawValue)
             expiry.policy.encode(into: &writer)
             writer.writeArray(expiry.heldUsers)
-            for place in [expiry.after, expiry.through] {
-                writer.write(place.occurredAtMicroseconds)
-                place.id.encode(into: &writer)
-            }
-            writer.write(expiry.rows)
+            expiry.scope.encode(into: &writer)
         case .hold(let keys, let sealedUser, let reason):
             writer.write(Tag.hold.rawValue)
             writer.writeArray(keys)
@@ -211,13 +211,10 @@ extension LifecycleChange {
         case .finishResealing: self = .finishResealing(try KeyID(from: &reader), index: try reader.read())
         case .setRetention: self = .setRetention(try reader.readOptional())
         case .expire:
-            func place() throws(MalformedBytes) -> Expiry.Place {
-                Expiry.Place(occurredAtMicroseconds: try reader.read(), id: try TransactionID(from: &reader))
-            }
             self = .expire(
                 Expiry(
-                    policy: try RetentionPolicy(from: &reader), heldUsers: try reader.readArray(), after: try place(),
-                    through: try place(), rows: try reader.read()))
+                    policy: try RetentionPolicy(from: &reader), heldUsers: try reader.readArray(),
+                    scope: try Expiry.Scope(from: &reader)))
         case .hold:
             self = .hold(
                 userKeys: try reader.readUserKeys(), sealedUser: try [UInt8](from: &reader),
@@ -242,6 +239,41 @@ extension ResealStep.Place: ByteCodable {
 
     public init(from reader: inout ByteReader) throws(MalformedBytes) {
         self.init(table: try ResealStep.Table(from: &reader), row: try reader.read())
+    }
+}
+
+extension Expiry.Scope {
+    private enum Tag: UInt8, ByteCodable {
+        case rows, partition
+    }
+
+    fileprivate func encode(into writer: inout ByteWriter) {
+        switch self {
+        case .rows(let after, let through, let count):
+            writer.write(Tag.rows.rawValue)
+            for place in [after, through] {
+                writer.write(place.occurredAtMicroseconds)
+                place.id.encode(into: &writer)
+            }
+            writer.write(count)
+        case .partition(let ids):
+            writer.write(Tag.partition.rawValue)
+            for id in [ids.lowerBound, ids.upperBound] { id.encode(into: &writer) }
+        }
+    }
+
+    fileprivate init(from reader: inout ByteReader) throws(MalformedBytes) {
+        switch try Tag(from: &reader) {
+        case .rows:
+            func place() throws(MalformedBytes) -> Expiry.Place {
+                Expiry.Place(occurredAtMicroseconds: try reader.read(), id: try TransactionID(from: &reader))
+            }
+            self = .rows(after: try place(), through: try place(), count: try reader.read())
+        case .partition:
+            let (first, last) = (try TransactionID(from: &reader), try TransactionID(from: &reader))
+            guard first <= last else { throw MalformedBytes(offset: reader.offset, reason: "an empty range of ids") }
+            self = .partition(first...last)
+        }
     }
 }
 

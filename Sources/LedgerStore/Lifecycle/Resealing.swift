@@ -148,9 +148,13 @@ extension PostgresConnection {
         table.compare(">=", step.first.row, &range)
         table.compare("<=", step.last, &range)
         let isDue = table.condition(sealedWith: step.earlierKeys, &range)
+        // Rows of different partitions can have the same ctid.
+        let (column, type) = table == .payments ? ("id", "uuid") : ("ctid", "tid")
         let rows = try query(
-            "SELECT ctid::text, \(table.sealedColumn), \(table.origin) FROM \(table.name) \(range.condition) AND \(isDue)",
-            range.parameters)
+            """
+            SELECT \(column)::text, \(table.sealedColumn), \(table.origin) FROM \(table.name)
+            \(range.condition) AND \(isDue)
+            """, range.parameters)
         var (places, values): ([String], [[UInt8]]) = ([], [])
         for row in 0..<rows.rowCount {
             let sealed = try rows.bytea(row, 1)
@@ -169,7 +173,7 @@ extension PostgresConnection {
         try query(
             """
             UPDATE \(table.name) t SET \(table.sealedColumn) = r.value
-            FROM unnest($1::text[], $2::bytea[]) AS r (place, value) WHERE t.ctid = r.place::tid
+            FROM unnest($1::text[], $2::bytea[]) AS r (place, value) WHERE t.\(column) = r.place::\(type)
             """, [.textArray(places), .byteaArray(values)])
     }
 

@@ -3,19 +3,24 @@ public import Ledger
 import Postgres
 public import Raft
 
-/// Selects the payments that are older than a policy's `days` at some time, from a place on.
+/// Says which payments have expired at some time, from a place on. One value, because Swift 6.3 miscompiles async calls
+/// that pass these one by one.
 public struct ExpiryQuery: Sendable {
-    let policy: RetentionPolicy
+    private let policy: RetentionPolicy
     let heldUsers: Set<UInt64>
-    let timeMicroseconds: Int64
-    public var after: Expiry.Place
+    private let timeMicroseconds: Int64
+    let after: Expiry.Place
 
-    public init(_ policy: RetentionPolicy, heldUsers: [UInt64], at timeMicroseconds: Int64, after: Expiry.Place) {
+    public init(
+        _ policy: RetentionPolicy, heldUsers: [UInt64], at timeMicroseconds: Int64, after: Expiry.Place = .start
+    ) {
         self.policy = policy
         self.heldUsers = Set(heldUsers)
         self.timeMicroseconds = timeMicroseconds
         self.after = after
     }
+
+    func cutoff(for verdict: Verdict?) -> Int64 { policy.cutoff(for: verdict, at: timeMicroseconds) }
 }
 
 /// What a policy does to a range of the payments that are older than its `days`.
@@ -35,7 +40,7 @@ extension LedgerStore {
     public func scanExpiry(_ query: ExpiryQuery, limit: Int, atLeast: LogIndex) async throws -> ExpiryScan {
         try await read(atLeast: atLeast, deadline: .now + .seconds(5)) { connection in
             let applied = try connection.query("SELECT applied_index FROM ledger").index(0, 0)
-            return (try connection.scanExpiry(query, limit: limit), applied)
+            return (try connection.scanExpiry(query, after: query.after, limit: limit), applied)
         }
     }
 
@@ -56,11 +61,10 @@ private let oldestDeadLetters =
 
 extension PostgresConnection {
     fileprivate func scanExpiry(
-        _ wanted: ExpiryQuery, through: Expiry.Place? = nil, limit: Int = .max
+        _ wanted: ExpiryQuery, after: Expiry.Place, through: Expiry.Place? = nil, limit: Int = .max
     ) throws(PostgresError) -> ExpiryScan {
-        let (policy, time, after) = (wanted.policy, wanted.timeMicroseconds, wanted.after)
         var range = FilteredQuery()
-        range.add("occurred_at <", .timestamp(policy.cutoff(for: nil, at: time)))
+        range.add("occurred_at <", .timestamp(wanted.cutoff(for: nil)))
         range.add("(occurred_at, id) >", .timestamp(after.occurredAtMicroseconds), .uuid(after.id.rawValue))
         if let through {
             range.add("(occurred_at, id) <=", .timestamp(through.occurredAtMicroseconds), .uuid(through.id.rawValue))
@@ -78,7 +82,7 @@ extension PostgresConnection {
         for row in 0..<rows.rowCount {
             let place = Expiry.Place(occurredAtMicroseconds: try rows.timestamp(row, 0), id: try rows.id(row, 1))
             scan.last = place
-            if place.occurredAtMicroseconds >= policy.cutoff(for: try rows.optional(row, 3, rows.verdict), at: time) {
+            if place.occurredAtMicroseconds >= wanted.cutoff(for: try rows.optional(row, 3, rows.verdict)) {
                 scan.keptByVerdict += 1
             } else if wanted.heldUsers.contains(try rows.bits(row, 2)) {
                 scan.keptByHold += 1
@@ -90,39 +94,59 @@ extension PostgresConnection {
     }
 
     /// In the applier's transaction. Returns the number of deleted payments.
-    func expire(_ expiry: Expiry, at time: Int64, _ links: inout LinkReader) throws(PostgresError) -> Int {
-        let wanted = ExpiryQuery(expiry.policy, heldUsers: expiry.heldUsers, at: time, after: expiry.after)
-        let deleted = try deletePayments(try scanExpiry(wanted, through: expiry.through).expired)
-        // A block is written again when the range has passed its last payment.
-        let end = expiry.through.occurredAtMicroseconds
+    func expire(_ expiry: Expiry, at time: Int64, endLongReaders: () -> Void) throws(PostgresError) -> Int {
+        let wanted = ExpiryQuery(expiry.policy, heldUsers: expiry.heldUsers, at: time)
+        let deleted =
+            switch expiry.scope {
+            case .rows(let after, let through, _): try expire(after: after, through: through, wanted)
+            case .partition(let ids):
+                try expire(
+                    among: ids.lowerBound.rawValue...ids.upperBound.rawValue, wanted, endLongReaders: endLongReaders)
+            }
+        try query(
+            "DELETE FROM payment_days WHERE day + interval '24 hours' <= (SELECT min(occurred_at) FROM transactions)")
+        return deleted
+    }
+
+    private func expire(after: Expiry.Place, through: Expiry.Place, _ wanted: ExpiryQuery) throws(PostgresError) -> Int
+    {
+        let deleted = try deletePayments(try scanExpiry(wanted, after: after, through: through).expired)
+        // A block of links is stale when the range has passed its last payment.
+        let end = through.occurredAtMicroseconds
         let isPassed = try query(
             "SELECT NOT EXISTS (SELECT FROM transactions WHERE occurred_at = $1 AND id > $2)",
-            [.timestamp(end), .uuid(expiry.through.id.rawValue)]
+            [.timestamp(end), .uuid(through.id.rawValue)]
         ).bool(0, 0)
-        var blocks = FilteredQuery()
-        blocks.add("last_at >=", .timestamp(expiry.after.occurredAtMicroseconds))
-        blocks.add("last_at <", .timestamp(isPassed ? end + 1 : end))
-        try LinkWriter.rewrite(blocks, &links, self)
+        try query(
+            "INSERT INTO stale_links (first_at, last_at) VALUES ($1, $2)",
+            [.timestamp(after.occurredAtMicroseconds), .timestamp(isPassed ? end : end - 1)])
         try query(
             """
             DELETE FROM dead_letters d USING (\(oldestDeadLetters)) o
             WHERE (d.log_index, d.position) = (o.log_index, o.position) AND o.created_at < $2
-            """, [.int8(Int64(ExpiryScan.deadLettersAtOnce)), .timestamp(expiry.policy.cutoff(for: nil, at: time))])
+            """, [.int8(Int64(ExpiryScan.deadLettersAtOnce)), .timestamp(wanted.cutoff(for: nil))])
         return deleted
     }
 
     /// Deletes payments with their labels, alerts and reviews. Their links remain.
     func deletePayments(_ ids: [TransactionID]) throws(PostgresError) -> Int {
+        let parameters = [PostgresParameter.uuidArray(ids.map(\.rawValue))]
+        try deleteAttachments(where: { "\($0) = ANY($1)" }, parameters)
+        return try query("DELETE FROM transactions WHERE id = ANY($1)", parameters).affectedRows
+    }
+
+    /// Deletes the labels, alerts and reviews of payments.
+    ///
+    /// - Parameter isMeant: the condition on the column with a payment's id.
+    func deleteAttachments(where isMeant: (String) -> String, _ parameters: [PostgresParameter]) throws(PostgresError) {
         try query(
             """
-            WITH gone AS (DELETE FROM alerts WHERE id = ANY($1) RETURNING created_at, log_index, position),
+            WITH gone AS (DELETE FROM alerts WHERE \(isMeant("id")) RETURNING created_at, log_index, position),
             searchable AS (
                 DELETE FROM alert_search s USING gone g
                 WHERE (s.created_at, s.log_index, s.position) = (g.created_at, g.log_index, g.position)),
-            reviewed AS (DELETE FROM alert_reviews WHERE transaction_id = ANY($1)),
-            labelled AS (DELETE FROM labels WHERE transaction_id = ANY($1))
-            DELETE FROM transactions WHERE id = ANY($1)
-            """, [.uuidArray(ids.map(\.rawValue))]
-        ).affectedRows
+            reviewed AS (DELETE FROM alert_reviews WHERE \(isMeant("transaction_id")))
+            DELETE FROM labels WHERE \(isMeant("transaction_id"))
+            """, parameters)
     }
 }

@@ -77,6 +77,8 @@ extension PostgresConnection {
             for row in 0..<rows.rowCount { ids.append(try rows.id(row, 0)) }
             deleted += try deletePayments(ids)
         }
+        // Waits for the blocks that the background worker is writing again.
+        try execute("LOCK stale_links IN EXCLUSIVE MODE")
         // Links have the key of the id's normal form, which is the first.
         var blocks = FilteredQuery()
         let hasUser = blocks.condition(for: LinkSearch(LinkKeys(userKeys[0], 0, 0, 0, 0, 0, 0, 0), nil))

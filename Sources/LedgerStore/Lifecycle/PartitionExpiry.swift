@@ -1,0 +1,112 @@
+import Detection
+public import Ledger
+import Postgres
+import Raft
+
+/// Retention of whole partitions: the table is dropped, and the few payments that stay go into a new one.
+extension LedgerStore {
+    /// The oldest partition after an id that is worth dropping, because its time has expired and little of it stays.
+    public func expiredPartition(
+        _ query: ExpiryQuery, after: TransactionID?
+    ) async throws -> ClosedRange<TransactionID>? {
+        try await read { connection in
+            for partition in try Partitions(connection).all ?? [] {
+                let ids =
+                    TransactionID(
+                        rawValue: partition.ids.lowerBound)...TransactionID(rawValue: partition.ids.upperBound)
+                guard ids.upperBound.milliseconds < query.cutoff(for: nil) / 1_000 else { break }
+                if let after, ids.upperBound <= after { continue }
+                if try connection.isWorthDropping(partition, query) { return (ids, .zero) }
+            }
+            return (nil, .zero)
+        }
+    }
+}
+
+extension PostgresConnection {
+    /// The applier deletes labels and copies payments one by one, and applies nothing meanwhile.
+    private static let labelLimit = 1_000_000
+    private static let keptLimit = 200_000
+    /// About seven payments: most of the partition's space must become free.
+    private static let bytesPerKeptPayment = 4_096
+    /// More than an empty partition takes.
+    private static let leastBytes = 256 << 10
+
+    fileprivate func isWorthDropping(_ partition: Partition, _ wanted: ExpiryQuery) throws(PostgresError) -> Bool {
+        let row = try query(
+            """
+            SELECT pg_total_relation_size($3::regclass), count(*)
+            FROM (SELECT FROM labels WHERE transaction_id BETWEEN $1 AND $2 LIMIT $4) n
+            """, partition.ids.parameters + [.text(partition.name), .int8(Int64(Self.labelLimit))])
+        guard try row.int8(0, 1) < Self.labelLimit else { return false }
+        let room = (Int(try row.int8(0, 0)) - Self.leastBytes) / Self.bytesPerKeptPayment
+        let limit = min(max(room, 0), Self.keptLimit)
+        return try keptPayments(among: partition.ids, wanted, limit: limit + 1).count <= limit
+    }
+
+    /// The payments that are too young, or kept by a verdict or a hold. One may come several times.
+    private func keptPayments(
+        among ids: ClosedRange<UInt128>, _ wanted: ExpiryQuery, limit: Int = .max
+    ) throws(PostgresError) -> [UInt128] {
+        let rows = try query(
+            """
+            WITH payments AS NOT MATERIALIZED (SELECT * FROM transactions WHERE id BETWEEN $1 AND $2)
+            SELECT id FROM payments WHERE occurred_at >= $3
+            UNION ALL SELECT t.id FROM (
+                SELECT DISTINCT ON (transaction_id) transaction_id, verdict FROM labels
+                WHERE transaction_id BETWEEN $1 AND $2 ORDER BY transaction_id DESC, log_index DESC, position DESC
+            ) n, LATERAL (SELECT id, occurred_at FROM payments WHERE id = n.transaction_id LIMIT 1) t
+            WHERE t.occurred_at >= CASE n.verdict WHEN 'fraud' THEN $4 ELSE $5 END
+            UNION ALL SELECT t.id FROM payment_days d, LATERAL (
+                SELECT id FROM payments WHERE \(UserIndex.day) = d.day AND user_key = ANY($6) OFFSET 0
+            ) t WHERE cardinality($6) > 0 AND d.first_id <= $2 AND d.last_id >= $1
+            LIMIT $7
+            """,
+            ids.parameters + [
+                .timestamp(wanted.cutoff(for: nil)), .timestamp(wanted.cutoff(for: .fraud)),
+                .timestamp(wanted.cutoff(for: .legitimate)), .int8Array(wanted.heldUsers.map { Int64(bitPattern: $0) }),
+                .int8(Int64(limit)),
+            ])
+        var kept: [UInt128] = []
+        for row in 0..<rows.rowCount { kept.append(try rows.uuid(row, 0)) }
+        return kept
+    }
+
+    /// Deletes the expired payments among these ids, in the applier's transaction, and returns their number. A database
+    /// without such a partition deletes the same rows, but slowly.
+    ///
+    /// - Parameter endLongReaders: gives up the digests and snapshots under way, whose locks would keep the table.
+    func expire(
+        among ids: ClosedRange<UInt128>, _ wanted: ExpiryQuery, endLongReaders: () -> Void
+    ) throws(PostgresError) -> Int {
+        let kept = try keptPayments(among: ids, wanted)
+        let parameters = ids.parameters + [.uuidArray(kept)]
+        func isExpired(_ id: String) -> String { "\(id) BETWEEN $1 AND $2 AND \(id) <> ALL($3)" }
+        try query(
+            """
+            INSERT INTO stale_links (first_at, last_at) SELECT min(occurred_at), least(max(occurred_at), $3)
+            FROM transactions WHERE id BETWEEN $1 AND $2 HAVING min(occurred_at) IS NOT NULL
+            """, ids.parameters + [.timestamp(wanted.cutoff(for: nil))])
+        try deleteAttachments(where: isExpired, parameters)
+        guard let partition = try Partitions(self).all?.first(where: { $0.ids == ids }) else {
+            return try query("DELETE FROM transactions WHERE \(isExpired("id"))", parameters).affectedRows
+        }
+        try execute("CREATE TEMPORARY TABLE kept_payments (LIKE transactions) ON COMMIT DROP")
+        let keptCount = try query(
+            "INSERT INTO kept_payments SELECT * FROM transactions WHERE id = ANY($1)", [.uuidArray(kept)]
+        ).affectedRows
+        let count = Int(try query("SELECT count(*) FROM \(partition.name)").int8(0, 0))
+        endLongReaders()
+        // Long enough for autovacuum to give way. All readers queue behind the lock.
+        try execute("SET LOCAL lock_timeout = '3s'; DROP TABLE \(partition.name)")
+        if keptCount > 0 {
+            try create(partition)
+            try execute("INSERT INTO transactions SELECT * FROM kept_payments ORDER BY log_index, position")
+        }
+        return count - keptCount
+    }
+}
+
+extension ClosedRange<UInt128> {
+    fileprivate var parameters: [PostgresParameter] { [.uuid(lowerBound), .uuid(upperBound)] }
+}
