@@ -67,6 +67,17 @@ struct NodeBackend: GatewayBackend {
         return overview.membership.isVoter(identity.identity.node) ? nil : "this node has no vote yet"
     }
 
+    /// A node has started when it is ready, or when only an operator's choice keeps it from being ready: maintenance, or
+    /// being a learner for good. Otherwise a restart of such a node would never end.
+    func report(to serviceManager: ServiceManager) {
+        let overview = replica.overview.current
+        guard let reason = reasonNotReady(overview) else { return serviceManager.report("ready", hasStarted: true) }
+        let node = identity.identity.node
+        let hasItsPlace = overview.membership.isVoter(node) || overview.membership.contact(of: node)?.intent == .stay
+        let isUpToDate = store.state == .ready && readinessWatch.look() == nil
+        serviceManager.report(reason, hasStarted: hasItsPlace && isUpToDate && !departure.isUnderWay)
+    }
+
     /// Whether the leader may hand over to this node.
     var isHeir: Bool {
         guard health.isReady, let committed = replica.overview.current.clusterCommit else { return false }

@@ -74,7 +74,10 @@ public enum NodeService {
         let certificates = CertificateWatcher(registry: metrics, logger: logger)
         await certificates.watch(configuration, peers: bootClaimDriver)
         let watching = Task { await certificates.run() }
+        let serviceManager = ServiceManager.ofThisProcess(logger: logger)
+        serviceManager?.report("this node waits for the other members", hasStarted: false)
         let outcome = try await bootClaimDriver.settle()
+        serviceManager?.report("this node opens its log and its PostgreSQL", hasStarted: false)
         let node = outcome.identity.node
         history.record(
             .identity, term: .zero, index: nil,
@@ -107,7 +110,7 @@ public enum NodeService {
             logger: logger)
         let services = try await services(
             configuration, core, directory, identity: outcome, membershipManager, administrator, upgrade, sealer,
-            blindIndex, backups, certificates, metrics: metrics, logger: logger)
+            blindIndex, backups, certificates, serviceManager, metrics: metrics, logger: logger)
         logger.info(
             "node started",
             metadata: ["identity": "\(node)", "members": "\(core.replica.overview.current.membership)"])
@@ -133,7 +136,7 @@ public enum NodeService {
         identity: BootClaimDriver.Outcome,
         _ membershipManager: MembershipManager, _ administrator: ClusterAdministrator, _ upgrade: Upgrade,
         _ sealer: Sealer, _ blindIndex: BlindIndex, _ backups: BackupService?, _ certificates: CertificateWatcher,
-        metrics: PrometheusRegistry,
+        _ serviceManager: ServiceManager?, metrics: PrometheusRegistry,
         logger: Logger
     ) async throws -> [ServiceGroupConfiguration.ServiceConfiguration] {
         let (coordinator, replica) = (core.coordinator, core.replica)
@@ -173,7 +176,7 @@ public enum NodeService {
         let gateway = try Gateway(
             configuration: gatewayConfiguration, backend: backend,
             verifier: tokens.verifier, provider: tokens.provider,
-            registry: metrics, logger: logger)
+            registry: metrics, logger: logger, onListening: { _ in serviceManager?.gatewayListens() })
         await certificates.watch(gateway, configuration.gateway)
 
         let clocks = [
@@ -187,6 +190,7 @@ public enum NodeService {
                     await upgrade.tick()
                     // Every time, because readiness depends on how long trouble lasts.
                     let isHeir = backend.isHeir
+                    if let serviceManager { backend.report(to: serviceManager) }
                     if !isHeir || replica.lastIndex != last { (busyAt, last) = (time, replica.lastIndex) }
                     guard time.isMultiple(of: 5) else { continue }
                     await membershipManager.announce(isReady: isHeir)
