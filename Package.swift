@@ -77,6 +77,8 @@ let package = Package(
         .target(name: "CAPIDescription"),
         // The files of the console, in the same way.
         .target(name: "CConsole", exclude: ["web"]),
+        // And the scripts of cluster/ with the model that ships, for `redoubt demo` and `redoubt setup`.
+        .target(name: "CScripts"),
         .module("Tables", ["API", "Basics", "CZlib"]),
         .module("Raft"),
         .module("EventLoop", ["CLibuv"]),
@@ -170,6 +172,7 @@ let package = Package(
             [
                 "API", "HTTPSClient", "Node", "Kafka", "LedgerStore", "Ledger", "Training", "Generator", "Detection",
                 "Backup", "Tables", "Raft", "Postgres", "Security", "Basics", logging,
+                "CScripts",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),

@@ -19,6 +19,8 @@ RUN source cluster/lib.sh && source cluster/install.sh \
 
 COPY Package.swift ./
 COPY Sources Sources
+# The program embeds scripts and the model.
+COPY cluster cluster
 # The manifest names the tests; without them it is not valid.
 COPY Tests Tests
 RUN --mount=type=cache,target=/source/.build \

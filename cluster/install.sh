@@ -53,13 +53,18 @@ install_from_pypi() {
     mv -- "$1.new" "$1"
 }
 
-# For systems without dpkg, whose packages have other names: only checks that the programs and libraries are there.
-check_without_packages() {
+# check_programs [PROGRAM...]: what the scripts need to run a program that is built already. Installs nothing.
+check_programs() {
     local program
-    for program in openssl curl pkg-config setsid setpriv flock; do
+    for program in openssl curl awk setsid setpriv flock "$@"; do
         command -v "$program" >/dev/null || fail "$program is missing; install it with this system's package manager"
     done
     postgres_programs >/dev/null || fail "PostgreSQL 15 or later is missing; install it with this system's package manager"
+}
+
+# For systems without dpkg, whose packages have other names: only checks that the programs and libraries are there.
+check_without_packages() {
+    check_programs pkg-config
     pkg-config --exists libuv libpq openssl rdkafka zlib openblas ||
         fail "development files are missing; install those of libuv, libpq, OpenSSL, librdkafka, zlib and OpenBLAS"
 }
@@ -103,6 +108,10 @@ build_program() {
 # Installs what is missing, and builds redoubt if its sources have changed.
 prepare_program() {
     say "Checking what this machine has"
+    if [[ -n ${REDOUBT_DEMO:-} ]]; then
+        check_programs
+        return
+    fi
     install_packages
     if [[ -z ${REDOUBT_BINARY:-} ]] && ! is_built; then
         find_swift

@@ -27,9 +27,14 @@ postgres_port() { echo $((54330 + PORT_OFFSET + $1)); }
 node_directory() { echo "$BASE/node-$1"; }
 node_url() { echo "https://127.0.0.1:$(gateway_port "$1")"; }
 
-say() { printf '%s\n' "$*"; }
+# Under `redoubt demo` the user has no checkout, so messages name that command instead of a script.
+say() {
+    local text=" $*"
+    [[ -z ${REDOUBT_DEMO:-} ]] || text=${text// cluster\// redoubt demo }
+    printf '%s\n' "${text# }"
+}
 fail() {
-    printf 'cluster: %s\n' "$*" >&2
+    say "${FAILURE_PREFIX:-cluster}: $*" >&2
     exit 1
 }
 
@@ -263,6 +268,22 @@ wait_ready() {
         say "  node $number is ready: $(node_url "$number")"
     done
 }
+
+# A new cluster begins with the formats of 0.1, and takes those of its program when all founders have met. Until then it
+# refuses what needs them. Waits until these nodes have seen that.
+wait_version() {
+    local number status end=$((SECONDS + 60))
+    for number in "$@"; do
+        until status=$(node_get "$number" /cluster 2>/dev/null) && [[ $status == *'"cluster_id"'* &&
+            $(json_text version "$status") == "$(json_text cluster_version "$status")" ]]; do
+            ((SECONDS < end)) || fail "node $number has not taken its program's version; its log is $(node_directory "$number")/log"
+            pause 0.1
+        done
+    done
+}
+
+# json_text NAME JSON: the first text of that name; nothing if there is none.
+json_text() { if [[ $2 =~ \"$1\":\"([^\"]*) ]]; then echo "${BASH_REMATCH[1]}"; fi; }
 
 # Gives a running cluster the model that comes with the program, once.
 push_model() {

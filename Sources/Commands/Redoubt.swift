@@ -12,6 +12,7 @@ package struct Redoubt: AsyncParsableCommand {
             """,
         version: "0.1.0",
         subcommands: [
+            DemoCommand.self, SetupCommand.self,
             NodeCommand.self, TokenCommand.self, ClusterCommand.self, VerifyCommand.self, ReplayCommand.self,
             LabelCommand.self, RulesCommand.self, ListsCommand.self, BudgetCommand.self, ModelCommand.self,
             ApprovalsCommand.self,
