@@ -171,7 +171,7 @@ let package = Package(
             "Commands",
             [
                 "API", "HTTPSClient", "Node", "Kafka", "LedgerStore", "Ledger", "Training", "Generator", "Detection",
-                "Backup", "Tables", "Raft", "Postgres", "Security", "Basics", logging,
+                "Backup", "Tables", "Coordinator", "Raft", "Postgres", "Security", "Basics", logging,
                 "CScripts",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
                 .product(name: "NIOCore", package: "swift-nio"),

@@ -272,6 +272,83 @@ paths:
         "422": { $ref: "#/components/responses/Problem" }
         "429": { $ref: "#/components/responses/RetryLater" }
         "503": { $ref: "#/components/responses/RetryLater" }
+  /import:
+    post:
+      tags: [transactions]
+      operationId: importPast
+      summary: Takes payments and labels of the past, which raise no alerts. Role operator.
+      description: >-
+        One JSON object on each line, in the order in which things happened: a transaction with transaction_id and
+        occurred_at, or a label with transaction_id and labelled_at. At most 4,096 lines and 8 MiB. All lines are
+        taken or none, and a repetition changes nothing. Send the next request after the answer, to keep the order.
+        A 409 until an upgrade from 0.1 is finished.
+      requestBody:
+        required: true
+        content:
+          application/x-ndjson:
+            schema: { type: string }
+      responses:
+        "200":
+          description: Committed.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [payments, duplicates, labels, unchanged_labels, unknown_labels, log_index]
+                properties:
+                  payments: { type: integer, description: New ones. }
+                  duplicates: { type: integer, description: Payments that the cluster had already. }
+                  labels: { type: integer, description: Labels that took effect. }
+                  unchanged_labels:
+                    type: integer
+                    description: Labels whose payment has this verdict already, or a label that is not older.
+                  unknown_labels: { type: integer, description: Labels of payments that the cluster does not have. }
+                  log_index: { type: integer }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Problem" }
+        "413": { $ref: "#/components/responses/Problem" }
+        "415": { $ref: "#/components/responses/Problem" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
+        "504": { $ref: "#/components/responses/OutcomeUnknown" }
+  /export:
+    get:
+      tags: [transactions]
+      operationId: exportPayments
+      summary: Returns payments with decisions, scores and labels, oldest occurrence first. Role analyst.
+      description: >-
+        A page has the matches among the next `limit` payments, so it may be empty and have a successor. Any node
+        continues at a cursor. All conditions must hold.
+      parameters:
+        - { name: from, in: query, schema: { type: string, format: date-time }, description: Inclusive. }
+        - { name: to, in: query, schema: { type: string, format: date-time }, description: Exclusive. }
+        - { name: decision, in: query, schema: { $ref: "#/components/schemas/Decision" } }
+        - { name: label, in: query, schema: { enum: [fraud, legitimate, unlabelled] } }
+        - { name: user_id, in: query, schema: { type: string, minLength: 1, maxLength: 128 } }
+        - { name: merchant, in: query, schema: { type: string, minLength: 1, maxLength: 256 } }
+        - { name: merchant_id, in: query, schema: { type: string, minLength: 1, maxLength: 128 } }
+        - { name: format, in: query, schema: { enum: [ndjson, csv], default: ndjson } }
+        - { name: limit, in: query, schema: { type: integer, minimum: 1, maximum: 5000, default: 5000 } }
+        - { name: cursor, in: query, schema: { type: string }, description: Redoubt-Next-Cursor of the page before. }
+      responses:
+        "200":
+          description: A line for each payment. The first page of CSV begins with the names of the columns.
+          headers:
+            Redoubt-Next-Cursor: { schema: { type: string }, description: Absent on the last page. }
+            Redoubt-Payments: { schema: { type: integer }, description: The number of payments on the page. }
+          content:
+            application/x-ndjson:
+              schema: { type: string }
+            text/csv:
+              schema: { type: string }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
   /users/{id}/profile:
     get:
       tags: [labels]

@@ -17,6 +17,7 @@ package struct Redoubt: AsyncParsableCommand {
             LabelCommand.self, RulesCommand.self, ListsCommand.self, BudgetCommand.self, ModelCommand.self,
             ApprovalsCommand.self,
             SimulateCommand.self, TrainCommand.self, EvaluateCommand.self, LearnCommand.self, BenchCommand.self,
+            ImportCommand.self, ExportCommand.self,
             KeysCommand.self, RetentionCommand.self, UsersCommand.self,
             KafkaCommand.self, BackupCommand.self, RestoreCommand.self, RecoverCommand.self, ConsoleCommand.self,
             AuditCommand.self,

@@ -138,7 +138,8 @@ package final class LeaderForwarder: Sendable {
     /// Answers requests whose deadline has passed, and sends batches again whose answer is late.
     package func tick(now: ContinuousClock.Instant = .now) {
         let (expired, hasLeader) = queues.withLock { queues in
-            queues.requeue { now - $0.sentAt > limits.replyTimeout }
+            // A batch of an import may wait for PostgreSQL, and its copy would report every payment as a duplicate.
+            queues.requeue { now - $0.sentAt > limits.replyTimeout * ($0.lane == .past ? 5 : 1) }
             return (queues.expire(before: now), queues.leader != nil)
         }
         for request in expired { request.giveUp(hasLeader: hasLeader) }
@@ -201,6 +202,8 @@ private struct ForwarderQueues: Sendable {
         case stream
         /// Records of the audit log.
         case audit
+        /// Batches of imports.
+        case past
         /// Changes of the outbox.
         case outbox
         /// Labels, reviews of alerts, and changes of rules, lists, models and stored data.
@@ -216,6 +219,7 @@ private struct ForwarderQueues: Sendable {
                         groups.contains { $0.mayBeKnown || $0.key != nil } ? .repeatable : .new
                     }
                 case .audit: .audit
+                case .past: .past
                 case .stream: .stream
                 case .labels, .reviews, .change, .lifecycle: .detection
                 // A revocation must not wait for the look-ups of labels.

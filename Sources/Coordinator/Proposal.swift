@@ -9,6 +9,8 @@ package enum Proposal: Sendable {
     case labels([ProposedLabel])
     /// At least one.
     case reviews([ProposedReview])
+    /// A batch of an import. From version 0.2 on.
+    case past(ProposedPast)
     case change(author: String, RegistryChange, if: Precondition? = nil)
     /// A revocation, or a step of four eyes.
     case access(author: String, AccessChange)
@@ -34,6 +36,7 @@ package enum ProposalOutcome: Sendable, Equatable {
     case labels([LabelOutcome])
     /// One for each review.
     case reviews([ReviewOutcome])
+    case past(PastOutcome)
     case change(RegistryOutcome)
     /// Also the answer to a change that has to wait for a second person.
     case access(AccessOutcome)
@@ -76,6 +79,7 @@ extension Proposal {
         // The leader adds the payments' bodies.
         case .labels(let labels): labels.count * 320
         case .reviews(let reviews): reviews.reduce(0) { $0 + 1_280 + ($1.note?.count ?? 0) }
+        case .past(let past): past.records.reduce(64 + past.labels.count * 320) { $0 + $1.body.count + 72 }
         case .audit(let batch): batch.byteCount
         case .change(_, let change, _): change.byteCount
         case .access(_, let change): change.byteCount
@@ -91,6 +95,7 @@ extension Proposal {
         switch self {
         case .groups(let groups): groups.reduce(0) { $0 + $1.records.count + ($1.stream?.deadLetters.count ?? 0) }
         case .labels(let labels): labels.count
+        case .past(let past): past.records.count + past.labels.count
         case .audit: 0
         case .reviews(let reviews): reviews.count
         case .change, .outbox, .access, .lifecycle, .stream, .upgrade, .verification: 0
@@ -150,7 +155,7 @@ extension ProposalOutcome {
             guard outcomes.count >= labels.count else { return nil }
             self = .labels(Array(outcomes.dropFirst(labels.count)))
             return .labels(Array(outcomes.prefix(labels.count)))
-        case (.audit, .nothing): return self
+        case (.audit, .nothing), (.past, .past): return self
         case (.reviews(let reviews), .reviews(let outcomes)): return reviews.count == outcomes.count ? self : nil
         case (.outbox(_, let changes, _), .outbox(let outcomes)): return changes.count == outcomes.count ? self : nil
         case (.access, .access), (.change, .access): return self
@@ -177,6 +182,7 @@ package enum CoordinatorMessage: Sendable {
         /// Version 0.1 does not know these.
         case forwardConditionalChange, forwardConditionalOutbox
         case forwardAudit, forwardAccess, committedAccess, forwardLifecycle, committedLifecycle
+        case forwardPast, committedPast
     }
 
     package func encode() -> [UInt8] {
@@ -222,6 +228,7 @@ extension Proposal {
         switch self {
         case .groups: .forwardGroups
         case .labels: .forwardLabels
+        case .past: .forwardPast
         case .audit: .forwardAudit
         case .reviews: .forwardReviews
         case .access: .forwardAccess
@@ -238,6 +245,7 @@ extension Proposal {
         switch self {
         case .groups(let groups): writer.writeArray(groups)
         case .labels(let labels): writer.writeArray(labels)
+        case .past(let past): past.encode(into: &writer)
         case .audit(let batch): batch.encode(into: &writer)
         case .reviews(let reviews): writer.writeArray(reviews)
         case .change(let author, let change, let precondition):
@@ -270,6 +278,7 @@ extension Proposal {
         switch kind {
         case .forwardGroups: self = .groups(try reader.readArray())
         case .forwardLabels: self = .labels(try reader.readArray())
+        case .forwardPast: self = .past(try ProposedPast(from: &reader))
         case .forwardAudit: self = .audit(try AuditBatch(from: &reader))
         case .forwardReviews: self = .reviews(try reader.readArray())
         case .forwardChange: self = .change(author: try author(), try RegistryChange(from: &reader))
@@ -295,6 +304,7 @@ extension ProposalOutcome {
         switch self {
         case .groups: .committedGroups
         case .labels: .committedLabels
+        case .past: .committedPast
         case .reviews: .committedReviews
         case .outbox: .committedOutbox
         case .change: .committedChange
@@ -309,6 +319,7 @@ extension ProposalOutcome {
         switch self {
         case .groups(let outcomes): writer.writeArray(outcomes)
         case .labels(let outcomes): writer.writeArray(outcomes)
+        case .past(let outcome): outcome.encode(into: &writer)
         case .reviews(let outcomes): writer.writeArray(outcomes)
         case .outbox(let outcomes): writer.writeArray(outcomes)
         case .change(let outcome): outcome.encode(into: &writer)
@@ -323,6 +334,7 @@ extension ProposalOutcome {
         switch kind {
         case .committedGroups: self = .groups(try reader.readArray())
         case .committedLabels: self = .labels(try reader.readArray())
+        case .committedPast: self = .past(try PastOutcome(from: &reader))
         case .committedReviews: self = .reviews(try reader.readArray())
         case .committedOutbox: self = .outbox(try reader.readArray())
         case .committedAccess: self = .access(try AccessOutcome(from: &reader))

@@ -207,6 +207,7 @@ extension Command {
         switch self {
         case .transactions(_, let groups, _): groups.reduce(0) { $0 + $1.records.count + $1.deadLetters.count }
         case .labels(_, let labels): labels.count
+        case .past(_, let past): past.records.count + past.labels.count
         case .audit: 1
         case .reviews(_, let reviews): reviews.count
         case .lifecycle(_, _, let change): change.rowCount

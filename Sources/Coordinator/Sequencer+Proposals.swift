@@ -64,6 +64,9 @@ extension Sequencer {
         switch next.proposal {
         case .groups: try takeGroups(term: term)
         case .labels: try takeLabels(term: term)
+        case .past(let past):
+            waiting.removeFirst()
+            try take(next, past, term: term)
         case .reviews(let reviews):
             waiting.removeFirst()
             try take(next, reviews, term: term)
@@ -111,7 +114,7 @@ extension Sequencer {
 
     /// Proposes the changes. If there are none, the proposal repeats an earlier one, which may not be committed yet;
     /// the answer then waits for its commit.
-    private func conclude<Outcome>(
+    func conclude<Outcome>(
         _ taken: Taken<Outcome>, _ replies: [(reply: Reply, outcome: ProposalOutcome)], term: Term
     ) {
         if let command = taken.command, let undo = taken.undo {
@@ -146,7 +149,7 @@ extension Sequencer {
     }
 
     /// Queries PostgreSQL for what memory does not cover, and queues the proposal again with the result.
-    private func lookUp(
+    func lookUp(
         _ proposal: QueuedProposal, _ ask: @escaping @Sendable (inout QueuedProposal) async throws -> Void
     ) {
         Task { [self] in
@@ -242,7 +245,7 @@ extension Sequencer {
     // MARK: - Labels and reviews
 
     /// How long a lookup waits until the leader's PostgreSQL has the payment of a label or review.
-    private static let lookUpPatience = Duration.seconds(1)
+    static let lookUpPatience = Duration.seconds(1)
 
     private func lookUpPayments(_ proposal: QueuedProposal, _ ids: [TransactionID]) {
         if proposal.payments != nil { hasVoidLookUp.store(true, ordering: .relaxed) }
@@ -255,7 +258,7 @@ extension Sequencer {
     }
 
     /// Nil before the lookup, and if payments were deleted since: an entry must not bring an erased one back.
-    private func payments(of proposal: QueuedProposal) -> KnownPayments? {
+    func payments(of proposal: QueuedProposal) -> KnownPayments? {
         proposal.deletions == state.lifecycle.deletions ? proposal.payments : nil
     }
 

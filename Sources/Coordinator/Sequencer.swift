@@ -49,6 +49,8 @@ package final class Sequencer: @unchecked Sendable {
         var payments: KnownPayments?
         /// The committed `DataLifecycle.deletions` when that lookup began.
         var deletions: UInt64 = 0
+        /// When the lookup for an import began.
+        var pastMark: PastMark?
         /// The key that its sealed values were last put under.
         var sealingKey: KeyID?
         var reply: Reply
@@ -145,6 +147,8 @@ package final class Sequencer: @unchecked Sendable {
     /// The entry that was proposed last.
     var lastEntry = (at: ContinuousClock.now, records: 0)
     var sequence: UInt64 = 0
+    /// The `sequence` of the last entry of an import.
+    var lastPastSequence: UInt64 = 0
     var epoch: UInt64 = 1
     var unapplied = UnappliedRecords()
     var schedule: CheckpointSchedule

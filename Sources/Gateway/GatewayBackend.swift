@@ -110,6 +110,9 @@ public enum ClusterReceipt: Sendable, Equatable {
 public protocol LedgerBackend: Sendable {
     func transaction(_ id: TransactionID, consistency: ReadConsistency) async throws(BackendError) -> TransactionView?
     func transactions(_ query: TransactionQuery) async throws(BackendError) -> Page<TransactionView, TransactionCursor>
+    func importPast(_ payments: [SubmittedTransaction], labels: [PastLabel<ProposedLabel>])
+        async throws(BackendError) -> ImportReceipt
+    func export(_ query: ExportQuery) async throws(BackendError) -> Page<TransactionView, TransactionCursor>
 
     /// Commits a verification entry, at which every node computes its digest. Returns its index.
     func startVerification() async throws(BackendError) -> LogIndex

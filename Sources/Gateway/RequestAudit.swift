@@ -138,7 +138,8 @@ struct RequestAudit: Sendable {
 
     private func kind(of request: Request) -> AuditRecord.Kind? {
         let kind = request.route?.auditKind
-        return kind == .read && !recorder.recordsReads ? nil : kind
+        // An export is recorded even where other reads are not.
+        return kind == .read && !recorder.recordsReads && request.route?.path != "/export" ? nil : kind
     }
 
     /// A request has no principal if it lacks a role, or if its route takes no token.

@@ -93,6 +93,15 @@ final class Route: Sendable {
         Route(.GET, "/transactions/{id}", .viewer, query: ["consistency"]) { try await $0.transaction($1) },
         Route(.POST, "/transactions/{id}/label", .analyst, body: .json(4096)) { try await $0.postLabel($1) },
         Route(.POST, "/labels", .analyst, body: .lines) { try await $0.postLabels($1) },
+        Route(.POST, "/import", .operator, body: .lines) { try await $0.postImport($1) },
+        Route(
+            .GET, "/export", .analyst,
+            query: [
+                "from", "to", "decision", "label", "user_id", "merchant", "merchant_id", "format", "limit", "cursor",
+            ]
+        ) {
+            try await $0.exportPayments($1)
+        },
         Route(.GET, "/users/{id}/profile", .analyst, query: ["consistency"]) { try await $0.userProfile($1) },
         Route(.GET, "/merchants/{id}/profile", .viewer, query: ["consistency"]) { try await $0.merchantProfile($1) },
         Route(.GET, "/links", .analyst, query: ["user_id", "device_id", "ip", "consistency"]) {
@@ -301,6 +310,7 @@ final class Route: Sendable {
                 + "transaction_id; it then has its effect once"
         case "/labels", "/transactions/{id}/label":
             "labels may or may not have been taken. Repeat the request; a label that was taken has its effect once"
+        case "/import": "the batch may or may not have been taken. Repeat it; it then has its effect once"
         case "/alerts/next":
             "an alert may or may not be assigned to you. Repeat the request with the same Idempotency-Key, or look at GET "
                 + "/alerts?state=assigned first"

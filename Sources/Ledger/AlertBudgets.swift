@@ -20,9 +20,14 @@ public struct AlertBudgets: Sendable, Equatable {
     }
 
     /// For the payments of one entry; nil without a limit.
-    func selections(within limit: AlertLimit?, at time: Int64) -> (active: AlertSelection?, shadow: AlertSelection?) {
+    func selections(
+        within limit: AlertLimit?, at time: Int64, ownTimes: [Int64]
+    ) -> (active: AlertSelection?, shadow: AlertSelection?) {
         guard let limit else { return (nil, nil) }
-        return (AlertSelection(active, within: limit, at: time), AlertSelection(shadow, within: limit, at: time))
+        return (
+            AlertSelection(active, within: limit, at: time, ownTimes: ownTimes),
+            AlertSelection(shadow, within: limit, at: time, ownTimes: ownTimes)
+        )
     }
 
     mutating func take(_ active: AlertSelection?, _ shadow: AlertSelection?) {

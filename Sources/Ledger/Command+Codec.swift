@@ -24,6 +24,7 @@ extension Command {
         case audit = 12
         case access = 13
         case lifecycle = 14
+        case past = 15
     }
 
     /// The payload of a log entry.
@@ -56,6 +57,13 @@ extension Command {
         case .labels(_, let labels):
             begin(.labels)
             writer.writeArray(labels)
+        case .past(_, let past):
+            begin(.past)
+            writer.writeOptional(past.models.active?.rawValue)
+            writer.writeOptional(past.models.shadow?.rawValue)
+            writer.write(UInt32(past.records.count))
+            for record in past.records { record.encode(into: &writer, .whole) }
+            writer.writeArray(past.labels)
         case .change(_, let author, let change):
             begin(.change)
             writer.writeString(author)
@@ -129,6 +137,15 @@ extension Command {
             self = .transactions(timeMicroseconds: time, groups: try Self.readGroups(&reader, form), models: models)
         case .verify: self = .verify(timeMicroseconds: time, id: try reader.read())
         case .labels: self = .labels(timeMicroseconds: time, try reader.readArray())
+        case .past:
+            let active = try reader.readOptional(ModelID.self)
+            let models = JudgingModels(active: active, shadow: try reader.readOptional())
+            var records: [LedgerRecord] = []
+            for _ in 0..<(try reader.readCount(elementsOfAtLeast: LedgerRecord.minimumByteCount)) {
+                records.append(try LedgerRecord(from: &reader, .whole))
+            }
+            let labels = try PastLabel<LedgerLabel>.read(&reader, among: records.count)
+            self = .past(timeMicroseconds: time, LedgerPast(records: records, labels: labels, models: models))
         case .change:
             let author = try reader.readString(where: Self.isValid(author:))
             self = .change(timeMicroseconds: time, author: author, try RegistryChange(from: &reader))
@@ -173,6 +190,7 @@ extension Command {
             }
         case .labels(_, let labels):
             labels.reduce(64) { $0 + LedgerLabel.minimumByteCount + 96 + $1.body.count }
+        case .past(_, let past): 64 + 320 * (past.records.count + past.labels.count)
         case .audit(_, let block): block.links.count + 64
         case .change(_, _, let change): change.byteCount + 512
         case .access(_, _, let change): change.byteCount
@@ -189,6 +207,8 @@ extension Command {
 private struct RecordForm {
     let isObserved: Bool
     let isScored: Bool
+
+    static let whole = RecordForm(isObserved: true, isScored: true)
 
     var namesModels: Bool { isObserved || isScored }
 }

@@ -86,6 +86,8 @@ public enum Command: Sendable, Equatable {
     case verify(timeMicroseconds: Int64, id: UInt64)
     /// What became known of payments.
     case labels(timeMicroseconds: Int64, [LedgerLabel])
+    /// Imported payments and labels. From version 0.2 on.
+    case past(timeMicroseconds: Int64, LedgerPast)
     /// A change of rules, lists or models. `author` is a token's subject, at most 255 bytes.
     case change(timeMicroseconds: Int64, author: String, RegistryChange)
     /// What became of alerts.
@@ -112,7 +114,7 @@ public enum Command: Sendable, Equatable {
         switch self {
         case .transactions(let time, _, _), .verify(let time, _), .labels(let time, _), .change(let time, _, _),
             .reviews(let time, _), .outbox(let time, _, _), .access(let time, _, _), .stream(let time, _, _),
-            .audit(let time, _), .lifecycle(let time, _, _), .upgrade(let time, _, _):
+            .audit(let time, _), .lifecycle(let time, _, _), .upgrade(let time, _, _), .past(let time, _):
             time
         }
     }

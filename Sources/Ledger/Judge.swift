@@ -77,11 +77,12 @@ public final class Judge {
     /// - Parameters:
     ///   - budgets: choose the payments for review if there is a limit.
     ///   - time: of the payments' entry.
+    ///   - ownTimes: replace it for the payments of an imported past, one for each.
     public func judgeStaged(
-        _ budgets: inout AlertBudgets, within limit: AlertLimit?, at time: Int64
+        _ budgets: inout AlertBudgets, within limit: AlertLimit?, at time: Int64, ownTimes: [Int64] = []
     ) -> [(assessment: Assessment, decision: ScoredDecision, scores: RecordScores)] {
         if limit != nil { budgets.adopt(models) }
-        var (active, inShadow) = budgets.selections(within: limit, at: time)
+        var (active, inShadow) = budgets.selections(within: limit, at: time, ownTimes: ownTimes)
         defer { budgets.take(active, inShadow) }
         var beside: [RecordScores.ShadowScore] = []
         shadow?.assessStaged(&inShadow) { assessment in

@@ -63,6 +63,8 @@ public struct KnownPayment: Sendable, Equatable {
 /// A database's answer about such payments.
 public struct KnownPayments: Sendable, Equatable {
     public var payments: [TransactionID: KnownPayment]
+    /// The time of the newest label of those that have one.
+    public var labelledAtMicroseconds: [TransactionID: Int64] = [:]
     /// The database had applied the log through here when it answered.
     public var through: LogIndex
 

@@ -168,6 +168,7 @@ public struct LedgerState: Sendable {
         switch command {
         case .transactions(_, let groups, let models): try fold(groups, models, time, at: index, sealer: sealer)
         case .labels(_, let labels): try fold(labels, time, at: index, sealer: sealer)
+        case .past(_, let past): try fold(past, time, at: index, sealer: sealer)
         case .reviews(_, let reviews): try fold(reviews, time, at: index, sealer: sealer)
         case .change(_, let author, let change):
             guard case .changed = registry.apply(change, author: author, timeMicroseconds: time) else {

@@ -29,7 +29,7 @@ extension ApplyBatch {
                         writer.add(
                             record.id, at: entry.index, position, keys, record.decision,
                             occurredAtMicroseconds: record.occurredAtMicroseconds)
-                        if record.decision != .approve {
+                        if record.decision != .approve, entry.past == nil {
                             alerts.append(SearchableAlert(record, in: entry, alertPosition, keys, event))
                         }
                     }
@@ -48,7 +48,7 @@ extension ApplyBatch {
                 encoder.beginRow(fields: 7)
                 encoder.appendUUID(label.id.rawValue)
                 encoder.append(bits: entry.index.rawValue)
-                encoder.append(Int32(position))
+                encoder.append(PastPosition.ofLabel(position, after: entry.past?.labels[position].after ?? 0))
                 encoder.append(label.verdict.name)
                 encoder.append(label.previous?.name)
                 encoder.append(label.source)
@@ -106,6 +106,7 @@ extension ApplyBatch {
             try connection.execute("CREATE TEMPORARY TABLE alert_staging (LIKE alerts) ON COMMIT DROP")
         }
         try copy(.alerts, into: way == .staging ? "alert_staging" : nil, connection) { entry, encoder in
+            guard entry.past == nil else { return }
             var position: Int32 = 0
             for record in entry.groups.lazy.flatMap(\.records) where record.decision != .approve {
                 encoder.beginRow(fields: 11)

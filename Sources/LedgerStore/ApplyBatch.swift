@@ -21,11 +21,20 @@ struct ApplyBatch {
         /// Microseconds since 1970 UTC.
         var time: Int64 { command?.timeMicroseconds ?? 0 }
         var groups: [LedgerGroup] {
-            if case .transactions(_, let groups, _) = command { groups } else { [] }
+            switch command {
+            case .transactions(_, let groups, _): groups
+            case .past(_, let past): [LedgerGroup(key: nil, records: past.records)]
+            default: []
+            }
+        }
+        /// Its payments are no alerts, whatever their decisions.
+        var past: LedgerPast? {
+            if case .past(_, let past) = command { past } else { nil }
         }
         var labels: [LedgerLabel] {
             switch command {
             case .labels(_, let labels): labels
+            case .past(_, let past): past.labels.map(\.label)
             case .reviews(_, let reviews): reviews.compactMap(\.label)
             default: []
             }
@@ -101,6 +110,9 @@ struct ApplyBatch {
             deadLetters += groups.reduce(0) { $0 + $1.deadLetters.count }
             if groups.contains(where: { $0.source != nil }) { streamMoves += 1 }
         case .labels(_, let labels): self.labels += labels.count
+        case .past(_, let past):
+            transactions += past.records.count
+            labels += past.labels.count
         case .audit: auditBlocks += 1
         case .change, .upgrade, .access(_, _, .close(_, _, _, .some)): changes += 1
         case .access: break
@@ -194,11 +206,18 @@ extension ApplyBatch {
         let position: Int
         let time: Int64
         let models: JudgingModels
+        var isPast = false
     }
 
     private var placedGroups: [PlacedGroup] {
         var placed: [PlacedGroup] = []
         for entry in entries {
+            if let past = entry.past, !past.records.isEmpty {
+                placed.append(
+                    PlacedGroup(
+                        records: past.records, index: entry.index, position: 0, time: entry.time, models: past.models,
+                        isPast: true))
+            }
             guard case .transactions(let time, let groups, let models) = entry.command else { continue }
             var position = 0
             for group in groups where !group.records.isEmpty {
@@ -239,7 +258,9 @@ extension ApplyBatch {
                 encoder.appendUUID(record.id.rawValue)
                 encoder.append(bits: group.index.rawValue)
                 encoder.append(Int32(group.position + place))
-                encoder.appendTimestamp(group.time)
+                encoder.appendTimestamp(
+                    group.isPast ? LedgerPast.acceptance(of: record.occurredAtMicroseconds, at: group.time) : group.time
+                )
                 encoder.appendTimestamp(record.occurredAtMicroseconds)
                 encoder.append(bits: record.userKey)
                 encoder.append(record.decision)

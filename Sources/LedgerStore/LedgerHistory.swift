@@ -162,25 +162,28 @@ public final class LedgerHistory {
         return registry
     }
 
-    /// An entry brings rows of one kind, so the order of entries and of places within them is all.
+    /// An item with its rank within its entry: that of an import has both payments and labels.
+    private typealias Ranked = (item: LedgerHistoryItem, rank: Int)
+
     private func stretch(after: UInt64, through: UInt64) throws -> [LedgerHistoryItem] {
         let range: [PostgresParameter] = [.bits(after), .bits(through)]
-        var parts: [[LedgerHistoryItem]] = [try transactions(range), try labels(range), try changes(range)]
+        var parts: [[Ranked]] = [try transactions(range), try labels(range), try changes(range).map { ($0, 0) }]
         parts.removeAll(where: \.isEmpty)
-        guard parts.count > 1 else { return parts.first ?? [] }
+        guard parts.count > 1 else { return parts.first?.map(\.item) ?? [] }
         // Stable: within a part the order is right already.
         let all = parts.flatMap { $0 }.enumerated()
-        return all.sorted { ($0.element.logIndex, $0.offset) < ($1.element.logIndex, $1.offset) }.map(\.element)
+        let keyed = all.map { (key: ($0.element.item.logIndex, $0.element.rank, $0.offset), item: $0.element.item) }
+        return keyed.sorted { $0.key < $1.key }.map(\.item)
     }
 
-    private func transactions(_ range: [PostgresParameter]) throws(PostgresError) -> [LedgerHistoryItem] {
+    private func transactions(_ range: [PostgresParameter]) throws(PostgresError) -> [Ranked] {
         let result = try connection.query(
             """
             SELECT id, log_index, accepted_at, user_key, decision, score, body, model_id, rules_score, forest_score,
-                transformer_score, probability, shadow_model_id, shadow_probability, shadow_decision
+                transformer_score, probability, shadow_model_id, shadow_probability, shadow_decision, position
             FROM transactions WHERE log_index > $1 AND log_index <= $2 ORDER BY log_index, position
             """, range)
-        var items: [LedgerHistoryItem] = []
+        var (items, ranks): ([LedgerHistoryItem], [Int]) = ([], [])
         items.reserveCapacity(result.rowCount)
         for row in 0..<result.rowCount {
             items.append(
@@ -193,18 +196,19 @@ public final class LedgerHistory {
                         decision: try result.decision(row, 4),
                         score: try result.float4(row, 5), judging: try StoredScores(result, row, 7),
                         body: try result.bytea(row, 6))))
+            ranks.append(PastPosition.rank(ofPayment: try result.int4(row, 15)))
         }
-        return items
+        return zip(items, ranks).map { ($0, $1) }
     }
 
-    private func labels(_ range: [PostgresParameter]) throws(PostgresError) -> [LedgerHistoryItem] {
+    private func labels(_ range: [PostgresParameter]) throws(PostgresError) -> [Ranked] {
         let result = try connection.query(
             """
-            SELECT n.transaction_id, n.log_index, n.verdict, n.previous, n.labelled_at, t.user_key, t.body
+            SELECT n.transaction_id, n.log_index, n.verdict, n.previous, n.labelled_at, t.user_key, t.body, n.position
             FROM labels n, \(LedgerStore.transaction(withID: "n.transaction_id"))
             WHERE n.log_index > $1 AND n.log_index <= $2 ORDER BY n.log_index, n.position
             """, range)
-        var items: [LedgerHistoryItem] = []
+        var (items, ranks): ([LedgerHistoryItem], [Int]) = ([], [])
         items.reserveCapacity(result.rowCount)
         for row in 0..<result.rowCount {
             items.append(
@@ -216,8 +220,9 @@ public final class LedgerHistory {
                         previous: try result.optional(row, 3, result.verdict),
                         labelledAtMicroseconds: try result.timestamp(row, 4),
                         userKey: try result.bits(row, 5), body: try result.bytea(row, 6))))
+            ranks.append(PastPosition.rank(ofLabel: try result.int4(row, 7)))
         }
-        return items
+        return zip(items, ranks).map { ($0, $1) }
     }
 
     private func changes(_ range: [PostgresParameter]) throws -> [LedgerHistoryItem] {
@@ -314,7 +319,8 @@ public struct HistoryOpener {
     }
 
     public mutating func event(of transaction: HistoryTransaction) throws(LedgerError) -> PaymentEvent {
-        if countsArrival { bodies.arrival = transaction.acceptedAtMicroseconds }
+        // An imported payment is stored with its own time, and did not arrive before those that it follows.
+        if countsArrival { bodies.arrival = max(bodies.arrival ?? 0, transaction.acceptedAtMicroseconds) }
         return try bodies.event(transaction.id, transaction.userKey, transaction.body, group: 0)
     }
 

@@ -241,9 +241,10 @@ extension LedgerStore {
             let result = try connection.query(
                 """
                 SELECT applied_index, NULL::uuid, NULL::int8, NULL::bytea, NULL::decision, NULL::int8, NULL::int8,
-                    NULL::decision, NULL::verdict, NULL::text, NULL::text, NULL::int4, NULL::uuid FROM ledger
+                    NULL::decision, NULL::verdict, NULL::text, NULL::text, NULL::int4, NULL::uuid, NULL::timestamptz
+                    FROM ledger
                 UNION ALL SELECT NULL, t.id, t.user_key, t.body, t.decision, t.model_id, t.shadow_model_id,
-                    t.shadow_decision, n.verdict, a.state::text, a.assignee, a.revision, a.last_review
+                    t.shadow_decision, n.verdict, a.state::text, a.assignee, a.revision, a.last_review, n.labelled_at
                     FROM transactions t \(Self.newestLabel) LEFT JOIN alerts a ON a.id = t.id WHERE t.id = ANY($1)
                 """, [.uuidArray(ids.map(\.rawValue))])
             var known = KnownPayments()
@@ -261,6 +262,7 @@ extension LedgerStore {
                     userKey: try result.bits(row, 2), body: try result.bytea(row, 3), judged: judged,
                     verdict: try result.optional(row, 8, result.verdict),
                     alert: result.isNull(row, 9) ? nil : try AlertStanding(result, row, 9))
+                known.labelledAtMicroseconds[try result.id(row, 1)] = try result.optional(row, 13, result.timestamp)
             }
             return (known, known.through)
         }

@@ -9,7 +9,7 @@ public struct PaymentRow {
     /// As it is written.
     public let writtenTime: UnsafeRawBufferPointer
     public let microseconds: Int64
-    /// Not empty.
+    /// Not empty, unless the options allow that for the merchant.
     public let customer, merchant: UnsafeRawBufferPointer
     /// Not negative.
     public let amount: DecimalNumber
@@ -20,6 +20,8 @@ public struct PaymentRow {
     /// False if the table was not opened for labelled payments.
     public let isFraud: Bool
     public let labelledAtMicroseconds: Int64?
+    /// All cells, for columns that only the caller knows.
+    public let cells: TableRow
 }
 
 /// Reads payments from a table with our names of columns, or with those of a public data set.
@@ -30,6 +32,8 @@ public final class PaymentTable {
         public var currency = "EUR"
         /// The time of step 0 in data that only counts hours, days or seconds. Default: 2018-01-01.
         public var firstMicroseconds: Int64 = 1_514_764_800_000_000
+        /// False: the caller may find the merchant in another column.
+        public var needsMerchant = true
         /// Gets what a user should know about a table that can be read.
         public var notice: @Sendable (String) -> Void = { _ in }
 
@@ -62,7 +66,11 @@ public final class PaymentTable {
     }
 
     public var path: String { reader.path }
+    public var header: [String] { reader.header }
     public var consumedBytes: Int { reader.consumedBytes }
+
+    /// The time in a cell of the row that is being read.
+    public func time(_ row: TableRow, _ column: Int) throws(TableError) -> Int64 { try reader.time(row, column) }
 
     /// The merchants are numbers of terminals, not names.
     public var hasTerminals: Bool { columns.hasTerminals }
@@ -115,7 +123,9 @@ public final class PaymentTable {
         }
         let customer = row.trimmed(columns.customer)
         let merchant = row.trimmed(columns.merchant)
-        guard !customer.isEmpty, !merchant.isEmpty else { throw TableError("customer_id or terminal_id is empty") }
+        guard !customer.isEmpty, !merchant.isEmpty || !options.needsMerchant else {
+            throw TableError("customer_id or terminal_id is empty")
+        }
         let time = try time(row)
         let (amount, currency) = try amount(row)
         var isFraud = false
@@ -136,7 +146,7 @@ public final class PaymentTable {
             writtenTime: row.trimmed(columns.timeColumn), microseconds: time, customer: customer, merchant: merchant,
             amount: amount, currency: currency, country: optional(columns.country),
             location: optional(columns.location), device: optional(columns.device), channel: optional(columns.channel),
-            isFraud: isFraud, labelledAtMicroseconds: labelledAt)
+            isFraud: isFraud, labelledAtMicroseconds: labelledAt, cells: row)
     }
 
     /// Whether 12,50 without quotes has become two cells. The row is too long then, but its last cell may be empty.

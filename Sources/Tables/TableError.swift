@@ -13,5 +13,6 @@ public struct TableError: Error, Equatable, CustomStringConvertible {
 
     var isLocated: Bool { place != nil }
 
-    func located(_ place: String) -> TableError { isLocated ? self : TableError(reason, in: place) }
+    /// With this place, unless it has one.
+    public func located(_ place: String) -> TableError { isLocated ? self : TableError(reason, in: place) }
 }

@@ -129,7 +129,7 @@ final class Desk: Consensus, LedgerDatabase {
                     known.payments[label.id] = KnownPayment(
                         userKey: before.userKey, body: before.body, judged: before.judged, verdict: label.verdict)
                 }
-            case .verify, .access, .audit, .lifecycle, .change, .stream, .reviews, .outbox, .upgrade: break
+            case .verify, .access, .audit, .lifecycle, .change, .stream, .reviews, .outbox, .upgrade, .past: break
             }
         }
         return known

@@ -15,6 +15,8 @@ final class MemoryBackend: GatewayBackend, LedgerBackend {
     enum Call: Equatable {
         case change(DetectionChange)
         case label([ProposedLabel])
+        case importPast([SubmittedTransaction], [PastLabel<ProposedLabel>])
+        case export(ExportQuery)
         case review(TransactionID, ReviewRequest)
         case assignNextAlert(UInt128)
         case profile(String, ReadConsistency)
@@ -291,6 +293,17 @@ final class MemoryBackend: GatewayBackend, LedgerBackend {
             }
         }
         return (statuses, 88)
+    }
+
+    func importPast(
+        _ payments: [SubmittedTransaction], labels: [PastLabel<ProposedLabel>]
+    ) async throws(BackendError) -> ImportReceipt {
+        try note(.importPast(payments, labels))
+        return ImportReceipt()
+    }
+
+    func export(_ query: ExportQuery) async throws(BackendError) -> Page<TransactionView, TransactionCursor> {
+        Page(Array(try note(.export(query)).transactions.values), next: nil)
     }
 
     func userProfile(_ userID: String, consistency: ReadConsistency) async throws(BackendError) -> UserProfileAnswer? {

@@ -24,7 +24,7 @@ struct RoleTests {
     private static let analyst: Set = [
         "POST /transactions/{id}/label", "POST /labels", "GET /users/{id}/profile", "GET /links",
         "GET /alerts/stream", "POST /alerts/next", "POST /alerts/reviews", "POST /alerts/{id}/review",
-        "GET /lists/{name}", "GET /approvals", "GET /approvals/{id}",
+        "GET /lists/{name}", "GET /approvals", "GET /approvals/{id}", "GET /export",
     ]
     private static let supervisor: Set = [
         "GET /audit",
@@ -40,7 +40,7 @@ struct RoleTests {
         "GET /users/{id}/export", "POST /users/{id}/erasure", "GET /erasures/{number}",
     ]
     private static let `operator`: Set = [
-        "PUT /approvals/setting", "POST /approvals/{id}/emergency",
+        "PUT /approvals/setting", "POST /approvals/{id}/emergency", "POST /import",
         "GET /revocations", "POST /revocations", "DELETE /revocations/tokens/{id}",
         "DELETE /revocations/subjects/{name}",
         "GET /webhooks", "GET /webhooks/{name}", "PUT /webhooks/{name}", "DELETE /webhooks/{name}",

@@ -124,6 +124,10 @@ struct TestDatabase {
                     userKey: before.userKey, body: before.body, judged: before.judged,
                     verdict: review.label?.verdict ?? before.verdict, alert: review.standing)
             }
+        case .past(let time, let past):
+            let group = LedgerGroup(key: nil, records: past.records)
+            apply(.transactions(timeMicroseconds: time, groups: [group], models: past.models), at: index)
+            apply(.labels(timeMicroseconds: time, past.labels.map(\.label)), at: index)
         case .verify, .access, .audit, .lifecycle, .change, .stream, .outbox, .upgrade: break
         }
     }

@@ -46,10 +46,14 @@ export async function show(main, { id, signal }) {
   )
 }
 
-/** An approved payment has no alert. */
+/** An approved payment has no alert, and neither has an imported one. */
 async function load(id, signal) {
   const transaction = await get(path`/transactions/${id}`, {}, signal)
-  return transaction.decision === 'approve' ? { id, transaction } : await get(path`/alerts/${id}`, {}, signal)
+  if (transaction.decision === 'approve') return { id, transaction }
+  return await get(path`/alerts/${id}`, {}, signal).catch(problem => {
+    if (problem.status !== 404) throw problem
+    return { id, transaction }
+  })
 }
 
 /** `act` gets "confirm", "dismiss", "take" or "note". */

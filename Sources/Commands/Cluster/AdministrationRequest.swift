@@ -22,7 +22,7 @@ package struct AdministrationRequest: Sendable, Equatable {
     private static func delete(_ path: String) -> Self { Self(method: "DELETE", path: path) }
 
     /// Names and values, without those that are nil.
-    private static func query(_ items: [(name: String, value: String?)]) -> String {
+    static func query(_ items: [(name: String, value: String?)]) -> String {
         let given = items.compactMap { item in item.value.map { "\(item.name)=\(HTTPSRequest.escaped($0))" } }
         return given.isEmpty ? "" : "?" + given.joined(separator: "&")
     }

@@ -83,24 +83,28 @@ package final class ReplaySource: ReplayRows {
         note = "\(table.path): line \(row.line): \(row.currency) was read as \(row.currency.uppercased())"
     }
 
-    /// The payment as a line of JSON.
-    ///
-    /// Its id comes from the row alone, so the row is the same transaction however often, and in whatever batches, it is
+    private static func text(_ cell: UnsafeRawBufferPointer) -> String { String(decoding: cell, as: UTF8.self) }
+
+    /// The id comes from the row alone, so the row is the same transaction however often, and in whatever batches, it is
     /// sent.
+    static func id(of row: PaymentRow) -> String {
+        // Released versions made ids from such times as they are written.
+        let time = isStandard(row.writtenTime) ? text(row.writtenTime) : RFC3339.text(row.microseconds)
+        let parts = [
+            row.transaction, time, text(row.customer), text(row.merchant), row.amount.text, row.currency.uppercased(),
+        ]
+        return ClientTransactionID.text(
+            milliseconds: row.microseconds / 1_000, content: Array(parts.joined(separator: ",").utf8))
+    }
+
+    /// The payment as a line of JSON.
     private static func json(_ row: PaymentRow, _ table: PaymentTable) -> [UInt8] {
-        func text(_ cell: UnsafeRawBufferPointer) -> String { String(decoding: cell, as: UTF8.self) }
         let (customer, merchant, amount) = (text(row.customer), text(row.merchant), row.amount.text)
         let time = RFC3339.text(row.microseconds)
-        // Released versions made ids from such times as they are written.
-        let writtenTime = isStandard(row.writtenTime) ? text(row.writtenTime) : time
-        let content = [row.transaction, writtenTime, customer, merchant, amount, row.currency.uppercased()]
-            .joined(separator: ",")
         let town = row.location.isEmpty ? "unknown" : text(row.location)
         var json = JSONWriter(capacity: 384)
         json.object { json in
-            json.field(
-                "transaction_id",
-                ClientTransactionID.text(milliseconds: row.microseconds / 1_000, content: Array(content.utf8)))
+            json.field("transaction_id", id(of: row))
             json.field("user_id", customer)
             json.field("amount", amount)
             json.field("currency", row.currency)

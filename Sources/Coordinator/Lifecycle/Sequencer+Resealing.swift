@@ -28,6 +28,9 @@ extension Proposal {
     fileprivate func resealed(by resealer: Resealer) -> Proposal {
         switch self {
         case .groups(let groups): return .groups(groups.map(resealer.group))
+        case .past(var past):
+            past.records = resealer.group(ProposedGroup(records: past.records, mayBeKnown: true)).records
+            return .past(past)
         case .reviews(let reviews):
             return .reviews(
                 reviews.map { review in

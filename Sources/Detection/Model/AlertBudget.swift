@@ -80,21 +80,25 @@ public struct AlertBudget: Sendable, Equatable {
     }
 }
 
-/// A budget at work on the payments of one moment.
+/// A budget at work on the payments of one log entry.
 public struct AlertSelection: Sendable {
     public private(set) var budget: AlertBudget
     private let limit: AlertLimit
-    private let time: Int64
+    private let entryTime: Int64
+    private var ownTimes: ArraySlice<Int64>
 
-    public init(_ budget: AlertBudget, within limit: AlertLimit, at time: Int64) {
+    /// - Parameter ownTimes: one for each payment of an imported past. They replace `time`.
+    public init(_ budget: AlertBudget, within limit: AlertLimit, at time: Int64, ownTimes: [Int64] = []) {
         self.budget = budget
         self.limit = limit
-        self.time = time
+        entryTime = time
+        self.ownTimes = ownTimes[...]
     }
 
     /// - Parameter draw: a random number of the payment's own, 0..<1. One alert in 50 depends on it alone: only so the
     ///   cluster learns what its engine misses.
     package mutating func choose(_ rank: AlertRank, draw: Float = 1) -> (choice: AlertChoice, isSample: Bool) {
+        let time = ownTimes.popFirst() ?? entryTime
         let rate = budget.rate(limit, at: time)
         let isSample = draw < rate / 50
         let choice = AlertChoice(rank: rank, isChosen: isSample || budget.chooses(rank, rate: rate))
@@ -102,7 +106,7 @@ public struct AlertSelection: Sendable {
         return (choice, isSample)
     }
 
-    mutating func note(_ decision: Decision) { budget.note(decision, at: time) }
+    mutating func note(_ decision: Decision) { budget.note(decision, at: ownTimes.popFirst() ?? entryTime) }
 }
 
 /// A payment that competed for the budget.
@@ -185,6 +189,8 @@ public struct DailyVolume: Sendable, Equatable {
 
     mutating func add(at time: Int64, _ outcome: Outcome) {
         let hour = time / Self.hourMicroseconds
+        // A past that is imported late must not use up today's alerts.
+        guard hour > latest - Int64(Self.hours) else { return }
         if hour > latest {
             if latest == 0 { first = hour }
             for fresh in max(latest + 1, hour - Int64(Self.hours) + 1)...hour {

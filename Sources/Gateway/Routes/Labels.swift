@@ -100,7 +100,7 @@ extension DocumentFields {
     }
 
     /// Nil if a fault was added.
-    fileprivate mutating func label(of id: TransactionID?) -> ProposedLabel? {
+    mutating func label(of id: TransactionID?) -> ProposedLabel? {
         let verdict: Verdict? = string("label").flatMap { name in
             Verdict(name: name) ?? fault("label", "must be \"fraud\" or \"legitimate\"")
         }

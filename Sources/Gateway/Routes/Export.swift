@@ -1,0 +1,153 @@
+import API
+import Basics
+import Coordinator
+import Detection
+import HTTPTypes
+import Ledger
+import LedgerStore
+import Synchronization
+
+extension Responder {
+    /// The most pages in work at a time. They leave threads and connections to payments and to other reads.
+    private static let exportsAtOnce = 2
+
+    func exportPayments(_ request: Request) async throws -> Reply {
+        let query = try request.exportQuery()
+        let isCSV = try request.query.value("format", "must be \"ndjson\" or \"csv\"") { name in
+            ["ndjson": false, "csv": true][name]
+        }
+        let inWork = exportsInFlight.wrappingAdd(1, ordering: .relaxed).newValue
+        defer { exportsInFlight.wrappingSubtract(1, ordering: .relaxed) }
+        guard inWork <= Self.exportsAtOnce else {
+            throw Problem(.overloaded, "\(Self.exportsAtOnce) exports are in work on this node", retryAfterSeconds: 1)
+        }
+        return try await withTaskExecutorPreference(globalConcurrentExecutor) { () async throws -> Reply in
+            let page = try await ledger.export(query)
+            request.notes?.name(.user, Array(Set(page.records.lazy.map(\.transaction.userID))))
+            let given = ["from", "to", "decision", "label"].compactMap { name in
+                request.query[name].map { "\(name)=\($0)" }
+            }
+            request.notes?.describe((["payments=\(page.records.count)"] + given).joined(separator: " "))
+            var rows = ExportRows(isCSV: isCSV ?? false)
+            if rows.isCSV, query.after == nil { rows.writeHeader() }
+            rows.write(page.records)
+            var reply = Reply(
+                .ok, rows.bytes, contentType: rows.isCSV ? "text/csv; charset=utf-8" : "application/x-ndjson")
+            reply.fields[HTTPField.Name(ExportField.payments)!] = String(page.records.count)
+            reply.fields[HTTPField.Name(ExportField.nextCursor)!] = page.next?.description
+            return reply
+        }
+    }
+}
+
+extension Request {
+    fileprivate func exportQuery() throws(Problem) -> ExportQuery {
+        var export = ExportQuery()
+        (export.fromMicroseconds, export.toMicroseconds) = try query.times()
+        export.decision = try query.value("decision", "must be \"approve\", \"review\" or \"block\"") {
+            Decision(name: $0)
+        }
+        export.label = try query.value("label", "must be \"fraud\", \"legitimate\" or \"unlabelled\"") {
+            ExportQuery.Label(rawValue: $0)
+        }
+        export.userID = try query.text("user_id", atMost: Transaction.maximumUserIDLength)
+        export.merchant = try query.text("merchant", atMost: Transaction.maximumMerchantLength)
+        export.merchantID = try query.text("merchant_id", atMost: Transaction.maximumMerchantIDLength)
+        export.limit = try query.limit(upTo: 5_000, default: export.limit)
+        export.after = try query.value("cursor", QueryParameters.cursorFault) { try? TransactionCursor($0) }
+        return export
+    }
+}
+
+/// Writes payments as lines of CSV (RFC 4180) or JSON, with the columns of `ExportColumn`.
+private struct ExportRows {
+    private static let columns = ExportColumn.allCases.map { (column: $0, key: Array("\"\($0.rawValue)\":".utf8)) }
+    private static let quote = UInt8(ascii: "\"")
+    private static let comma = UInt8(ascii: ",")
+
+    let isCSV: Bool
+    private(set) var bytes: [UInt8] = []
+
+    init(isCSV: Bool) { self.isCSV = isCSV }
+
+    mutating func writeHeader() { bytes += (ExportColumn.allCases.map(\.rawValue).joined(separator: ",") + "\n").utf8 }
+
+    mutating func write(_ views: [TransactionView]) {
+        bytes.reserveCapacity(views.count * (isCSV ? 400 : 750))
+        for view in views {
+            if !isCSV { bytes.append(UInt8(ascii: "{")) }
+            for (column, key) in Self.columns {
+                if column != .transactionID { bytes.append(Self.comma) }
+                if !isCSV { bytes += key }
+                write(column, of: view)
+            }
+            if !isCSV { bytes.append(UInt8(ascii: "}")) }
+            bytes.append(UInt8(ascii: "\n"))
+        }
+    }
+
+    private mutating func write(_ column: ExportColumn, of view: TransactionView) {
+        switch column {
+        case .transactionID: write(view.id.description)
+        case .occurredAt: write(time: view.transaction.occurredAtMicroseconds)
+        case .userID: write(view.transaction.userID)
+        case .amount: write(view.transaction.amount.decimalText)
+        case .currency: write(view.transaction.amount.currency.code)
+        case .merchant: write(view.transaction.merchant)
+        case .merchantID: write(view.transaction.merchantID)
+        case .location: write(view.transaction.location)
+        case .deviceID: write(view.transaction.deviceID)
+        case .ip: write(view.transaction.ip)
+        case .channel: write(view.transaction.channel)
+        case .acceptedAt: write(time: view.acceptedAtMicroseconds)
+        case .decision: write(view.decision.decision.name)
+        case .score: write(score: view.decision.score)
+        case .reasons:
+            let reasons = view.decision.reasons
+            if isCSV { reasons.withUnsafeBufferPointer { write(text: $0) } } else { bytes += reasons }
+        case .model: write(view.scores.models.active?.description)
+        case .rulesScore: write(score: view.scores.scores.model?.rules)
+        case .forestScore: write(score: view.scores.scores.model?.forest)
+        case .transformerScore: write(score: view.scores.scores.model?.transformer)
+        case .probability: write(score: view.scores.scores.model?.probability)
+        case .label: write(view.label?.verdict.name)
+        case .labelSource: write(view.label?.source)
+        case .labelledAt: write(time: view.label?.labelledAtMicroseconds)
+        }
+    }
+
+    private mutating func writeNull() { if !isCSV { bytes += "null".utf8 } }
+
+    private mutating func write(score: Float?) {
+        guard let score else { return writeNull() }
+        bytes += score.description.utf8
+    }
+
+    private mutating func write(time: Int64?) {
+        guard let time else { return writeNull() }
+        if !isCSV { bytes.append(Self.quote) }
+        RFC3339.append(time, to: &bytes)
+        if !isCSV { bytes.append(Self.quote) }
+    }
+
+    private mutating func write(_ text: String?) {
+        guard var text else { return writeNull() }
+        text.withUTF8 { write(text: $0) }
+    }
+
+    /// Stored texts have no control characters.
+    private mutating func write(text: UnsafeBufferPointer<UInt8>) {
+        let (quote, backslash, space) = (Self.quote, UInt8(ascii: "\\"), UInt8(ascii: " "))
+        let isQuoted =
+            !isCSV || text.first == space || text.last == space || text.contains { $0 == quote || $0 == Self.comma }
+        if isQuoted { bytes.append(quote) }
+        var start = 0
+        for place in text.indices where text[place] == quote || (!isCSV && text[place] == backslash) {
+            bytes += text[start..<place]
+            bytes.append(isCSV ? quote : backslash)
+            start = place
+        }
+        bytes += text[start...]
+        if isQuoted { bytes.append(quote) }
+    }
+}

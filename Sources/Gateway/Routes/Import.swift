@@ -1,0 +1,88 @@
+import API
+import Basics
+import Coordinator
+import Ledger
+import NIOCore
+
+extension Responder {
+    func postImport(_ request: Request) async throws -> Reply {
+        let receipt = try await batch { [self] in
+            var lines = ImportLines(parser: parser)
+            try request.body.withUnsafeReadableBytes { body throws(Problem) in try lines.read(body) }
+            let receipt = try await ledger.importPast(lines.payments, labels: lines.labels)
+            let times = lines.payments.map(\.transaction.occurredAtMicroseconds)
+            var detail = "payments=\(receipt.payments) duplicates=\(receipt.duplicates) labels=\(receipt.labels)"
+            if let first = times.min(), let last = times.max() {
+                detail += " from=\(RFC3339.text(first)) to=\(RFC3339.text(last))"
+            }
+            request.notes?.describe(detail)
+            return receipt
+        }
+        return try .json(receipt)
+    }
+}
+
+/// The payments and labels in the body of an import.
+private struct ImportLines {
+    let parser: TransactionParser
+    private(set) var payments: [SubmittedTransaction] = []
+    private(set) var labels: [PastLabel<ProposedLabel>] = []
+    private let now = wallClockMicroseconds()
+
+    init(parser: TransactionParser) { self.parser = parser }
+
+    mutating func read(_ body: UnsafeRawBufferPointer) throws(Problem) {
+        var faults: [InputFault] = []
+        var (lines, hasSyntaxFault) = (0, false)
+        for (number, line) in NewlineDelimited(body) {
+            lines += 1
+            guard lines <= ProposedPast.maximumRows else {
+                throw Problem(.tooLarge, "the body has more than \(ProposedPast.maximumRows) payments and labels")
+            }
+            do throws(TransactionParserError) {
+                try add(line)
+            } catch {
+                if case .syntax = error { hasSyntaxFault = true }
+                faults += error.faults(inLine: number)
+            }
+        }
+        guard lines > 0 else { throw Problem(.malformedDocument, "the body holds no payment and no label") }
+        guard faults.isEmpty else {
+            let listed = Array(faults.prefix(TransactionBatchParser.maxReportedFaults))
+            throw Problem(TransactionBatchError.faults(listed, total: faults.count, hasSyntaxFault: hasSyntaxFault))
+        }
+    }
+
+    private mutating func add(_ line: UnsafeRawBufferPointer) throws(TransactionParserError) {
+        // A failed attempt to read a payment is slow, and the command writes this field first.
+        if line.starts(with: #"{"label":"#.utf8), try addLabel(line) { return }
+        let payment: SubmittedTransaction
+        do {
+            payment = try parser.parse(line, nowMicroseconds: now)
+        } catch {
+            guard case .fields = error, try addLabel(line) else { throw error }
+            return
+        }
+        guard payment.id != nil else { throw Self.required("transaction_id") }
+        guard payment.isOccurrenceGiven else { throw Self.required("occurred_at") }
+        payments.append(payment)
+    }
+
+    /// False if the line has no field `label`.
+    private mutating func addLabel(_ line: UnsafeRawBufferPointer) throws(TransactionParserError) -> Bool {
+        let document = try StrictDocument.read(line, maxBytes: parser.maxDocumentBytes)
+        guard document.members.contains(where: { $0.name == "label" }) else { return false }
+        var fields = DocumentFields(document)
+        let id = fields.transactionID()
+        let label = fields.label(of: id)
+        let faults = fields.allFaults
+        guard faults.isEmpty, let label else { throw .fields(faults) }
+        guard fields.optionalString("labelled_at") != nil else { throw Self.required("labelled_at") }
+        labels.append(PastLabel(label, after: payments.count))
+        return true
+    }
+
+    private static func required(_ field: String) -> TransactionParserError {
+        .fields([InvalidField(field: field, reason: "is required in an import")])
+    }
+}

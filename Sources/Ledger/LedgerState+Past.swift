@@ -1,0 +1,183 @@
+import Detection
+import Raft
+public import Security
+
+/// An imported past changes the state as if its payments and labels had arrived at their own times, with two exceptions.
+/// `activity` does not count it. Profiles get the entry's time as that of the arrival, because they forget what is later
+/// than an arrival, and the cluster may have newer payments.
+extension LedgerState {
+    /// Whether a database's answer has all that these labels need, although it may lack the newest entries: their payments
+    /// were not labelled lately, and none can have been deleted.
+    public func isComplete(_ stored: KnownPayments, for labels: [ProposedLabel]) -> Bool {
+        lifecycle.deletions == 0 && labels.allSatisfy { verdicts[$0.id] == nil } && isCovered(by: stored, labels)
+    }
+
+    /// The leader's part: drops what was taken before, and judges each payment by all payments and labels before it.
+    ///
+    /// A label counts only if it is later than the newest label of its payment, so a past that comes again changes nothing.
+    /// `known` and `stored` must cover what the memories have forgotten, and `stored` must be complete or have every past
+    /// that was taken before.
+    /// Errors are as in `take`.
+    public mutating func takePast(
+        _ past: ProposedPast, known: KnownDuplicates, stored: KnownPayments, nowMicroseconds: Int64, sealer: Sealer,
+        judge: Judge
+    ) throws(LedgerError) -> Taken<PastOutcome> {
+        let time = max(nowMicroseconds, timeMicroseconds)
+        judge.adopt(registry)
+        var draft = PastDraft(bodyReader(sealer, at: time, merchantNames: judge.merchantNames))
+        for step in PastStep.all(payments: past.records.count, labels: past.labels) {
+            switch step {
+            case .payment(let place):
+                let record = past.records[place]
+                try draft.add(record, known: ids[record.id] ?? known.ids[record.id])
+            case .label(let place):
+                let label = past.labels[place].label
+                try draft.add(label, stored, remembered: verdicts[label.id])
+            }
+        }
+        var entry = LedgerPast(records: [], labels: [], models: judge.models)
+        let undo = try propose { state, undo throws(LedgerError) in
+            guard draft.outcome.reused.isEmpty, !draft.records.isEmpty || !draft.labels.isEmpty else { return false }
+            entry = state.take(draft, stored, at: time, judge, &undo)
+            return true
+        }
+        var outcome = draft.outcome
+        (outcome.payments, outcome.labels) = (entry.records.count, entry.labels.count)
+        return Taken(.past(timeMicroseconds: time, entry), outcome, undo)
+    }
+
+    private mutating func take(
+        _ draft: PastDraft, _ stored: KnownPayments, at time: Int64, _ judge: Judge, _ undo: inout LedgerUndo
+    ) -> LedgerPast {
+        var tokens: [Token] = []
+        for step in PastStep.all(payments: draft.records.count, labels: draft.labels) {
+            switch step {
+            case .payment(let place):
+                let event = draft.events[place]
+                insert(draft.records[place].id, draft.records[place].fingerprint, .pending(undo.ordinal), &undo)
+                profiles.prefetch(draft.events, after: place)
+                let user = profiles[user: event.userKey]
+                let observation = profiles.observe(event, user: user, merchant: profiles[merchant: event.merchantKey])
+                judge.stage(event, observation, history: user?.sequence ?? TokenSequence())
+                undo.profiles.append(profiles.foldUndoably(event, observation.token))
+                tokens.append(observation.token)
+            case .label(let place):
+                let label = draft.labels[place].label
+                undo.profiles.append(profiles.foldUndoably(draft.labelEvents[place]))
+                undo.verdicts.append(
+                    verdicts.set(label.id, label.verdict, .pending(undo.ordinal), at: timeMicroseconds))
+            }
+        }
+        let times = draft.records.map { LedgerPast.acceptance(of: $0.occurredAtMicroseconds, at: time) }
+        let judged = judge.judgeStaged(&budgets, within: registry.alertLimit, at: time, ownTimes: times)
+        let records = draft.records.indices.map {
+            LedgerRecord(draft.records[$0], judged[$0].decision, token: tokens[$0], scores: judged[$0].scores)
+        }
+        var labels: [PastLabel<LedgerLabel>] = []
+        for (proposed, event) in zip(draft.labels, draft.labelEvents) {
+            let label = proposed.label
+            let own = draft.places[label.id].map { KnownPayment(records[$0], judge.models) }
+            guard let payment = own ?? stored.payments[label.id] else { preconditionFailure("it has a payment") }
+            let new = LedgerLabel(
+                id: label.id, userKey: payment.userKey, verdict: label.verdict, previous: event.previous,
+                source: label.source, labelledAtMicroseconds: label.labelledAtMicroseconds, judged: payment.judged,
+                body: payment.body)
+            labels.append(PastLabel(new, after: proposed.after))
+            reports.note(new)
+        }
+        reports.note(records, judge.models)
+        timeMicroseconds = time
+        return LedgerPast(records: records, labels: labels, models: judge.models)
+    }
+
+    mutating func fold(_ past: LedgerPast, _ time: Int64, at index: LogIndex, sealer: Sealer) throws(LedgerError) {
+        let events = try bodyReader(sealer, at: time).events(of: [LedgerGroup(key: nil, records: past.records)])
+        let labelEvents = try bodyReader(sealer, at: time).events(of: past.labels.map(\.label))
+        if let record = past.records.first(where: { ids[$0.id] != nil }) {
+            throw .repeatedID(index: index, id: record.id)
+        }
+        for step in PastStep.all(payments: past.records.count, labels: past.labels) {
+            switch step {
+            case .payment(let place):
+                let record = past.records[place]
+                _ = ids.set(record.id, record.fingerprint, .settled(index), at: timeMicroseconds)
+                transactionCount += 1
+                profiles.prefetch(events, after: place)
+                profiles.fold(events[place], record.token ?? profiles.observe(events[place]).token)
+            case .label(let place):
+                let label = past.labels[place].label
+                profiles.fold(labelEvents[place])
+                _ = verdicts.set(label.id, label.verdict, .settled(index), at: timeMicroseconds)
+                reports.note(label)
+            }
+        }
+        reports.note(past.records, past.models)
+        guard let limit = registry.alertLimit else { return }
+        budgets.adopt(past.models)
+        for record in past.records {
+            let own = LedgerPast.acceptance(of: record.occurredAtMicroseconds, at: time)
+            budgets.note(CollectionOfOne(record), by: past.models, at: own, within: limit)
+        }
+    }
+}
+
+/// What is new of a past, opened. Nothing can fail after it is made.
+private struct PastDraft {
+    private var bodies: BodyReader
+    private(set) var records: [ProposedRecord] = []
+    private(set) var events: [PaymentEvent] = []
+    private(set) var places: [TransactionID: Int] = [:]
+    private(set) var labels: [PastLabel<ProposedLabel>] = []
+    private(set) var labelEvents: [LabelEvent] = []
+    private(set) var outcome = PastOutcome()
+    /// The last of `labels` for each payment.
+    private var newest: [TransactionID: ProposedLabel] = [:]
+
+    init(_ bodies: BodyReader) { self.bodies = bodies }
+
+    /// - Parameter known: the fingerprint that the ledger has for the id.
+    mutating func add(_ record: ProposedRecord, known: UInt64?) throws(LedgerError) {
+        if let fingerprint = known ?? places[record.id].map({ records[$0].fingerprint }) {
+            if fingerprint != record.fingerprint { outcome.reused.append(record.id) }
+            return
+        }
+        events.append(try bodies.event(record.id, record.userKey, record.body, group: 0))
+        places[record.id] = records.count
+        records.append(record)
+    }
+
+    /// - Parameter remembered: the payment's verdict in the ledger's memory.
+    mutating func add(_ label: ProposedLabel, _ stored: KnownPayments, remembered: Verdict?) throws(LedgerError) {
+        let payment: PaymentEvent
+        var previous = newest[label.id]?.verdict
+        if let place = places[label.id] {
+            payment = events[place]
+        } else if let known = stored.payments[label.id] {
+            // Somebody has labelled the payment since the look-up, which is later than any past.
+            if let remembered, remembered != known.verdict { return }
+            payment = try bodies.event(label.id, known.userKey, known.body, group: 0)
+            previous = previous ?? known.verdict
+        } else {
+            outcome.unknownLabels += 1
+            return
+        }
+        let before = newest[label.id]?.labelledAtMicroseconds ?? stored.labelledAtMicroseconds[label.id] ?? .min
+        guard label.verdict != previous, label.labelledAtMicroseconds > before else { return }
+        newest[label.id] = label
+        labels.append(PastLabel(label, after: records.count))
+        labelEvents.append(
+            LabelEvent(
+                payment: payment, verdict: label.verdict, previous: previous,
+                labelledAtMicroseconds: label.labelledAtMicroseconds))
+    }
+}
+
+extension KnownPayment {
+    /// As a database will know it.
+    fileprivate init(_ record: LedgerRecord, _ models: JudgingModels) {
+        let judged = JudgedPayment(
+            model: models.active, isFlagged: record.decision != .approve, shadowModel: models.shadow,
+            isFlaggedByShadow: (record.scores.shadow?.decision ?? .approve) != .approve)
+        self.init(userKey: record.userKey, body: record.body, judged: judged, verdict: nil)
+    }
+}

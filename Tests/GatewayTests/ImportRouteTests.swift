@@ -1,0 +1,53 @@
+import Coordinator
+import Gateway
+import Ledger
+import Testing
+
+@Suite("The body of an import", .serialized)
+struct ImportRouteTests {
+    private static let id = #""transaction_id":"txn_01M81SQC8H8X8K5QQMCF2Z6QTR""#
+    private static let content = #""user_id":"ada","amount":1,"currency":"EUR","merchant":"m","location":"Berlin""#
+    private static let time = #""2024-01-01T00:00:00Z""#
+    private static let payment = #"{\#(id),\#(content),"occurred_at":\#(time)}"#
+
+    private func post(_ gateway: TestGateway, _ lines: [String]) async throws -> TestResponse {
+        try await gateway.request(
+            "POST", "/import", headers: ["Content-Type: application/x-ndjson"],
+            body: Array(lines.joined(separator: "\n").utf8))
+    }
+
+    @Test("Labels keep their places among the payments, whichever field comes first")
+    func order() async throws {
+        try await TestGateway.run { gateway in
+            let labels = [
+                #"{"label":"fraud",\#(Self.id),"labelled_at":\#(Self.time)}"#,
+                #"{\#(Self.id), "labelled_at":\#(Self.time), "label":"legitimate"}"#,
+            ]
+            let response = try await post(gateway, [labels[0], Self.payment, Self.payment, labels[1], Self.payment])
+            #expect(response.status == 200)
+            guard case .importPast(let payments, let taken) = gateway.backend.calls.first else {
+                Issue.record("nothing came")
+                return
+            }
+            #expect(payments.count == 3 && taken.map(\.after) == [0, 2])
+        }
+    }
+
+    @Test("A line without its id or its time refuses all lines, and so do too many")
+    func refusals() async throws {
+        try await TestGateway.run { gateway in
+            for (line, field) in [
+                (#"{\#(Self.id),\#(Self.content)}"#, "occurred_at"),
+                (#"{\#(Self.content),"occurred_at":\#(Self.time)}"#, "transaction_id"),
+                (#"{"label":"fraud",\#(Self.id)}"#, "labelled_at"),
+            ] {
+                let response = try await post(gateway, [Self.payment, line])
+                #expect(response.status == 422 && response.text.contains(#""field":"\#(field)""#), "\(response.text)")
+                #expect(response.text.contains(#""line":2"#))
+            }
+            let many = [String](repeating: Self.payment, count: ProposedPast.maximumRows + 1)
+            #expect(try await post(gateway, many).status == 413)
+            #expect(gateway.backend.calls.isEmpty)
+        }
+    }
+}
