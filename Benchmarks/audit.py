@@ -65,8 +65,8 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--payments", type=int, default=30_000, help="to post first")
     parser.add_argument("--page", type=int, help="read pages of so many payments instead of single ones")
-    parser.add_argument("--seconds", type=float, default=4, help="of a turn")
-    parser.add_argument("--rounds", type=int, default=4, help="in each half")
+    parser.add_argument("--seconds", type=float, default=1, help="of a turn")
+    parser.add_argument("--rounds", type=int, default=20, help="in each half")
     options = parser.parse_args()
 
     fill(options.payments)
@@ -88,9 +88,12 @@ def main() -> None:
     for place, unit in enumerate(("reads a second", "µs of processor time a read")):
         recorded, reference = ([values[place] for values in turns[is_recorded]] for is_recorded in (True, False))
         ratios = sorted(one / other for one, other in zip(recorded, reference, strict=True))
+        # The median's 95 % confidence interval, from the order of the ratios.
+        margin = max(0, int(len(ratios) / 2 - 0.98 * len(ratios) ** 0.5))
         print(
             f"{unit}: {statistics.median(recorded):.0f} recorded, {statistics.median(reference):.0f} not; "
-            f"ratio {statistics.median(ratios):.3f}, from {ratios[0]:.3f} to {ratios[-1]:.3f}"
+            f"ratio {statistics.median(ratios):.3f}, "
+            f"95 % between {ratios[margin]:.3f} and {ratios[-1 - margin]:.3f}"
         )
 
 

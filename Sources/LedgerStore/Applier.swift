@@ -340,10 +340,11 @@ final class Applier {
         let (position, connection) = (session.position, session.connection)
         let usual = try session.defaultReasons.prepare(for: batch, connection)
         try session.prepare(for: batch)
+        let readers = LongReaders(rowLimit: options.rowsDeletedBesideReaders) { [self] in
+            endLongReaders(reason: "an expired partition is being dropped")
+        }
         let (reached, changed) = try connection.transaction { () throws(PostgresError) in
-            let reached = try batch.write(at: position, way, defaultReasons: usual, &links, connection) {
-                endLongReaders(reason: "an expired partition is being dropped")
-            }
+            let reached = try batch.write(at: position, way, defaultReasons: usual, &links, connection, readers)
             return (reached, batch.isExpiry || reached.schema > position.schema ? try Partitions(connection) : nil)
         }
         if let changed { session.partitions = changed }
@@ -351,7 +352,9 @@ final class Applier {
         session.position = reached
         if let verifyID = batch.verifyID { digests.begin(at: reached.index, verifyID: verifyID) }
         if reached.schema > position.schema {
-            logger.notice("the database has a new schema", metadata: ["version": "\(reached.schema)"])
+            logger.notice(
+                "the database has a new schema",
+                metadata: ["version": "\(reached.schema)", "partitioned": "\(session.lacksPartitions == false)"])
         }
         if changed != nil, reached.schema >= LedgerSchema.linksVersion { background.begin() }
         let added = max(0, reached.transactions - position.transactions)

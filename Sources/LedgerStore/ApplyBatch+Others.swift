@@ -79,7 +79,7 @@ extension ApplyBatch {
     /// Deletes or reseals stored rows. Returns the number of deleted payments.
     func rewrite(
         _ change: LifecycleChange, _ links: inout LinkReader, _ connection: PostgresConnection,
-        endLongReaders: () -> Void
+        _ readers: LongReaders
     ) throws(PostgresError) -> Int {
         // The lock waits for a background step that copies payments. Each statement has an index to go by.
         try connection.execute(
@@ -90,7 +90,7 @@ extension ApplyBatch {
             """)
         switch change {
         case .expire(let expiry):
-            return try connection.expire(expiry, at: entries[0].time, endLongReaders: endLongReaders)
+            return try connection.expire(expiry, at: entries[0].time, readers)
         case .erase(_, let userKeys, _): return try connection.erase(userKeys, &links)
         case .reseal(let step): try connection.reseal(step, links.sealer)
         default: break

@@ -144,7 +144,7 @@ extension ApplyBatch {
 
     func write(
         at position: AppliedPosition, _ way: Way, defaultReasons: [UInt8]?, _ links: inout LinkReader,
-        _ connection: PostgresConnection, endLongReaders: () -> Void
+        _ connection: PostgresConnection, _ readers: LongReaders
     ) throws(PostgresError) -> AppliedPosition {
         let hasSearch = position.schema >= LedgerSchema.linksVersion
         if let time = entries.first(where: { $0.command != nil })?.time, Self.beginsHour(time, after: previousTime) {
@@ -167,7 +167,7 @@ extension ApplyBatch {
         if reviews > 0 { try writeReviews(andSearch: hasSearch, connection) }
         if streamMoves > 0 { try writeStreams(connection) }
         if let change = entries.last?.command?.rewrite {
-            inserted -= try rewrite(change, &links, connection, endLongReaders: endLongReaders)
+            inserted -= try rewrite(change, &links, connection, readers)
         }
         var reached = try advance(from: position, inserted: inserted, connection)
         if let clusterVersion {

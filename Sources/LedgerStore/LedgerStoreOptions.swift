@@ -26,6 +26,8 @@ public struct LedgerStoreOptions: Sendable {
     public var readQueueLimit = 1_024
     /// The server cancels a query or look-up that takes longer.
     public var readTimeoutMilliseconds = 10_000
+    /// For an expired partition with more rows, digests and snapshots under way are given up.
+    public var rowsDeletedBesideReaders = 100_000
     /// One database transaction takes no further entry once it has so many rows…
     public var transactionRowLimit = 20_000
     /// …or so many payload bytes.

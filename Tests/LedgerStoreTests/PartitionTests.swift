@@ -83,10 +83,50 @@ import Testing
         #expect(try await taker.digest(at: digest.index, deadline: soon) == digest)
     }
 
-    @Test mutating func `are dropped although a backup reads them, and the backup says why it ends`() async throws {
+    /// Appends the entry that drops the oldest partition.
+    private func expireOldest(_ store: LedgerStore) async throws {
+        let policy = try #require(RetentionPolicy(days: 1, fraudDays: 1, legitimateDays: 1))
+        let now = TestCommands.start + 9_000 * Self.hour
+        let query = ExpiryQuery(policy, heldUsers: [], at: now)
+        let ids = try #require(try await store.expiredPartition(query, after: nil))
+        let expiry = Expiry(policy: policy, heldUsers: [], scope: .partition(ids))
+        log.append(.lifecycle(timeMicroseconds: now, author: "", .expire(expiry)))
+        try await store.applyAll(log)
+    }
+
+    @Test(arguments: ["CREATE VIEW own AS TABLE transactions_2023_11", "BEGIN; LOCK transactions IN ACCESS SHARE MODE"])
+    mutating func `lose their rows one by one if somebody else keeps them`(script: String) async throws {
         log.finishUpgrade()
         log.append(payments.command(500))
         let store = try openStore(database, log)
+        defer { store.close() }
+        try await store.applyAll(log)
+        let admin = try connect(database)
+        try admin.execute(script)
+        try await expireOldest(store)
+        #expect(try months(database) == ["2023_11", "2023_12"])
+        #expect(try admin.query("TABLE transactions_2023_11").rowCount == 0)
+        #expect(try admin.query("TABLE transactions").rowCount == store.progress.transactions)
+    }
+
+    @Test mutating func `have a limit, however many months the ids name`() async throws {
+        log.finishUpgrade()
+        var month: UInt128 = 400
+        func nextID() -> TransactionID {
+            month += 1
+            return TransactionID(rawValue: (month * 2_629_746_000 + 1_000_000_000) << 80)
+        }
+        log.append(payments.command(1_000, id: nextID()))
+        let store = try openStore(database, log)
+        defer { store.close() }
+        try await store.applyAll(log)
+        #expect(try months(database).count <= 303 && store.progress.transactions == 1_000)
+    }
+
+    @Test mutating func `are dropped although a backup reads them, and the backup says why it ends`() async throws {
+        log.finishUpgrade()
+        log.append(payments.command(500))
+        let store = try openStore(database, log) { $0.rowsDeletedBesideReaders = 10 }
         defer { store.close() }
         try await store.applyAll(log)
         let (admin, index) = (try connect(database), log.last)
@@ -98,13 +138,7 @@ import Testing
         try await eventually(within: 60, "the backup") {
             try admin.query("SELECT FROM pg_locks WHERE relation = 'audit_log'::regclass AND NOT granted").rowCount > 0
         }
-        let policy = try #require(RetentionPolicy(days: 1, fraudDays: 1, legitimateDays: 1))
-        let now = TestCommands.start + 9_000 * Self.hour
-        let ids = try #require(
-            try await store.expiredPartition(ExpiryQuery(policy, heldUsers: [], at: now), after: nil))
-        let expiry = Expiry(policy: policy, heldUsers: [], scope: .partition(ids))
-        log.append(.lifecycle(timeMicroseconds: now, author: "", .expire(expiry)))
-        try await store.applyAll(log)
+        try await expireOldest(store)
         #expect(try months(database) == ["2023_12"])
         do {
             _ = try await backup

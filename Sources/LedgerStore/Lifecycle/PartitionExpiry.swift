@@ -72,13 +72,11 @@ extension PostgresConnection {
         return kept
     }
 
-    /// Deletes the expired payments among these ids, in the applier's transaction, and returns their number. A database
-    /// without such a partition deletes the same rows, but slowly.
-    ///
-    /// - Parameter endLongReaders: gives up the digests and snapshots under way, whose locks would keep the table.
-    func expire(
-        among ids: ClosedRange<UInt128>, _ wanted: ExpiryQuery, endLongReaders: () -> Void
-    ) throws(PostgresError) -> Int {
+    /// Deletes the expired payments among these ids, in the applier's transaction, and returns their number. If there is
+    /// no such partition, or it can't be dropped, the same rows are deleted one by one.
+    func expire(among ids: ClosedRange<UInt128>, _ wanted: ExpiryQuery, _ readers: LongReaders) throws(PostgresError)
+        -> Int
+    {
         let kept = try keptPayments(among: ids, wanted)
         let parameters = ids.parameters + [.uuidArray(kept)]
         func isExpired(_ id: String) -> String { "\(id) BETWEEN $1 AND $2 AND \(id) <> ALL($3)" }
@@ -88,23 +86,59 @@ extension PostgresConnection {
             FROM transactions WHERE id BETWEEN $1 AND $2 HAVING min(occurred_at) IS NOT NULL
             """, ids.parameters + [.timestamp(wanted.cutoff(for: nil))])
         try deleteAttachments(where: isExpired, parameters)
-        guard let partition = try Partitions(self).all?.first(where: { $0.ids == ids }) else {
+        let partitions = try Partitions(self).all ?? []
+        var deleted: Int?
+        if let partition = partitions.first(where: { $0.ids == ids }) {
+            deleted = try replace(partition, keeping: kept, readers)
+        }
+        guard let deleted else {
             return try query("DELETE FROM transactions WHERE \(isExpired("id"))", parameters).affectedRows
         }
+        // One that could not be dropped in its time has another chance.
+        for earlier in partitions where earlier.ids.upperBound < ids.lowerBound {
+            guard try query("SELECT FROM \(earlier.name) LIMIT 1").rowCount == 0 else { continue }
+            guard try drop(earlier, isUrgent: false) else { break }
+        }
+        return deleted
+    }
+
+    /// Returns the number of deleted payments; nil if the partition stays as it is.
+    private func replace(
+        _ partition: Partition, keeping kept: [UInt128], _ readers: LongReaders
+    ) throws(PostgresError) -> Int? {
         try execute("CREATE TEMPORARY TABLE kept_payments (LIKE transactions) ON COMMIT DROP")
         let keptCount = try query(
             "INSERT INTO kept_payments SELECT * FROM transactions WHERE id = ANY($1)", [.uuidArray(kept)]
         ).affectedRows
-        let count = Int(try query("SELECT count(*) FROM \(partition.name)").int8(0, 0))
-        endLongReaders()
-        // Long enough for autovacuum to give way. All readers queue behind the lock.
-        try execute("SET LOCAL lock_timeout = '3s'; DROP TABLE \(partition.name)")
+        let deleted = Int(try query("SELECT count(*) FROM \(partition.name)").int8(0, 0)) - keptCount
+        let isUrgent = deleted > readers.rowLimit
+        if isUrgent { readers.end() }
+        guard try drop(partition, isUrgent: isUrgent) else { return nil }
         if keptCount > 0 {
             try create(partition)
             try execute("INSERT INTO transactions SELECT * FROM kept_payments ORDER BY log_index, position")
         }
-        return count - keptCount
+        return deleted
     }
+
+    /// False if a reader keeps its lock, or if somebody's view or foreign key depends on the partition.
+    private func drop(_ partition: Partition, isUrgent: Bool) throws(PostgresError) -> Bool {
+        // All readers queue behind the lock. Autovacuum gives way after a second.
+        try attempt { () throws(PostgresError) in
+            try execute(
+                """
+                SET LOCAL lock_timeout = \(isUrgent ? 3_000 : 100); DROP TABLE \(partition.name);
+                SET LOCAL lock_timeout = 0
+                """)
+        }
+    }
+}
+
+/// The digests and snapshots under way. Their locks keep a partition from being dropped.
+struct LongReaders {
+    /// Up to so many rows are deleted one by one rather than end them.
+    let rowLimit: Int
+    let end: () -> Void
 }
 
 extension ClosedRange<UInt128> {

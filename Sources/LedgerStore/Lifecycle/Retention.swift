@@ -94,14 +94,14 @@ extension PostgresConnection {
     }
 
     /// In the applier's transaction. Returns the number of deleted payments.
-    func expire(_ expiry: Expiry, at time: Int64, endLongReaders: () -> Void) throws(PostgresError) -> Int {
+    func expire(_ expiry: Expiry, at time: Int64, _ readers: LongReaders) throws(PostgresError) -> Int {
         let wanted = ExpiryQuery(expiry.policy, heldUsers: expiry.heldUsers, at: time)
         let deleted =
             switch expiry.scope {
             case .rows(let after, let through, _): try expire(after: after, through: through, wanted)
             case .partition(let ids):
                 try expire(
-                    among: ids.lowerBound.rawValue...ids.upperBound.rawValue, wanted, endLongReaders: endLongReaders)
+                    among: ids.lowerBound.rawValue...ids.upperBound.rawValue, wanted, readers)
             }
         try query(
             "DELETE FROM payment_days WHERE day + interval '24 hours' <= (SELECT min(occurred_at) FROM transactions)")

@@ -29,6 +29,8 @@ extension PostgresConnection {
             SELECT EXISTS (
                 SELECT FROM pg_depend WHERE refobjid = c.oid AND refclassid = 'pg_class'::regclass AND classid <> ALL (
                     '{pg_class, pg_type, pg_attrdef, pg_constraint}'::regclass[])
+            ) OR EXISTS (
+                SELECT FROM pg_publication_tables WHERE (schemaname, tablename) = (current_schema(), relname)
             ), concat(
                 (SELECT string_agg(pg_get_indexdef(indexrelid) || ';', '') FROM pg_index
                     WHERE indrelid = c.oid AND indisvalid AND NOT indisprimary),
@@ -37,8 +39,7 @@ extension PostgresConnection {
             FROM pg_class c WHERE oid = 'transactions'::regclass
             """)
         guard try !old.bool(0, 0) else { return }
-        try execute("SAVEPOINT partitioning")
-        do throws(PostgresError) {
+        _ = try attempt { () throws(PostgresError) in
             try execute(
                 """
                 ALTER TABLE transactions RENAME TO plain_transactions;
@@ -58,11 +59,21 @@ extension PostgresConnection {
             for case .index(let name, let definition, let replaced?) in [UserIndex.step, LedgerHistory.indexStep] {
                 try execute("CREATE INDEX IF NOT EXISTS \(name) ON \(definition); DROP INDEX IF EXISTS \(replaced)")
             }
+        }
+    }
+
+    /// In a transaction, which goes on without what `body` did if that fails. Returns whether it succeeded.
+    func attempt(_ body: () throws(PostgresError) -> Void) throws(PostgresError) -> Bool {
+        try execute("SAVEPOINT attempt")
+        do {
+            try body()
         } catch {
             if error.isConnectionLost { throw error }
-            try execute("ROLLBACK TO partitioning")
+            try execute("ROLLBACK TO attempt; RELEASE attempt")
+            return false
         }
-        try execute("RELEASE partitioning")
+        try execute("RELEASE attempt")
+        return true
     }
 
     /// - Parameter extent: that of all payments.

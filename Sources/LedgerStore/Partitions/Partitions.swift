@@ -17,6 +17,8 @@ struct Partitions {
     /// So many ids of later times show that clients draw all their bits at random. Months are of no use then, and there
     /// would be 1,200 of them.
     private static let farIDsOfRandomClients = 1_000
+    /// A search by time locks every partition and its indexes. At most as many again fill the gaps.
+    private static let monthLimit = 150
     private static let knownDaysLimit = 10_000
 
     /// In the order of their ids. Nil: the table is not partitioned.
@@ -44,12 +46,9 @@ struct Partitions {
     mutating func add(for extent: PaymentExtent, _ connection: PostgresConnection) throws(PostgresError) {
         for id in extent.exampleIDs {
             guard let all, partition(of: id) == nil else { continue }
-            var wanted = Self.month(of: id)
-            if try extent.farIDs + connection.farIDs(upTo: Self.farIDsOfRandomClients) >= Self.farIDsOfRandomClients,
-                Self.usualIDs ~= id
-            {
-                wanted = Self.usualIDs
-            }
+            let farIDs = try extent.farIDs + connection.farIDs(upTo: Self.farIDsOfRandomClients)
+            let fillsGap = Self.usualIDs ~= id && (farIDs >= Self.farIDsOfRandomClients || all.count >= Self.monthLimit)
+            let wanted = fillsGap ? Self.usualIDs : Self.month(of: id)
             let next = all.firstIndex { $0.ids.lowerBound > id } ?? all.endIndex
             let first = next > 0 ? all[next - 1].ids.upperBound + 1 : 0
             let last = next < all.count ? all[next].ids.lowerBound - 1 : .max
