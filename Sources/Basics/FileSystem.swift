@@ -136,7 +136,9 @@ package final class FileWriter {
         self.pace = pace
         self.bytesPerFlush = bytesPerFlush
         temporary = path + Self.temporarySuffix
-        descriptor = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600)
+        // A file or a link that is there already may belong to somebody else.
+        unlink(temporary)
+        descriptor = open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
         guard descriptor >= 0 else { throw .lastSystemError(temporary, "create") }
     }
 

@@ -118,7 +118,12 @@ public final class LedgerHistory {
     public func next(_ place: inout Place) throws -> [LedgerHistoryItem]? {
         guard place.done < through.rawValue else { return nil }
         let last = min(through.rawValue, place.done + place.entries)
-        let items = try stretch(after: place.done, through: last)
+        // Large entries, as of an import, may follow many small ones.
+        let limit = place.entries == 1 ? .max : 10 * Self.rowsAtOnce
+        guard let items = try stretch(after: place.done, through: last, limit: limit) else {
+            place.entries = max(1, place.entries / 16)
+            return try next(&place)
+        }
         place.done = last
         if items.isEmpty, place.entries == Self.entriesAtOnce {
             place = Place(after: LogIndex(try endOfGap(after: last)))
@@ -165,9 +170,13 @@ public final class LedgerHistory {
     /// An item with its rank within its entry: that of an import has both payments and labels.
     private typealias Ranked = (item: LedgerHistoryItem, rank: Int)
 
-    private func stretch(after: UInt64, through: UInt64) throws -> [LedgerHistoryItem] {
+    /// Nil if it has `limit` payments or labels, or more.
+    private func stretch(after: UInt64, through: UInt64, limit: Int) throws -> [LedgerHistoryItem]? {
         let range: [PostgresParameter] = [.bits(after), .bits(through)]
-        var parts: [[Ranked]] = [try transactions(range), try labels(range), try changes(range).map { ($0, 0) }]
+        let limited = range + [.int8(Int64(limit))]
+        var parts: [[Ranked]] = [try transactions(limited), try labels(limited)]
+        guard parts.allSatisfy({ $0.count < limit }) else { return nil }
+        parts.append(try changes(range).map { ($0, 0) })
         parts.removeAll(where: \.isEmpty)
         guard parts.count > 1 else { return parts.first?.map(\.item) ?? [] }
         // Stable: within a part the order is right already.
@@ -181,7 +190,8 @@ public final class LedgerHistory {
             """
             SELECT id, log_index, accepted_at, user_key, decision, score, body, model_id, rules_score, forest_score,
                 transformer_score, probability, shadow_model_id, shadow_probability, shadow_decision, position
-            FROM transactions WHERE log_index > $1 AND log_index <= $2 ORDER BY log_index, position
+            FROM (SELECT * FROM transactions WHERE log_index > $1 AND log_index <= $2 LIMIT $3) t
+            ORDER BY log_index, position
             """, range)
         var (items, ranks): ([LedgerHistoryItem], [Int]) = ([], [])
         items.reserveCapacity(result.rowCount)
@@ -206,7 +216,7 @@ public final class LedgerHistory {
             """
             SELECT n.transaction_id, n.log_index, n.verdict, n.previous, n.labelled_at, t.user_key, t.body, n.position
             FROM labels n, \(LedgerStore.transaction(withID: "n.transaction_id"))
-            WHERE n.log_index > $1 AND n.log_index <= $2 ORDER BY n.log_index, n.position
+            WHERE n.log_index > $1 AND n.log_index <= $2 ORDER BY n.log_index, n.position LIMIT $3
             """, range)
         var (items, ranks): ([LedgerHistoryItem], [Int]) = ([], [])
         items.reserveCapacity(result.rowCount)

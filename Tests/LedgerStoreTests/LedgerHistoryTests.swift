@@ -65,6 +65,19 @@ import Testing
         return (history, store)
     }
 
+    @Test func `comes in bounded pieces when large entries follow many small ones`() async throws {
+        let (database, log) = (try SharedPostgres.get().makeDatabase(), TestLog())
+        for _ in 0..<250 { log.appendNoop() }
+        for entry in 0..<60 { log.append(TestCommands.command(entry * 1_000..<(entry + 1) * 1_000)) }
+        let store = try openStore(database, log)
+        defer { store.close() }
+        try await store.applyAll(log)
+        let history = try LedgerHistory(connectionString: database)
+        var (place, sizes) = (LedgerHistory.Place(), [Int]())
+        while let items = try history.next(&place) { sizes.append(items.count) }
+        #expect(sizes.reduce(0, +) == 60_000 && sizes.allSatisfy { $0 < 50_000 })
+    }
+
     @Test(.timeLimit(.minutes(1))) func `is read while an index is built`() async throws {
         let database = try SharedPostgres.get().makeDatabase()
         let (history, store) = try await history(database)

@@ -123,7 +123,11 @@ import Testing
         var (state, database, log) = try founded()
         let live = record(1_300, at: today)
         try database.commit(try ledger.take([ledger.group([live])], &state, now: today).command, &state, &log)
-        _ = try take(past(0..<100), &state, database)
+        guard case .past(_, let entry) = try take(past(0..<100), &state, database).command else {
+            Issue.record("no entry")
+            return
+        }
+        #expect(entry.records.count { $0.decision == .review } < 10)
         #expect(state.budgets.active.volume.payments == 1)
         #expect(state.profiles[user: live.userKey]?.lastOccurredAtMicroseconds == today)
     }

@@ -70,6 +70,7 @@ class Export(PastTest):
         self.assertEqual(result["labels"] + result["unchanged_labels"], COUNT // 50)
 
         files = [self.folder / f"all.{ending}" for ending in ("ndjson", "csv", "parquet")]
+        self.folder.joinpath("all.csv.tmp").touch(0o644)
         for file in files:
             written = cluster.redoubt("export", "--output", file, "--token", token(cluster, "analyst"))
             self.assertEqual((written["payments"], file.stat().st_mode & 0o777), (COUNT, 0o600))
@@ -153,6 +154,16 @@ class Export(PastTest):
             eventually("the unfinished file", self.folder.joinpath("kept.csv.tmp").exists)
             process.terminate()
         self.assertEqual((list(self.folder.glob("kept*")), file.read_text()), ([file], "as it was"))
+
+    def test_a_cluster_takes_its_own_export_as_known_but_none_while_retention_is_on(self) -> None:
+        cluster, file = self.up(), self.folder / "own.csv"
+        live = {"user_id": "ada", "amount": 5, "currency": "EUR", "merchant": "kiosk", "location": "Berlin, DE"}
+        cluster.ask("POST", "/transactions", json.dumps(live))
+        cluster.redoubt("export", "--output", file)
+        result = cluster.redoubt("import", file)
+        self.assertEqual((result["payments"], result["duplicates"]), (0, 1))
+        cluster.redoubt("retention", "set", "--days", 400)
+        self.assertIn("retention is on", cluster.refusal("import", file))
 
     def test_queries_are_imported_into_a_cluster_at_work(self) -> None:
         cluster = self.up()

@@ -69,6 +69,8 @@ class Input(unittest.TestCase):
         self.assertEqual([line.get("label") for line in self.lines(file, "--no-labels")], [None] * 3)
         found = [line.get("label") for line in self.lines(file, "--label-delay", 2.5)]
         self.assertEqual(found, [None, None, "fraud", None, "legitimate", "legitimate"])
+        chargeback = self.file("b.csv", "transaction_id,label,labelled_at", "4,fraud,2024-01-05T00:00:00Z")
+        self.assertEqual(self.lines(file, "--label-delay", 2.5, "--labels", chargeback)[-1]["label"], "fraud")
 
     def test_labels_in_any_order_come_after_their_payment_and_before_later_ones(self) -> None:
         chance = random.Random(1)

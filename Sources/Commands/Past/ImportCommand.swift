@@ -89,6 +89,13 @@ struct ImportCommand: AsyncParsableCommand {
 
     func run() async throws {
         let client = dryRun ? nil : try cluster.client()
+        if let policy: RetentionAnswer = try await client?.send(.retention), policy.days != nil {
+            throw CommandFailure(
+                """
+                retention is on, and would delete old payments before their labels are imported. Note the policy of \
+                `redoubt retention show`, run `redoubt retention off`, and set it again after the import
+                """)
+        }
         let began = ContinuousClock.now
         var separate = try separateLabels()
         let sizes = try files.map(Self.size)

@@ -164,7 +164,8 @@ final class PastMerge {
         let id = work == .check ? "" : row.transactionID(at: time, number: rowsOfSource)
         var labels = separate.byID.isEmpty ? [] : row.id.flatMap { separate.byID.removeValue(forKey: $0) } ?? []
         for place in labels.indices { labels[place].id = id }
-        if let verdict = row.verdict, options.takesLabelsOfRows {
+        // A label whose time is only assumed must not replace one that has a time.
+        if let verdict = row.verdict, options.takesLabelsOfRows, row.labelledAt != nil || labels.isEmpty {
             if let known = row.labelledAt ?? options.labelDelayMicroseconds.map({ time + $0 }) {
                 labels.append(try KnownLabel(row, id: id, verdict: verdict, time: known))
             } else if row.hasLabelTimes {

@@ -24,16 +24,25 @@ extension Coordinator {
         guard clusterVersion >= .v0_2 else {
             throw .conflict(code: .upgradeNotFinished, detail: "an import needs the new formats")
         }
-        let records = payments.map { payment in
-            guard let id = payment.id else { preconditionFailure("an imported payment has an id") }
-            return ProposedRecord(sealing: payment.transaction, id: id, isOccurrenceGiven: true, sealer, blindIndex)
+        func carry(withoutTime ids: Set<TransactionID>) async throws(BackendError) -> (LogIndex, PastOutcome) {
+            let records = payments.map { payment in
+                guard let id = payment.id else { preconditionFailure("an imported payment has an id") }
+                return ProposedRecord(
+                    sealing: payment.transaction, id: id, isOccurrenceGiven: !ids.contains(id), sealer, blindIndex)
+            }
+            let (index, answer) = try await self.carry(
+                .past(ProposedPast(records: records, labels: labels)), deadlineMilliseconds: Self.importMilliseconds)
+            guard case .past(let outcome) = answer else { throw .internal("no outcome for a past") }
+            return (index, outcome)
         }
-        let (index, answer) = try await carry(
-            .past(ProposedPast(records: records, labels: labels)), deadlineMilliseconds: Self.importMilliseconds)
-        guard case .past(let outcome) = answer else { throw .internal("no outcome for a past") }
+        var (index, outcome) = try await carry(withoutTime: [])
+        // An export gives the time of a payment that came without one, and the cluster may still have that payment.
+        if !outcome.reused.isEmpty, Set(payments.map(\.id)).count == payments.count {
+            (index, outcome) = try await carry(withoutTime: Set(outcome.reused))
+        }
         guard outcome.reused.isEmpty else { throw .transactionIDReused(outcome.reused) }
         var receipt = ImportReceipt()
-        (receipt.payments, receipt.duplicates) = (outcome.payments, records.count - outcome.payments)
+        (receipt.payments, receipt.duplicates) = (outcome.payments, payments.count - outcome.payments)
         (receipt.labels, receipt.unknownLabels) = (outcome.labels, outcome.unknownLabels)
         receipt.unchangedLabels = labels.count - outcome.labels - outcome.unknownLabels
         receipt.logIndex = index.rawValue

@@ -75,7 +75,8 @@ public struct AlertBudget: Sendable, Equatable {
     fileprivate func rate(_ limit: AlertLimit, at time: Int64) -> Float {
         switch limit {
         case .perThousand(let alerts): alerts / 1_000
-        case .perDay(let alerts): volume.rate(perDay: alerts, at: time)
+        // The volume of a past that is imported after live payments is not known.
+        case .perDay(let alerts): volume.has(time) ? volume.rate(perDay: alerts, at: time) : rate(.standard, at: time)
         }
     }
 }
@@ -187,10 +188,13 @@ public struct DailyVolume: Sendable, Equatable {
     private var first: Int64 = 0
     private var latest: Int64 = 0
 
+    /// False for a time before these 24 hours.
+    func has(_ time: Int64) -> Bool { time / Self.hourMicroseconds > latest - Int64(Self.hours) }
+
     mutating func add(at time: Int64, _ outcome: Outcome) {
-        let hour = time / Self.hourMicroseconds
         // A past that is imported late must not use up today's alerts.
-        guard hour > latest - Int64(Self.hours) else { return }
+        guard has(time) else { return }
+        let hour = time / Self.hourMicroseconds
         if hour > latest {
             if latest == 0 { first = hour }
             for fresh in max(latest + 1, hour - Int64(Self.hours) + 1)...hour {
