@@ -46,10 +46,9 @@ def main() -> None:
 
     oldest = "SELECT (min(day) AT TIME ZONE 'UTC')::date FROM payment_days"
     months = [date.fromisoformat(sql(database, oldest)).replace(day=1)]
-    for number in range(options.rounds):
-        sql(database, ATTACHMENTS.format(table=f"transactions_{months[-1]:%Y_%m}", offset=number * 1_000_000))
+    for _ in range(options.rounds):
+        sql(database, ATTACHMENTS.format(table=f"transactions_{months[-1]:%Y_%m}", offset=months[-1].month * 1_000_000))
         months.append((months[-1] + timedelta(31)).replace(day=1))
-    sql(database, "CHECKPOINT")
 
     for end in months[1:]:
         before, file = stored(), f"SELECT pg_relation_filenode('transactions_{end - timedelta(1):%Y_%m}')"

@@ -86,12 +86,14 @@ package struct Sweeper {
 
         let (store, now) = (coordinator.store, wallClockMicroseconds())
         let query = ExpiryQuery(policy, heldUsers: lifecycle.heldUsers, at: now, after: place)
-        func delete(_ scope: Expiry.Scope) async throws -> Bool {
+        /// Nil if the policy or the holds have changed meanwhile.
+        func delete(_ scope: Expiry.Scope) async throws -> LogIndex? {
             if coordinator.sequencer.hasVoidLookUp.exchange(false, ordering: .relaxed) {
                 try await Task.sleep(for: .milliseconds(100))
             }
             let expiry = Expiry(policy: policy, heldUsers: lifecycle.heldUsers, scope: scope)
-            return try await coordinator.make(.expire(expiry)).outcome == .changed
+            let made = try await coordinator.make(.expire(expiry))
+            return made.outcome == .changed ? LogIndex(made.index) : nil
         }
         if pass.hasPartitionsLeft, !coordinator.members.contains(where: { lifecycle.report(of: $0).lacksPartitions }) {
             try await store.waitUntilApplied(coordinator.foldedIndex, deadline: .now + Self.dropTimeout)
@@ -99,8 +101,9 @@ package struct Sweeper {
             pass.hasPartitionsLeft = false
             if let ids = try await store.expiredPartition(query, after: pass.dropped) {
                 pass.hasPartitionsLeft = true
-                guard try await delete(.partition(ids)) else { return 0 }
+                guard let index = try await delete(.partition(ids)) else { return 0 }
                 pass.dropped = ids.upperBound
+                try await store.waitUntilApplied(index, deadline: .now + Self.dropTimeout)
                 coordinator.logger.notice("an expired partition is dropped", metadata: ["through": "\(ids.upperBound)"])
                 return 0
             }
@@ -108,7 +111,7 @@ package struct Sweeper {
         let scan = try await store.scanExpiry(query, limit: rowsPerStep, atLeast: coordinator.foldedIndex)
         let rows = scan.expired.count + (try await store.expiredDeadLetters(policy, at: now, limit: 1_000))
         if rows > 0 {
-            guard try await delete(.rows(after: place, through: scan.last ?? place, count: UInt32(rows))) else {
+            guard try await delete(.rows(after: place, through: scan.last ?? place, count: UInt32(rows))) != nil else {
                 return 0
             }
         }

@@ -32,44 +32,62 @@ extension PostgresConnection {
     /// More than an empty partition takes.
     private static let leastBytes = 256 << 10
 
+    /// Counts labels instead of reading their payments, which are all over the disk.
     fileprivate func isWorthDropping(_ partition: Partition, _ wanted: ExpiryQuery) throws(PostgresError) -> Bool {
+        let end = TransactionID(rawValue: partition.ids.upperBound).milliseconds * 1_000
+        let keeping = ([.fraud, .legitimate] as [Verdict]).filter { wanted.cutoff(for: $0) <= end }
         let row = try query(
             """
-            SELECT pg_total_relation_size($3::regclass), count(*)
-            FROM (SELECT FROM labels WHERE transaction_id BETWEEN $1 AND $2 LIMIT $4) n
-            """, partition.ids.parameters + [.text(partition.name), .int8(Int64(Self.labelLimit))])
+            SELECT pg_total_relation_size($3::regclass), count(*), count(*) FILTER (WHERE verdict::text = ANY($5))
+            FROM (SELECT verdict FROM labels WHERE transaction_id BETWEEN $1 AND $2 LIMIT $4) n
+            """,
+            partition.ids.parameters + [
+                .text(partition.name), .int8(Int64(Self.labelLimit)), .textArray(keeping.map(\.name)),
+            ])
         guard try row.int8(0, 1) < Self.labelLimit else { return false }
         let room = (Int(try row.int8(0, 0)) - Self.leastBytes) / Self.bytesPerKeptPayment
-        let limit = min(max(room, 0), Self.keptLimit)
-        return try keptPayments(among: partition.ids, wanted, limit: limit + 1).count <= limit
+        let limit = min(max(room, 0), Self.keptLimit) - Int(try row.int8(0, 2))
+        guard limit >= 0 else { return false }
+        return try youngOrHeld(among: partition.ids, wanted, limit: limit + 1).count <= limit
     }
 
-    /// The payments that are too young, or kept by a verdict or a hold. One may come several times.
-    private func keptPayments(
+    /// One may come twice.
+    private func youngOrHeld(
         among ids: ClosedRange<UInt128>, _ wanted: ExpiryQuery, limit: Int = .max
     ) throws(PostgresError) -> [UInt128] {
-        let rows = try query(
+        try selectIDs(
             """
-            WITH payments AS NOT MATERIALIZED (SELECT * FROM transactions WHERE id BETWEEN $1 AND $2)
-            SELECT id FROM payments WHERE occurred_at >= $3
-            UNION ALL SELECT t.id FROM (
-                SELECT DISTINCT ON (transaction_id) transaction_id, verdict FROM labels
-                WHERE transaction_id BETWEEN $1 AND $2 ORDER BY transaction_id DESC, log_index DESC, position DESC
-            ) n, LATERAL (SELECT id, occurred_at FROM payments WHERE id = n.transaction_id LIMIT 1) t
-            WHERE t.occurred_at >= CASE n.verdict WHEN 'fraud' THEN $4 ELSE $5 END
+            SELECT id FROM transactions WHERE id BETWEEN $1 AND $2 AND occurred_at >= $3
             UNION ALL SELECT t.id FROM payment_days d, LATERAL (
-                SELECT id FROM payments WHERE \(UserIndex.day) = d.day AND user_key = ANY($6) OFFSET 0
-            ) t WHERE cardinality($6) > 0 AND d.first_id <= $2 AND d.last_id >= $1
-            LIMIT $7
+                SELECT id FROM transactions
+                WHERE id BETWEEN $1 AND $2 AND \(UserIndex.day) = d.day AND user_key = ANY($4) OFFSET 0
+            ) t WHERE cardinality($4) > 0 AND d.first_id <= $2 AND d.last_id >= $1
+            LIMIT $5
             """,
             ids.parameters + [
-                .timestamp(wanted.cutoff(for: nil)), .timestamp(wanted.cutoff(for: .fraud)),
-                .timestamp(wanted.cutoff(for: .legitimate)), .int8Array(wanted.heldUsers.map { Int64(bitPattern: $0) }),
+                .timestamp(wanted.cutoff(for: nil)), .int8Array(wanted.heldUsers.map { Int64(bitPattern: $0) }),
                 .int8(Int64(limit)),
             ])
-        var kept: [UInt128] = []
-        for row in 0..<rows.rowCount { kept.append(try rows.uuid(row, 0)) }
-        return kept
+    }
+
+    private func keptByVerdict(among ids: ClosedRange<UInt128>, _ wanted: ExpiryQuery) throws(PostgresError)
+        -> [UInt128]
+    {
+        try selectIDs(
+            """
+            SELECT t.id FROM (
+                SELECT DISTINCT ON (transaction_id) transaction_id, verdict FROM labels
+                WHERE transaction_id BETWEEN $1 AND $2 ORDER BY transaction_id DESC, log_index DESC, position DESC
+            ) n, \(LedgerStore.transaction(withID: "n.transaction_id"))
+            WHERE t.occurred_at >= CASE n.verdict WHEN 'fraud' THEN $3 ELSE $4 END
+            """, ids.parameters + [.timestamp(wanted.cutoff(for: .fraud)), .timestamp(wanted.cutoff(for: .legitimate))])
+    }
+
+    private func selectIDs(_ statement: String, _ parameters: [PostgresParameter]) throws(PostgresError) -> [UInt128] {
+        let rows = try query(statement, parameters)
+        var ids: [UInt128] = []
+        for row in 0..<rows.rowCount { ids.append(try rows.uuid(row, 0)) }
+        return ids
     }
 
     /// Deletes the expired payments among these ids, in the applier's transaction, and returns their number. If there is
@@ -77,7 +95,7 @@ extension PostgresConnection {
     func expire(among ids: ClosedRange<UInt128>, _ wanted: ExpiryQuery, _ readers: LongReaders) throws(PostgresError)
         -> Int
     {
-        let kept = try keptPayments(among: ids, wanted)
+        let kept = try youngOrHeld(among: ids, wanted) + keptByVerdict(among: ids, wanted)
         let parameters = ids.parameters + [.uuidArray(kept)]
         func isExpired(_ id: String) -> String { "\(id) BETWEEN $1 AND $2 AND \(id) <> ALL($3)" }
         try query(
