@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """How long the deletion of the oldest month takes, and what it costs payments. It deletes payments.
 
-The first node of REDOUBT_URLS must lead, and have a past from growth.py. Each round drops a month, between two pauses
+The first node of REDOUBT_URLS must have a past from growth.py. Each round drops a month, between two pauses
 that are the reference. docs/performance.md has the commands.
 """
 
@@ -53,6 +53,9 @@ def main() -> None:
     for end in months[1:]:
         before, file = stored(), f"SELECT pg_relation_filenode('transactions_{end - timedelta(1):%Y_%m}')"
         old, days = sql(database, file), (datetime.now(UTC).date() - end).days
+        # A leader whose PostgreSQL pauses hands over, and the others have no past.
+        if node.ask("GET", "/cluster")["leader"] != 1:
+            node.ask("POST", "/cluster/leader", json.dumps({"target": 1}))
         with steady_load(options.rate) as payments:
             time.sleep(3)
             pause()

@@ -340,6 +340,8 @@ final class Applier {
         let (position, connection) = (session.position, session.connection)
         let usual = try session.defaultReasons.prepare(for: batch, connection)
         try session.prepare(for: batch)
+        if batch.dropsPartition { status.withLock { $0.isDroppingPartition = true } }
+        defer { if batch.dropsPartition { status.withLock { $0.isDroppingPartition = false } } }
         let readers = LongReaders(rowLimit: options.rowsDeletedBesideReaders) { [self] in
             endLongReaders(reason: "an expired partition is being dropped")
         }

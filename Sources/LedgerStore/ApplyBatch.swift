@@ -72,6 +72,12 @@ struct ApplyBatch {
     var verifyID: UInt64? { entries.last?.verifyID }
     private var clusterVersion: ClusterVersion? { entries.last?.clusterVersion }
     var isExpiry: Bool { if case .expire = entries.last?.command?.rewrite { true } else { false } }
+    var dropsPartition: Bool {
+        guard case .expire(let expiry) = entries.last?.command?.rewrite, case .partition = expiry.scope else {
+            return false
+        }
+        return true
+    }
     /// No entry may follow in this batch.
     var isOver: Bool { verifyID != nil || clusterVersion != nil || entries.last?.command?.rewrite != nil }
 

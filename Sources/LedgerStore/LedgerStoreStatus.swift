@@ -42,6 +42,8 @@ public struct LedgerStoreProgress: Equatable, Sendable {
     public var transactions = 0
     /// The table of transactions has stayed plain. Nil: the database is not reached yet, or has schema 3.
     public var lacksPartitions: Bool?
+    /// An entry that deletes a whole partition is being applied, which takes seconds.
+    public var isDroppingPartition = false
     public var statistics = LedgerStoreStatistics()
     /// Of the background step under way; nil: there is none.
     public var migration: BackgroundProgress?

@@ -21,6 +21,8 @@ package struct Readiness: Sendable {
         package var committed: LogIndex?
         /// What this node has folded and its PostgreSQL has applied.
         package var held: LogIndex
+        /// All nodes do that at the same entry and lag together, so it must not take them out of service.
+        package var isDroppingPartition = false
 
         package init(silence: String? = nil, committed: LogIndex?, held: LogIndex) {
             self.silence = silence
@@ -61,7 +63,8 @@ package struct Readiness: Sendable {
             phase = .upToDate(troubledSince: nil)
             return nil
         case .upToDate(let troubledSince):
-            let lagging = isBehind ? "this node is \(observation.lag) entries behind" : nil
+            let lagging =
+                isBehind && !observation.isDroppingPartition ? "this node is \(observation.lag) entries behind" : nil
             guard let trouble = observation.silence ?? lagging else {
                 phase = .upToDate(troubledSince: nil)
                 return nil
@@ -117,7 +120,8 @@ final class ReadinessWatch: Sendable {
         let silence =
             overview.status.leader == nil
             ? "no leader is known" : overview.isInTouch ? nil : "the leader has not been heard from lately"
-        let observation = Readiness.Observation(silence: silence, committed: overview.clusterCommit, held: held)
+        var observation = Readiness.Observation(silence: silence, committed: overview.clusterCommit, held: held)
+        observation.isDroppingPartition = store.progress.isDroppingPartition
         return state.withLock { state in
             var reason = state.readiness.reasonNotReady(observation, now: .now)
             if let snapshot = overview.incomingSnapshot {

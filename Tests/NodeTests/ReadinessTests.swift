@@ -14,6 +14,18 @@ import Testing
             now: start + .milliseconds(milliseconds))
     }
 
+    @Test func `stays while all nodes drop a partition, but does not begin then`() {
+        let start = ContinuousClock.now
+        var behind = Readiness.Observation(committed: LogIndex(9_000), held: LogIndex(10))
+        behind.isDroppingPartition = true
+        var (running, starting) = (Readiness(), Readiness())
+        #expect(running.reasonNotReady(.init(committed: LogIndex(10), held: LogIndex(10)), now: start) == nil)
+        for seconds in [1, 30] {
+            #expect(running.reasonNotReady(behind, now: start + .seconds(seconds)) == nil)
+            #expect(starting.reasonNotReady(behind, now: start + .seconds(seconds)) != nil)
+        }
+    }
+
     @Test func `is ready once it holds what was committed when it started, however much comes meanwhile`() {
         var readiness = Readiness()
         #expect(reason(&readiness, at: 0, silence: "no leader") == "no leader")

@@ -73,14 +73,24 @@ extension PostgresConnection {
     private func keptByVerdict(among ids: ClosedRange<UInt128>, _ wanted: ExpiryQuery) throws(PostgresError)
         -> [UInt128]
     {
-        try selectIDs(
-            """
-            SELECT t.id FROM (
-                SELECT DISTINCT ON (transaction_id) transaction_id, verdict FROM labels
-                WHERE transaction_id BETWEEN $1 AND $2 ORDER BY transaction_id DESC, log_index DESC, position DESC
-            ) n, \(LedgerStore.transaction(withID: "n.transaction_id"))
-            WHERE t.occurred_at >= CASE n.verdict WHEN 'fraud' THEN $3 ELSE $4 END
-            """, ids.parameters + [.timestamp(wanted.cutoff(for: .fraud)), .timestamp(wanted.cutoff(for: .legitimate))])
+        var kept: [UInt128] = []
+        for verdict: Verdict in [.fraud, .legitimate] where wanted.cutoff(for: verdict) < wanted.cutoff(for: nil) {
+            let labelled = try selectIDs(
+                """
+                SELECT transaction_id FROM (
+                    SELECT DISTINCT ON (transaction_id) transaction_id, verdict FROM labels
+                    WHERE transaction_id BETWEEN $1 AND $2 ORDER BY transaction_id DESC, log_index DESC, position DESC
+                ) n WHERE verdict::text = $3
+                """, ids.parameters + [.text(verdict.name)])
+            // They are all over the disk, and only a bitmap scan reads many pages at once.
+            try execute("SET LOCAL enable_indexscan = off; SET LOCAL effective_io_concurrency = 64")
+            let rows = try query("SELECT id, occurred_at FROM transactions WHERE id = ANY($1)", [.uuidArray(labelled)])
+            try execute("SET LOCAL enable_indexscan = on")
+            for row in 0..<rows.rowCount where try rows.timestamp(row, 1) >= wanted.cutoff(for: verdict) {
+                kept.append(try rows.uuid(row, 0))
+            }
+        }
+        return kept
     }
 
     private func selectIDs(_ statement: String, _ parameters: [PostgresParameter]) throws(PostgresError) -> [UInt128] {
@@ -128,7 +138,10 @@ extension PostgresConnection {
         let keptCount = try query(
             "INSERT INTO kept_payments SELECT * FROM transactions WHERE id = ANY($1)", [.uuidArray(kept)]
         ).affectedRows
+        // From an index alone: a bitmap scan would read the whole table.
+        try execute("SET LOCAL enable_bitmapscan = off")
         let deleted = Int(try query("SELECT count(*) FROM \(partition.name)").int8(0, 0)) - keptCount
+        try execute("SET LOCAL enable_bitmapscan = on")
         let isUrgent = deleted > readers.rowLimit
         if isUrgent { readers.end() }
         guard try drop(partition, isUrgent: isUrgent) else { return nil }
