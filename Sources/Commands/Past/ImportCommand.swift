@@ -89,13 +89,7 @@ struct ImportCommand: AsyncParsableCommand {
 
     func run() async throws {
         let client = dryRun ? nil : try cluster.client()
-        if let policy: RetentionAnswer = try await client?.send(.retention), policy.days != nil {
-            throw CommandFailure(
-                """
-                retention is on, and would delete old payments before their labels are imported. Note the policy of \
-                `redoubt retention show`, run `redoubt retention off`, and set it again after the import
-                """)
-        }
+        if let client { try await Self.checkRetention(client) }
         let began = ContinuousClock.now
         var separate = try separateLabels()
         let sizes = try files.map(Self.size)
@@ -114,6 +108,21 @@ struct ImportCommand: AsyncParsableCommand {
         result.labelsNotKnown = merge.labelsNotKnown
         result.seconds = (ContinuousClock.now - began).seconds.rounded(places: 3)
         try output.print(result)
+    }
+
+    private static func checkRetention(_ client: ClusterClient) async throws {
+        do {
+            let policy: RetentionAnswer = try await client.send(.retention)
+            guard policy.days != nil else { return }
+        } catch AdministrationFailure.refused(_, 403, _, _) {
+            // Such a token can't import either, and that refusal names the right role.
+            return
+        }
+        throw CommandFailure(
+            """
+            retention is on, and would delete old payments before their labels are imported. Note the policy of \
+            `redoubt retention show`, run `redoubt retention off`, and set it again after the import
+            """)
     }
 
     /// Nil for a pipe, which can be read only once.
