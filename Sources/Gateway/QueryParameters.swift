@@ -1,5 +1,6 @@
 import API
 import Coordinator
+import Detection
 import Ledger
 
 /// The decoded query of a request target. Refuses repeated names and names that the route does not know.
@@ -64,6 +65,10 @@ struct QueryParameters: Sendable {
 
     func address() throws(Problem) -> String? {
         try value("ip", "must be an IPv4 or IPv6 address") { Transaction.isAddress($0) ? $0 : nil }
+    }
+
+    func decision() throws(Problem) -> Decision? {
+        try value("decision", "must be \"approve\", \"review\" or \"block\"") { Decision(name: $0) }
     }
 
     func times() throws(Problem) -> (from: Int64?, to: Int64?) {

@@ -133,7 +133,7 @@ enum TypeOID {
 }
 
 /// Converts between microseconds since 2000-01-01 UTC (PostgreSQL) and since 1970-01-01 UTC.
-enum PostgresEpoch {
+package enum PostgresEpoch {
     static let offsetMicroseconds: Int64 = 946_684_800_000_000
 
     static func encode(_ unixMicroseconds: Int64) -> Int64 {
@@ -141,7 +141,7 @@ enum PostgresEpoch {
         return overflow ? .min : difference
     }
 
-    static func decode(_ postgresMicroseconds: Int64) -> Int64 {
+    package static func decode(_ postgresMicroseconds: Int64) -> Int64 {
         let (sum, overflow) = postgresMicroseconds.addingReportingOverflow(offsetMicroseconds)
         return overflow ? .max : sum
     }

@@ -1,10 +1,7 @@
-import Basics
-
 /// Reads a file line by line: plain, gzip or zip, in any usual encoding. Blank lines are skipped.
 public final class LineReader {
     private let path: String
     private let file: UnpackedFile
-    private var decoder = TextDecoder()
     private var text: [UInt8] = []
     private var position = 0
     private var isComplete = false
@@ -41,12 +38,6 @@ public final class LineReader {
         }
         text.removeSubrange(..<position)
         position = 0
-        let start = text.count
-        isComplete = try !file.read(into: &text)
-        do throws(UnreadableText) {
-            try decoder.decode(&text, from: start, isLast: isComplete)
-        } catch {
-            throw TableError("line \(line + error.line) \(error.reason)", in: path)
-        }
+        isComplete = try !file.read(into: &text, line: line + 1)
     }
 }

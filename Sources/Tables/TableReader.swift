@@ -31,7 +31,6 @@ public final class TableReader {
     private var hasLookedAhead = false
 
     private let file: UnpackedFile
-    private var decoder = TextDecoder()
     private var text: [UInt8] = []
     /// Where the next row begins in `text`, and the number of its line.
     private var position = 0
@@ -254,12 +253,6 @@ public final class TableReader {
     private func readOn() throws(TableError) {
         text.removeSubrange(..<position)
         position = 0
-        let start = text.count
-        isComplete = try !file.read(into: &text)
-        do throws(UnreadableText) {
-            try decoder.decode(&text, from: start, isLast: isComplete)
-        } catch {
-            throw TableError("line \(line + error.line - 1) \(error.reason)", in: path)
-        }
+        isComplete = try !file.read(into: &text, line: line)
     }
 }

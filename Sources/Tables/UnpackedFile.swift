@@ -1,7 +1,8 @@
+import Basics
 import CZlib
 import Glibc
 
-/// The content of a file in pieces. Gzip is unpacked, and so is a zip archive with one table.
+/// The text of a file in pieces. Gzip is unpacked, and so is a zip archive with one table.
 final class UnpackedFile {
     private enum Source {
         /// zlib also reads files that are not packed.
@@ -12,6 +13,7 @@ final class UnpackedFile {
     /// The file can be read a second time.
     let isRegular: Bool
     private let path: String
+    private var decoder = TextDecoder()
     private let source: Source
     private var piece = [UInt8](repeating: 0, count: 256 << 10)
 
@@ -47,14 +49,22 @@ final class UnpackedFile {
         }
     }
 
-    /// Appends the next piece. False at the end.
-    func read(into text: inout [UInt8]) throws(TableError) -> Bool {
+    /// Appends the next piece in UTF-8. False at the end.
+    ///
+    /// - Parameter line: the number of the line with which `text` begins, for errors.
+    func read(into text: inout [UInt8], line: Int) throws(TableError) -> Bool {
         let count: Int
         switch source {
         case .gzip(let file): count = try read(file)
         case .zip(let table): count = try table.read(into: &piece)
         }
+        let start = text.count
         text.append(contentsOf: piece[..<count])
+        do throws(UnreadableText) {
+            try decoder.decode(&text, from: start, isLast: count == 0)
+        } catch {
+            throw TableError("line \(line + error.line - 1) \(error.reason)", in: path)
+        }
         return count > 0
     }
 

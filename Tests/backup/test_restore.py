@@ -1,12 +1,9 @@
 """New clusters from backups."""
 
-import json
 import random
 import shutil
 import subprocess
-import threading
 import time
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 from clusters import IS_SHORT, PROGRAM, Cluster, ClusterTest, eventually
 
@@ -129,17 +126,9 @@ class Restores(ClusterTest):
         """Payments at the kiosk are alerts. Gives those that a webhook gets, with their entries."""
         received: dict[str, int] = {}
 
-        class Receiver(BaseHTTPRequestHandler):
-            def do_POST(self) -> None:
-                alert = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
-                received[alert["id"]] = int(alert["position"].split(".")[0])
-                self.send_response_only(204)
-                self.end_headers()
+        def note(alert: dict) -> None:
+            received[alert["id"]] = int(alert["position"].split(".")[0])
 
-        server = self.enterContext(ThreadingHTTPServer(("127.0.0.1", 0), Receiver))
-        threading.Thread(target=server.serve_forever).start()
-        self.addCleanup(server.shutdown)
-        webhook = {"url": f"http://127.0.0.1:{server.server_port}/", "secret": "s" * 32}
-        cluster.ask("PUT", "/webhooks/desk", json.dumps(webhook))
+        self.receive(cluster, note)
         cluster.redoubt("lists", "put", "watched_merchants", "--kind", "merchant", "kiosk")
         return received

@@ -18,6 +18,7 @@ import time
 import unittest
 from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager, suppress
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -230,3 +231,18 @@ class ClusterTest(unittest.TestCase):
         eventually("the newest formats", lambda: cluster.ask("GET", "/cluster")["cluster_version"] != "0.1")
         cluster.wait_for("test")
         return cluster
+
+    def receive(self, cluster: Cluster, take: Callable[[Any], object]) -> None:
+        """Gives the cluster a webhook, whose alerts go to `take`."""
+
+        class Receiver(BaseHTTPRequestHandler):
+            def do_POST(self) -> None:
+                take(json.loads(self.rfile.read(int(self.headers["Content-Length"]))))
+                self.send_response_only(204)
+                self.end_headers()
+
+        server = self.enterContext(ThreadingHTTPServer(("127.0.0.1", 0), Receiver))
+        threading.Thread(target=server.serve_forever).start()
+        self.addCleanup(server.shutdown)
+        webhook = {"url": f"http://127.0.0.1:{server.server_port}/", "secret": "s" * 32}
+        cluster.ask("PUT", "/webhooks/desk", json.dumps(webhook))

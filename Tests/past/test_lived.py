@@ -11,7 +11,6 @@ import subprocess
 import threading
 from contextlib import suppress
 from datetime import datetime, timedelta
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any
 
 from clusters import IS_SHORT, PROGRAM, Cluster, eventually
@@ -171,16 +170,5 @@ class Lived(PastTest):
 
     def receive_alerts(self, cluster: Cluster) -> set[str]:
         received: set[str] = set()
-
-        class Receiver(BaseHTTPRequestHandler):
-            def do_POST(self) -> None:
-                received.add(json.loads(self.rfile.read(int(self.headers["Content-Length"])))["id"])
-                self.send_response_only(204)
-                self.end_headers()
-
-        server = self.enterContext(ThreadingHTTPServer(("127.0.0.1", 0), Receiver))
-        threading.Thread(target=server.serve_forever).start()
-        self.addCleanup(server.shutdown)
-        webhook = {"url": f"http://127.0.0.1:{server.server_port}/", "secret": "s" * 32}
-        cluster.ask("PUT", "/webhooks/desk", json.dumps(webhook))
+        self.receive(cluster, lambda alert: received.add(alert["id"]))
         return received

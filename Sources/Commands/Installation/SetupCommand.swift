@@ -1,6 +1,7 @@
 import ArgumentParser
 import Basics
 import Foundation
+import Ledger
 
 /// Checks the options. `cluster/host/setup` does the work, with the functions that make the keys of the local cluster.
 struct SetupCommand: ParsableCommand {
@@ -88,10 +89,8 @@ struct SetupHostOptions: ParsableArguments {
 /// Refuses what is neither a host's name nor an IP address.
 private func checkHost(_ option: String, _ host: String?) throws {
     guard let host else { return }
-    var address = in6_addr()
-    let isAddress = inet_pton(AF_INET, host, &address) == 1 || inet_pton(AF_INET6, host, &address) == 1
     let isName = host.wholeMatch(of: /([A-Za-z0-9][A-Za-z0-9-]{0,62}\.)*[A-Za-z][A-Za-z0-9-]{0,62}/) != nil
-    guard isAddress || (isName && host.utf8.count <= 253) else {
+    guard Transaction.isAddress(host) || (isName && host.utf8.count <= 253) else {
         throw ValidationError("\(option) must be a host's name or an IP address, without a port.")
     }
     guard host != "0.0.0.0", host != "::" else { throw ValidationError("\(option) must be one that others can reach.") }

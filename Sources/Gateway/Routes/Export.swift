@@ -44,9 +44,7 @@ extension Request {
     fileprivate func exportQuery() throws(Problem) -> ExportQuery {
         var export = ExportQuery()
         (export.fromMicroseconds, export.toMicroseconds) = try query.times()
-        export.decision = try query.value("decision", "must be \"approve\", \"review\" or \"block\"") {
-            Decision(name: $0)
-        }
+        export.decision = try query.decision()
         export.label = try query.value("label", "must be \"fraud\", \"legitimate\" or \"unlabelled\"") {
             ExportQuery.Label(rawValue: $0)
         }

@@ -98,9 +98,7 @@ extension Responder {
     func transactions(_ request: Request) async throws -> Reply {
         try request.checkSearch()
         let query = request.query
-        let decision = try query.value("decision", "must be \"approve\", \"review\" or \"block\"") {
-            Decision(name: $0)
-        }
+        let decision = try query.decision()
         let (from, to) = try query.times()
         var filter = TransactionFilter(decision: decision, fromMicroseconds: from, toMicroseconds: to)
         filter.merchantID = try query.text("merchant_id", atMost: Transaction.maximumMerchantIDLength)

@@ -1,3 +1,5 @@
+import Postgres
+
 /// The days and ids that some payments have: all that `Partitions` must know before they are written.
 package struct PaymentExtent: Equatable {
     private static let microsecondsPerDay: Int64 = 86_400_000_000
@@ -57,8 +59,7 @@ package struct PaymentExtent: Equatable {
             end += 4 + max(0, Int(length))
         }
         guard end <= bytes.count else { return nil }
-        // PostgreSQL counts from 2000.
-        if let id, let time { add(id, occurredAtMicroseconds: time &+ 946_684_800_000_000) }
+        if let id, let time { add(id, occurredAtMicroseconds: PostgresEpoch.decode(time)) }
         return end
     }
 }
