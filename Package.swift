@@ -229,7 +229,8 @@ let package = Package(
             ]),
         .tests("Chaos", ["Basics", "SocketFixture"]),
         .tests("EventLoop", ["SocketFixture"]),
-        .tests("PeerTransport", ["Raft", "Basics", "EventLoop", "COpenSSL", "COpenSSLShims", logging]),
+        .tests(
+            "PeerTransport", ["Raft", "Basics", "EventLoop", "COpenSSL", "COpenSSLShims", "SocketFixture", logging]),
         .tests("RaftLog", ["Raft", "Basics", logging]),
         .tests("HistoryChecker"),
         .tests("RaftSimulator", ["Basics"]),

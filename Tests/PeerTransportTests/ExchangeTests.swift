@@ -11,7 +11,7 @@ import Testing
     private func cluster(
         _ count: Int, change: @escaping @Sendable (inout PeerTransportConfiguration) -> Void = { _ in }
     ) async throws -> [TestNode] {
-        let ports = try await freePorts(count)
+        let ports = try freePorts(count)
         var nodes: [TestNode] = []
         for index in 0..<count {
             nodes.append(try await node(UInt64(index + 1), ports, change: change))
@@ -78,7 +78,7 @@ import Testing
     }
 
     @Test func `a peer's failure is reported at once, and its return reconnects both ways`() async throws {
-        let ports = try await freePorts(2)
+        let ports = try freePorts(2)
         let first = try await node(1, ports)
         defer { first.stop() }
         for round in 1...3 {
@@ -104,7 +104,7 @@ import Testing
     }
 
     @Test func `a peer that returns is dialled at once, however long the wait was`() async throws {
-        let ports = try await freePorts(2)
+        let ports = try freePorts(2)
         let first = try await node(1, ports) { configuration in
             configuration.reconnectMinMilliseconds = 600_000
             configuration.reconnectMaxMilliseconds = 600_000
@@ -120,7 +120,7 @@ import Testing
     @Test func `a peer that acknowledges nothing is dialled again, except on the snapshot channel`()
         async throws
     {
-        let ports = try await freePorts(2)
+        let ports = try freePorts(2)
         let first = try await node(1, ports) { $0.acknowledgementTimeoutMilliseconds = 200 }
         let second = try await node(2, ports)
         let thaw = DispatchSemaphore(value: 0)
@@ -149,7 +149,7 @@ import Testing
     }
 
     @Test func `failed attempts to reach a peer are not losses`() async throws {
-        let ports = try await freePorts(2)
+        let ports = try freePorts(2)
         let first = try await node(1, ports)
         defer { first.stop() }
         #expect(await first.hasLogged("no connection to peer n2"))

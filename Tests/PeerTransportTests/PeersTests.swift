@@ -6,7 +6,7 @@ import Testing
     private let newLife = NodeID(number: 2, life: 0x7E57).rawValue
 
     @Test func `a new peer is dialled and welcome, without disturbing the others`() async throws {
-        let ports = try await freePorts(3)
+        let ports = try freePorts(3)
         let first = try await TestNode(1, listening: ports[0], peers: [2: ports[1]])
         let second = try await TestNode(2, listening: ports[1], peers: [1: ports[0]])
         let third = try await TestNode(3, listening: ports[2], peers: [1: ports[0]])
@@ -23,7 +23,7 @@ import Testing
     }
 
     @Test func `a removed peer is disconnected both ways and refused after that`() async throws {
-        let ports = try await freePorts(2)
+        let ports = try freePorts(2)
         let first = try await TestNode(1, listening: ports[0], peers: [2: ports[1]])
         let second = try await TestNode(2, listening: ports[1], peers: [1: ports[0]])
         defer { for node in [first, second] { node.stop() } }
@@ -41,7 +41,7 @@ import Testing
     }
 
     @Test func `a peer that moves is dialled at its new address`() async throws {
-        let ports = try await freePorts(3)
+        let ports = try freePorts(3)
         let first = try await TestNode(1, listening: ports[0], peers: [2: ports[1]])
         defer { first.stop() }
         let old = try await TestNode(2, listening: ports[1], peers: [1: ports[0]])
@@ -56,7 +56,7 @@ import Testing
     }
 
     @Test func `a peer whose new address this node can't reach stays connected at the former one`() async throws {
-        let ports = try await freePorts(3)
+        let ports = try freePorts(3)
         let first = try await TestNode(1, listening: ports[0], peers: [2: ports[1]])
         let second = try await TestNode(2, listening: ports[1], peers: [1: ports[0]])
         defer { for node in [first, second] { node.stop() } }
@@ -69,7 +69,7 @@ import Testing
     @Test func `a peer that has moved is found where it is suggested, and stays connected when its address follows`()
         async throws
     {
-        let ports = try await freePorts(4)
+        let ports = try freePorts(4)
         let first = try await TestNode(1, listening: ports[0], peers: [2: ports[1]])
         let moved = try await TestNode(2, listening: ports[2], peers: [1: ports[0]])
         defer { for node in [first, moved] { node.stop() } }
@@ -85,7 +85,7 @@ import Testing
     }
 
     @Test func `another life, or another node, at a suggested address is not taken for the peer`() async throws {
-        let ports = try await freePorts(4)
+        let ports = try freePorts(4)
         let first = try await TestNode(1, listening: ports[0], peers: [2: ports[1]]) {
             $0.reconnectMaxMilliseconds = 20
             $0.otherAddresses = [NodeID(2): [PeerAddress(host: "127.0.0.1", port: ports[3])]]
@@ -105,7 +105,7 @@ import Testing
     }
 
     @Test func `another life at a peer's address is reported, and reached only by its own id`() async throws {
-        let ports = try await freePorts(2)
+        let ports = try freePorts(2)
         let first = try await TestNode(1, listening: ports[0], peers: [2: ports[1]])
         let second = try await TestNode(
             newLife, listening: ports[1], peers: [1: ports[0]], certificate: "ca-blue-2")
@@ -124,7 +124,7 @@ import Testing
     }
 
     @Test func `two lives of one number at one address don't replace each other`() async throws {
-        let ports = try await freePorts(2)
+        let ports = try freePorts(2)
         let first = try await TestNode(1, listening: ports[0], peers: [2: ports[1], newLife: ports[1]]) {
             $0.reconnectMaxMilliseconds = 20
         }
@@ -140,7 +140,7 @@ import Testing
     }
 
     @Test func `invalid peers are refused, and nothing changes`() async throws {
-        let ports = try await freePorts(2)
+        let ports = try freePorts(2)
         let first = try await TestNode(1, listening: ports[0], peers: [2: ports[1]])
         let second = try await TestNode(2, listening: ports[1], peers: [1: ports[0]])
         defer { for node in [first, second] { node.stop() } }

@@ -2,6 +2,7 @@ import EventLoop
 import Logging
 import PeerTransport
 import Raft
+import SocketFixture
 import Synchronization
 import Testing
 
@@ -179,19 +180,4 @@ final class TestNode: @unchecked Sendable {
     }
 }
 
-/// Free ports, below the range that the kernel gives to dialling sockets.
-func freePorts(_ count: Int) async throws -> [Int] {
-    let loop = try EventLoop(name: "ports")
-    loop.start()
-    defer { loop.stop() }
-    return try await loop.run {
-        var ports: Set<Int> = []
-        while ports.count < count {
-            let port = Int.random(in: 12_000..<32_000)
-            if let listener = try? TCPListener(loop: loop, host: "127.0.0.1", port: port, onConnection: { _ in }) {
-                ports.insert(listener.port)
-            }
-        }
-        return Array(ports)
-    }
-}
+func freePorts(_ count: Int) throws -> [Int] { try (0..<count).map { _ in try LoopbackSocket.unusedPort() } }

@@ -1,8 +1,11 @@
 import Glibc
+import Synchronization
 
 /// A TCP socket on this machine's own address; nothing waits longer than a minute. Blocks its thread while it waits.
 package final class LoopbackSocket: Sendable {
     private static let patienceMilliseconds: Int32 = 60_000
+    private static let ports = 24_000..<32_000
+    private static let lastPort = Atomic(Int.random(in: 0..<ports.count))
 
     package struct Failure: Error {
         package let operation: String
@@ -37,8 +40,18 @@ package final class LoopbackSocket: Sendable {
         return socket
     }
 
-    /// A port where nobody listens.
-    package static func unusedPort() throws -> Int { try listening().port }
+    /// A port where nobody listens, and which no other test gets. It is below those that the kernel gives out.
+    package static func unusedPort() throws -> Int {
+        while true {
+            let port = ports.lowerBound + lastPort.add(1, ordering: .relaxed).newValue % ports.count
+            // The probe must not listen: a process that another test starts has a copy of it for a moment.
+            let probe = try LoopbackSocket(make())
+            var on: Int32 = 1
+            setsockopt(probe.descriptor, SOL_SOCKET, SO_REUSEADDR, &on, socklen_t(MemoryLayout<Int32>.size))
+            if withAddress(port, { bind(probe.descriptor, $0, $1) }) == 0 { return port }
+            guard errno == EADDRINUSE else { throw Failure(operation: "bind", code: errno) }
+        }
+    }
 
     package func accepted() throws -> LoopbackSocket {
         try wait(POLLIN)
