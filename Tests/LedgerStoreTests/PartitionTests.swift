@@ -42,6 +42,21 @@ import Testing
         #expect(try await store.all(TransactionFilter(), limit: 300) == payments.scan { _ in true })
     }
 
+    @Test mutating func `are used if somebody else has made them`() async throws {
+        log.finishUpgrade()
+        let store = try openStore(database, log)
+        defer { store.close() }
+        try await store.applyAll(log)
+        try connect(database).execute(
+            """
+            CREATE TABLE transactions_2023_11 PARTITION OF transactions
+                FOR VALUES FROM ('018b882e-0800-0000-0000-000000000000') TO ('018c22ac-d000-0000-0000-000000000000')
+            """)
+        log.append(payments.command(500))
+        try await store.applyAll(log)
+        #expect(try months(database) == ["2023_11", "2023_12"] && store.progress.transactions == 500)
+    }
+
     private func group(of payment: LinkedPayments.Payment) -> LedgerGroup {
         LedgerGroup(key: nil, records: [payments.record(payment)])
     }

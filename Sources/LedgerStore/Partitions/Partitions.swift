@@ -44,6 +44,9 @@ struct Partitions {
 
     /// Makes the partitions that these payments lack. Waits for no reader.
     mutating func add(for extent: PaymentExtent, _ connection: PostgresConnection) throws(PostgresError) {
+        guard all != nil, extent.exampleIDs.contains(where: { partition(of: $0) == nil }) else { return }
+        // An administrator may have made one.
+        all = try Partitions(connection).all
         for id in extent.exampleIDs {
             guard let all, partition(of: id) == nil else { continue }
             let farIDs = try extent.farIDs + connection.farIDs(upTo: Self.farIDsOfRandomClients)
