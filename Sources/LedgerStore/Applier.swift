@@ -72,6 +72,8 @@ final class Applier {
                 "synchronous_commit": "off",
                 // Frees the lock of a dead machine too if an answer was under way, when the server sends no keepalives.
                 "tcp_user_timeout": "11s",
+                // Counting a month's payments would take every core, and new payments would wait for one.
+                "max_parallel_workers_per_gather": "0",
             ])
         self.identity = identity
         self.options = options
