@@ -155,6 +155,13 @@ public final class LedgerHistory {
         }
     }
 
+    /// The number of labels that say `fraud`, up to `limit`. Later labels may have taken some back.
+    public func fraudLabels(upTo limit: Int) throws(PostgresError) -> Int {
+        let count = try connection.query(
+            "SELECT count(*) FROM (SELECT FROM labels WHERE verdict = 'fraud' LIMIT $1) l", [.int8(Int64(limit))])
+        return Int(try count.int8(0, 0))
+    }
+
     /// Rules, lists and models as they are at the end.
     public func registry() throws -> DetectionRegistry {
         var registry = DetectionRegistry()

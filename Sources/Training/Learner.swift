@@ -68,10 +68,13 @@ public struct Learner: Sendable {
                 progress: progress))
     }
 
+    /// Nil if so many known frauds are enough for a first training.
+    public func shortage(ofFrauds frauds: Int) -> String? {
+        frauds < options.firstFrauds ? "\(frauds) known frauds; the first training needs \(options.firstFrauds)" : nil
+    }
+
     private func reasonToWait(_ frauds: Int, _ active: DetectionModel?, _ now: Int64) -> String? {
-        guard frauds >= options.firstFrauds else {
-            return "\(frauds) known frauds; the first training needs \(options.firstFrauds)"
-        }
+        if let shortage = shortage(ofFrauds: frauds) { return shortage }
         guard let active, active.header.name != Self.shippedName else { return nil }
         let (known, trainedAt) = (active.header.frauds, active.header.createdAtMicroseconds)
         let isOld = now - trainedAt > days(options.patienceDays)

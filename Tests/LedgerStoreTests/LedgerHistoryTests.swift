@@ -91,6 +91,17 @@ import Testing
         try builder.execute("ROLLBACK")
     }
 
+    @Test func `counts labels of fraud up to a limit`() async throws {
+        let database = try SharedPostgres.get().makeDatabase()
+        let (_, store) = try await history(database)
+        defer { store.close() }
+        let reader = try LedgerHistory(connectionString: database)
+        var frauds = 0
+        try reader.read { if case .label(let label) = $0, label.verdict == .fraud { frauds += 1 } }
+        #expect(try reader.fraudLabels(upTo: 1_000) == frauds)
+        #expect(try reader.fraudLabels(upTo: 7) == 7)
+    }
+
     @Test func `lived through again, gives every payment what it was given`() async throws {
         let database = try SharedPostgres.get().makeDatabase()
         let (history, store) = try await history(database)

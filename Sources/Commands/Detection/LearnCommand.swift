@@ -32,7 +32,39 @@ struct LearnCommand: AsyncParsableCommand {
     func run() async throws {
         BackgroundProcess.begin()
         var source = try StoredHistory(configurationPath: node)
-        let models = try source.models()
+        print(String(decoding: try JSONDocument.encode(try step(&source)), as: UTF8.self))
+    }
+
+    private func step(_ source: inout StoredHistory) throws -> LearningStep {
+        let (active, shadow) = try source.models()
+        func answer(_ action: LearningStep.Action, _ detail: String) -> LearningStep {
+            LearningStep(
+                action: action, detail: detail, active: active?.header.id, shadow: shadow?.header.id)
+        }
+        var options = Learner.Options()
+        options.trainer.usesAllProcessors = false
+        let learner = Learner(options)
+        // Both need no look at the payments, which takes long.
+        if let shadow, !Learner.made(shadow) {
+            return answer(.wait, "somebody has put the model \(shadow.header.id) into the shadow")
+        }
+        if shadow == nil, let shortage = learner.shortage(ofFrauds: try source.fraudLabels(upTo: options.firstFrauds)) {
+            return answer(.wait, shortage)
+        }
+        let (samples, now) = try samples(&source)
+        switch try learner.next(samples, active: active, shadow: shadow, now: now) {
+        case .wait(let reason): return answer(.wait, reason)
+        case .activate(let comparison): return answer(.activate, "\(comparison)")
+        case .drop(let comparison): return answer(.drop, "\(comparison)")
+        case .shadow(let model):
+            try Data(model.encode()).write(to: URL(fileURLWithPath: output), options: .atomic)
+            return answer(
+                .shadow, "trained on \(model.header.rows) payments, \(model.header.frauds) of them known frauds")
+        }
+    }
+
+    /// The latest payments with their labels, and the latest time of any.
+    private func samples(_ source: inout StoredHistory) throws -> (TrainingSamples, now: Int64) {
         let first = source.payments - payments
         var samples = TrainingSamples(rules: source.rules, lists: source.lists)
         var replay = HistoryReplay(users: source.users, merchants: source.merchants)
@@ -47,33 +79,7 @@ struct LearnCommand: AsyncParsableCommand {
                 now = max(now, label.labelledAtMicroseconds)
                 samples.label(number, label.verdict, atMicroseconds: label.labelledAtMicroseconds)
             })
-        print(
-            String(
-                decoding: try JSONDocument.encode(try step(samples, models.active, models.shadow, now: now)),
-                as: UTF8.self))
-    }
-
-    private func step(
-        _ samples: TrainingSamples, _ active: DetectionModel?, _ shadow: DetectionModel?, now: Int64
-    ) throws -> LearningStep {
-        func answer(_ action: LearningStep.Action, _ detail: String) -> LearningStep {
-            LearningStep(
-                action: action, detail: detail, active: active?.header.id, shadow: shadow?.header.id)
-        }
-        if let shadow, !Learner.made(shadow) {
-            return answer(.wait, "somebody has put the model \(shadow.header.id) into the shadow")
-        }
-        var options = Learner.Options()
-        options.trainer.usesAllProcessors = false
-        switch try Learner(options).next(samples, active: active, shadow: shadow, now: now) {
-        case .wait(let reason): return answer(.wait, reason)
-        case .activate(let comparison): return answer(.activate, "\(comparison)")
-        case .drop(let comparison): return answer(.drop, "\(comparison)")
-        case .shadow(let model):
-            try Data(model.encode()).write(to: URL(fileURLWithPath: output), options: .atomic)
-            return answer(
-                .shadow, "trained on \(model.header.rows) payments, \(model.header.frauds) of them known frauds")
-        }
+        return (samples, now)
     }
 }
 

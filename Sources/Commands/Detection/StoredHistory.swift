@@ -33,6 +33,8 @@ struct StoredHistory: HistorySource {
 
     var payments: Int { history.transactions }
 
+    func fraudLabels(upTo limit: Int) throws -> Int { try history.fraudLabels(upTo: limit) }
+
     /// The models in use at the end.
     func models() throws -> (active: DetectionModel?, shadow: DetectionModel?) {
         func model(_ id: ModelID?) throws -> DetectionModel? {
