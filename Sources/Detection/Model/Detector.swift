@@ -6,12 +6,11 @@ import Basics
 /// saves time. For one thread.
 public final class Detector {
     public var model: DetectionModel? { heldModel?.value }
-    public var rules: RuleProgram { heldRules.value }
+    public let rules: RuleProgram
     public package(set) var lists: ValueLists
 
-    // Each is behind one reference. Otherwise every use would retain all parts of the value.
+    // Behind one reference. Otherwise every use would retain all parts of the value.
     private let heldModel: Shared<DetectionModel>?
-    private let heldRules: Shared<RuleProgram>
 
     private let cache: TransformerCache
     private var staged: [Staged] = []
@@ -35,11 +34,10 @@ public final class Detector {
     /// - Parameter cacheCapacity: the number of users in the transformer's cache; at least 1.
     public init(model: DetectionModel?, rules: RuleProgram, lists: ValueLists, cacheCapacity: Int) {
         heldModel = model.map(Shared.init)
-        let heldRules = Shared(rules)
-        self.heldRules = heldRules
+        self.rules = rules
         self.lists = lists
         cache = TransformerCache(capacity: cacheCapacity)
-        explainer = heldModel.map { ModelExplainer($0, heldRules) }
+        explainer = heldModel.map { ModelExplainer($0, rules) }
         let none = Reason(code: "no_rule_fired", text: "\(rules.activeCount) rules checked, none fired", points: 0)
         nothingFired = model == nil ? [Self.noModel, none] : [none]
     }
@@ -58,7 +56,7 @@ public final class Detector {
     /// Adds a payment to the batch. `history` has the user's tokens before it, including those of the batch.
     public func stage(_ event: PaymentEvent, _ observation: Observation, history: TokenSequence) {
         let context = RuleContext(event: event, features: observation.features, lists: lists)
-        let outcome = heldRules.value.evaluate(context, phase: .beforeModel)
+        let outcome = rules.evaluate(context, phase: .beforeModel)
         staged.append(Staged(event: event, observation: observation, history: history, outcome: outcome))
         guard let heldModel else { return }
         let logit = cache.logit(
@@ -120,7 +118,7 @@ public final class Detector {
         let context = RuleContext(
             event: payment.event, features: payment.features, forestScore: scores.forest,
             transformerScore: scores.transformer, probability: scores.probability, lists: lists)
-        let outcome = payment.outcome.combined(with: heldRules.value.evaluate(context, phase: .afterModel))
+        let outcome = payment.outcome.combined(with: rules.evaluate(context, phase: .afterModel))
         let (decision, choice, isSample) = decision(
             payment.event, outcome, scores.probability, heldModel.value.thresholds, &selection)
         var reasons = outcome.reasons
@@ -146,7 +144,7 @@ public final class Detector {
         _ event: PaymentEvent, _ outcome: RuleOutcome, _ probability: Float, _ thresholds: DecisionThresholds,
         _ selection: inout AlertSelection?
     ) -> (Decision, AlertChoice?, isSample: Bool) {
-        let isBlockedByPoints = heldRules.value.decision(points: outcome.points) == .block
+        let isBlockedByPoints = rules.decision(points: outcome.points) == .block
         let decided = outcome.decision ?? (probability >= thresholds.block ? .block : nil)
         if let decided {
             selection?.note(decided)
@@ -175,8 +173,8 @@ public final class Detector {
         _ event: PaymentEvent, _ features: FeatureVector, _ first: RuleOutcome, _ selection: inout AlertSelection?
     ) -> Assessment {
         let context = RuleContext(event: event, features: features, lists: lists)
-        let outcome = first.combined(with: heldRules.value.evaluate(context, phase: .afterModel))
-        var decision = outcome.decision ?? heldRules.value.decision(points: outcome.points)
+        let outcome = first.combined(with: rules.evaluate(context, phase: .afterModel))
+        var decision = outcome.decision ?? rules.decision(points: outcome.points)
         var reasons = outcome.reasons.isEmpty ? nothingFired : outcome.reasons + [Self.noModel]
         var choice: AlertChoice?
         if outcome.decision != nil || decision == .block {

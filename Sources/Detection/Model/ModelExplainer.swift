@@ -1,15 +1,15 @@
 /// Explains a model's decision on one payment: what points to fraud, ordered by the model's evidence.
 struct ModelExplainer {
     private let heldModel: Shared<DetectionModel>
-    private let heldRules: Shared<RuleProgram>
+    private let rules: RuleProgram
 
     private static let maximumReasons = 3
     /// Findings with a smaller share of the evidence are left out, except for the strongest.
     private static let leastShare: Float = 0.05
 
-    init(_ model: Shared<DetectionModel>, _ rules: Shared<RuleProgram>) {
+    init(_ model: Shared<DetectionModel>, _ rules: RuleProgram) {
         heldModel = model
-        heldRules = rules
+        self.rules = rules
     }
 
     private struct Weighed {
@@ -29,7 +29,7 @@ struct ModelExplainer {
         for event: PaymentEvent, _ observation: Observation, history: TokenSequence, row: UnsafeBufferPointer<Float>,
         besides others: [Reason]
     ) -> [Reason] {
-        let findings = Findings(event, observation, history: history, said: heldRules.value.features(saidIn: others))
+        let findings = Findings(event, observation, history: history, said: rules.features(saidIn: others))
         let evidence = evidence(row)
         let total = evidence.reduce(0) { $0 + max($1, 0) }
         var reasons: [Reason] = []

@@ -31,8 +31,8 @@ public struct RuleDescription: Sendable, Equatable {
 /// Compiled rules. docs/rules.md describes the language.
 ///
 /// The result depends only on the context. The time for an evaluation is at most proportional to the length of the
-/// text, and memory is allocated only when a rule fires.
-public struct RuleProgram: Sendable {
+/// text, and memory is allocated only when a rule fires. A class, because each use of a value would retain all its parts.
+public final class RuleProgram: Sendable {
     public static let maximumTextBytes = 262_144
     public static let maximumRules = 200
     public static let maximumTables = 16
