@@ -7,8 +7,8 @@ import RaftLog
 /// Gives the core its ticks.
 ///
 /// To wake for every tick is most of what an idle node would cost. So a node that has seen nothing but heartbeats for a
-/// while sleeps through several ticks and counts them afterwards: a leader from heartbeat to heartbeat, a follower until it
-/// gets one or has missed one. Any other event ends the sleep. Timeouts stay the same.
+/// while sleeps through several ticks and counts them afterwards: a leader until its next heartbeats, a follower until it
+/// gets them or has missed them. Any other event ends the sleep. Timeouts stay the same.
 extension Replica {
     struct Sleep {
         let ticks: Int
@@ -18,11 +18,16 @@ extension Replica {
     /// After this time no election, read or handover is under way.
     private var isIdle: Bool { idleTicks >= 3 * options.raft.electionTicks }
 
+    /// An idle leader sends the heartbeats of up to a third of an election timeout together.
+    private var idlePeriod: Int {
+        max(1, options.raft.electionTicks / 3 / options.raft.heartbeatTicks) * options.raft.heartbeatTicks
+    }
+
     func timerFired() {
         let slept = sleep.take()
         pass(ticks: slept?.ticks ?? 1)
         if isIdle, core.status.role == .leader {
-            fallAsleep(ticks: options.raft.heartbeatTicks)
+            fallAsleep(ticks: idlePeriod)
         } else if slept != nil {
             idleTicks = 0
             tickSteadily()
@@ -46,7 +51,7 @@ extension Replica {
             pass(ticks: min(slept.ticks, milliseconds / options.tickMilliseconds))
             tickSteadily()
         }
-        if isIdle { fallAsleep(ticks: 2 * options.raft.heartbeatTicks) }
+        if isIdle { fallAsleep(ticks: idlePeriod + options.raft.heartbeatTicks) }
     }
 
     func tickSteadily() {
