@@ -32,7 +32,7 @@ public struct NodeConfiguration: Sendable {
 
     public struct Consensus: Sendable {
         public var heartbeatMilliseconds = 50
-        /// The shortest time without a leader before the node starts an election. The longest is a third longer.
+        /// The shortest time without a leader before the node starts an election. The longest is a fifth longer.
         public var electionMilliseconds = 350
     }
 

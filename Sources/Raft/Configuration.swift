@@ -1,7 +1,7 @@
 /// A core's own id, its timeouts and its limits. Times are in ticks; the driver decides how long a tick lasts.
 public struct RaftConfiguration: Equatable, Sendable {
     public var id: NodeID
-    /// A leader that was not heard for this long may be replaced. Each wait is random, up to a third longer.
+    /// A leader that was not heard for this long may be replaced. Each wait is random, up to a fifth longer.
     public var electionTicks: Int
     public var heartbeatTicks: Int
     /// A leader hands over if a living quorum has not taken its entries for this long, and a tick more for each 64 KiB.

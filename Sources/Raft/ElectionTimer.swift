@@ -2,7 +2,7 @@
 struct ElectionTimer: Sendable {
     /// Ticks since this node heard the leader, gave a vote, or began a round of votes.
     private(set) var elapsed = 0
-    /// Drawn for each wait from one to one and a third election timeouts, so that two nodes that collided once do not
+    /// Drawn for each wait from one to one and a fifth election timeouts, so that two nodes that collided once do not
     /// collide forever. The range can be this narrow, because when two nodes ask at the same time, one gives way.
     private var timeout: Int
     /// The connection to the leader broke, and the leader was not heard since. It is not protected from candidates.
@@ -25,7 +25,7 @@ struct ElectionTimer: Sendable {
     }
 
     private static func draw(_ electionTicks: Int, using random: inout SplitMix64) -> Int {
-        electionTicks + random.next(below: electionTicks / 3 + 1)
+        electionTicks + random.next(below: electionTicks / 5 + 1)
     }
 
     /// Starts another wait. A succession goes on.
