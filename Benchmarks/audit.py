@@ -17,7 +17,7 @@ from concurrent.futures import ProcessPoolExecutor
 from contextlib import contextmanager
 from pathlib import Path
 
-from load import Connection, fill
+from load import Connection, fill, median_ratio
 
 REPOSITORY = Path(__file__).resolve().parents[1]
 READERS = 4
@@ -87,13 +87,9 @@ def main() -> None:
                         turns[node != silent].append(turn(pool, node, paths, options.seconds))
     for place, unit in enumerate(("reads a second", "µs of processor time a read")):
         recorded, reference = ([values[place] for values in turns[is_recorded]] for is_recorded in (True, False))
-        ratios = sorted(one / other for one, other in zip(recorded, reference, strict=True))
-        # The median's 95 % confidence interval, from the order of the ratios.
-        margin = max(0, int(len(ratios) / 2 - 0.98 * len(ratios) ** 0.5))
         print(
-            f"{unit}: {statistics.median(recorded):.0f} recorded, {statistics.median(reference):.0f} not; "
-            f"ratio {statistics.median(ratios):.3f}, "
-            f"95 % between {ratios[margin]:.3f} and {ratios[-1 - margin]:.3f}"
+            f"{unit}: {statistics.median(recorded):.0f} recorded, {statistics.median(reference):.0f} not;",
+            median_ratio(recorded, reference),
         )
 
 

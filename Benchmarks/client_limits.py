@@ -12,7 +12,7 @@ import statistics
 import time
 from concurrent.futures import ProcessPoolExecutor
 
-from load import Connection, payment, quantile, steady_load
+from load import Connection, median_ratio, payment, quantile, steady_load
 
 
 def post(node: int, lines: int, rate: int, start: float, end: float) -> tuple[int, int]:
@@ -35,8 +35,8 @@ def main() -> None:
     parser.add_argument("--limit", type=int, default=500, help="the RATE of the nodes' configuration")
     parser.add_argument("--batch", type=int, default=100, help="payments in a request of the limited client")
     parser.add_argument("--rate", type=int, default=300, help="single payments a second of the others")
-    parser.add_argument("--seconds", type=int, default=8, help="of a turn")
-    parser.add_argument("--rounds", type=int, default=6)
+    parser.add_argument("--seconds", type=int, default=3, help="of a turn")
+    parser.add_argument("--rounds", type=int, default=40)
     options = parser.parse_args()
 
     turns: dict[int, list[tuple[float, float, int, int]]] = {1: [], 10: []}
@@ -61,8 +61,7 @@ def main() -> None:
             f"{sum(span[3] for span in spans) / seconds:4.0f} taken a second and node; p99 of the others "
             f"{statistics.median(tails[factor]):.2f} ms ({min(tails[factor]):.2f} to {max(tails[factor]):.2f})"
         )
-    ratios = [above / within for within, above in zip(tails[1], tails[10], strict=True)]
-    print(f"ratio {statistics.median(ratios):.2f} ({min(ratios):.2f} to {max(ratios):.2f})")
+    print(median_ratio(tails[10], tails[1]))
 
 
 if __name__ == "__main__":

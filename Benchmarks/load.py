@@ -8,6 +8,7 @@ import os
 import random
 import socket
 import ssl
+import statistics
 import time
 from collections.abc import Iterator
 from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
@@ -118,3 +119,10 @@ def steady_load(rate: int, lanes: int = 6) -> Iterator[list[tuple[float, float]]
 
 def quantile(values: list[float], share: float) -> float:
     return sorted(values)[min(len(values) - 1, int(len(values) * share))]
+
+
+def median_ratio(values: list[float], references: list[float]) -> str:
+    """The median of the pairs' ratios, and its 95 % confidence interval from their order."""
+    ratios = sorted(value / reference for value, reference in zip(values, references, strict=True))
+    margin = max(0, int(len(ratios) / 2 - 0.98 * len(ratios) ** 0.5))
+    return f"ratio {statistics.median(ratios):.3f}, 95 % between {ratios[margin]:.3f} and {ratios[-1 - margin]:.3f}"
