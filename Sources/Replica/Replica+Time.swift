@@ -18,9 +18,9 @@ extension Replica {
     /// After this time no election, read or handover is under way.
     private var isIdle: Bool { idleTicks >= 3 * options.raft.electionTicks }
 
-    /// An idle leader sends the heartbeats of up to a third of an election timeout together.
+    /// An idle leader sends two heartbeats together, if they take at most a third of an election timeout.
     private var idlePeriod: Int {
-        max(1, options.raft.electionTicks / 3 / options.raft.heartbeatTicks) * options.raft.heartbeatTicks
+        (options.raft.electionTicks >= 6 * options.raft.heartbeatTicks ? 2 : 1) * options.raft.heartbeatTicks
     }
 
     func timerFired() {
