@@ -32,6 +32,12 @@ public struct LedgerPast: Sendable, Equatable {
     public let labels: [PastLabel<LedgerLabel>]
     public let models: JudgingModels
 
+    package init(records: [LedgerRecord], labels: [PastLabel<LedgerLabel>], models: JudgingModels) {
+        self.records = records
+        self.labels = labels
+        self.models = models
+    }
+
     /// When an imported payment counts as accepted: at its own time, unless that is after the time of its entry.
     public static func acceptance(of occurrence: Int64, at time: Int64) -> Int64 { min(occurrence, time) }
 }

@@ -124,6 +124,20 @@ import Testing
         #expect(text(bytes) == known)
     }
 
+    @Test("An entry of an import")
+    func past() throws {
+        var (records, labels) = ([LedgerRecord](), [LedgerLabel]())
+        for command in CodecTests().commands {
+            if case .transactions(_, let groups, _) = command, records.isEmpty { records = groups.flatMap(\.records) }
+            if case .labels(_, let own) = command { labels += own }
+        }
+        let past = LedgerPast(
+            records: records, labels: [PastLabel(try #require(labels.first), after: 2)], models: .none)
+        let command = Command.past(timeMicroseconds: newYear, past)
+        #expect(try Command.decode(command.encode()) == command)
+        #expect(text(command.encode()) == "16cedb31e816f383")
+    }
+
     @Test("A checkpoint")
     func checkpoint() throws {
         let known = "b17ddb20ef768826"
