@@ -121,6 +121,8 @@ class AccessTest(ClusterTest):
             ("POST", "/lists/blocked/entries/remove", {"entries": ["old"]}),
             ("POST", "/models/rollback", None),
         ]
+        # PostgreSQL applies entries a moment after they are acknowledged.
+        nodes.digest()
         before = nodes.query("SELECT count(*) FROM detection_changes")
         for number, (method, path, body) in enumerate(changes, 1):
             # A repetition at another node is the same request.
