@@ -223,7 +223,9 @@ let package = Package(
         .tests(
             "HTTPSClient",
             [
-                "SocketFixture", .product(name: "NIOCore", package: "swift-nio"),
+                "Basics", "SocketFixture", .product(name: "NIOCore", package: "swift-nio"),
+                .product(name: "NIOEmbedded", package: "swift-nio"),
+                .product(name: "NIOHTTP1", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
                 .product(name: "NIOSSL", package: "swift-nio-ssl"),
             ]),

@@ -74,11 +74,14 @@ package final class HTTPSClient: Sendable {
 
     /// Opens a connection. The first request waits for the handshake.
     ///
-    /// - Parameter address: the address to connect to; nil to resolve the host's name.
+    /// - Parameters:
+    ///   - address: the address to connect to; nil to resolve the host's name.
+    ///   - isBare: for benchmarks; see `BareResponseDecoder`.
     package func connect(
-        to endpoint: HTTPSEndpoint, at address: SocketAddress? = nil, timeout: TimeAmount = .seconds(3)
+        to endpoint: HTTPSEndpoint, at address: SocketAddress? = nil, timeout: TimeAmount = .seconds(3),
+        isBare: Bool = false
     ) async throws(HTTPSError) -> HTTPSConnection {
-        let connection = HTTPSConnection(endpoint: endpoint, authority: authority, loop: loop)
+        let connection = HTTPSConnection(endpoint: endpoint, authority: authority, loop: loop, isBare: isBare)
         // A host name is sent in the handshake and checked. For an IP address, the peer's address is checked.
         let serverName = endpoint.isNumeric ? nil : endpoint.host
         do {
@@ -92,8 +95,12 @@ package final class HTTPSClient: Sendable {
                         if let tls {
                             try pipeline.addHandler(NIOSSLClientHandler(context: tls, serverHostname: serverName))
                         }
-                        try pipeline.addHandler(WriteJoiner())
-                        try pipeline.addHTTPClientHandlers()
+                        if isBare {
+                            try pipeline.addHandler(BareResponseDecoder())
+                        } else {
+                            try pipeline.addHandler(WriteJoiner())
+                            try pipeline.addHTTPClientHandlers()
+                        }
                         try pipeline.addHandler(connection)
                     }
                 }

@@ -13,6 +13,7 @@ package final class HTTPSConnection: ChannelInboundHandler, @unchecked Sendable 
     package let endpoint: HTTPSEndpoint
     private let authority: CertificateFile?
     private let loop: any EventLoop
+    private let isBare: Bool
     private var context: ChannelHandlerContext?
     private var waiting: UnsafeContinuation<Exchange, Never>?
     private var needsBody = true
@@ -24,10 +25,11 @@ package final class HTTPSConnection: ChannelInboundHandler, @unchecked Sendable 
     private(set) var ending: HTTPSError?
     private var hasEnded: Bool { ending != nil }
 
-    init(endpoint: HTTPSEndpoint, authority: CertificateFile?, loop: any EventLoop) {
+    init(endpoint: HTTPSEndpoint, authority: CertificateFile?, loop: any EventLoop, isBare: Bool) {
         self.endpoint = endpoint
         self.authority = authority
         self.loop = loop
+        self.isBare = isBare
     }
 
     /// False once the connection is closed or about to close.
@@ -50,6 +52,9 @@ package final class HTTPSConnection: ChannelInboundHandler, @unchecked Sendable 
             await withUnsafeContinuation { continuation in
                 waiting = continuation
                 setTimer()
+                if isBare {
+                    return context.writeAndFlush(NIOAny(request.encoded(for: endpoint, body: body)), promise: nil)
+                }
                 let head = request.head(for: endpoint, bodyByteCount: body?.readableBytes ?? 0)
                 context.write(wrapOutboundOut(.head(head)), promise: nil)
                 if let body { context.write(wrapOutboundOut(.body(.byteBuffer(body))), promise: nil) }
@@ -87,7 +92,7 @@ package final class HTTPSConnection: ChannelInboundHandler, @unchecked Sendable 
             deadline = min(deadline, .now() + .seconds(1))
             loop.scheduleTask(deadline: deadline) { self.endIfLate() }
         case .body(var part):
-            response?.body.writeBuffer(&part)
+            if response?.body.readableBytes == 0 { response?.body = part } else { response?.body.writeBuffer(&part) }
             let limit = needsBody ? 64 << 20 : 64 << 10
             if response?.body.readableBytes ?? 0 > limit { end(.malformed(endpoint, "a body past \(limit) bytes")) }
         case .end:
@@ -154,14 +159,16 @@ package final class HTTPSConnection: ChannelInboundHandler, @unchecked Sendable 
 package final class RequestLane {
     private let client: HTTPSClient
     private let endpoints: [HTTPSEndpoint]
+    private let isBare: Bool
     private var position: Int
     private var connection: HTTPSConnection?
 
-    /// Starts with the endpoint at `position`, modulo their number.
-    package init(client: HTTPSClient, endpoints: [HTTPSEndpoint], position: Int) {
+    /// Starts with the endpoint at `position`, modulo their number. `isBare` is that of `HTTPSClient.connect`.
+    package init(client: HTTPSClient, endpoints: [HTTPSEndpoint], position: Int, isBare: Bool = false) {
         precondition(!endpoints.isEmpty, "a lane needs somewhere to go")
         self.client = client
         self.endpoints = endpoints
+        self.isBare = isBare
         self.position = position % endpoints.count
     }
 
@@ -171,7 +178,7 @@ package final class RequestLane {
     package func connect() async throws(HTTPSError) {
         if let connection, connection.isUsable { return }
         connection = nil
-        connection = try await client.connect(to: endpoint)
+        connection = try await client.connect(to: endpoint, isBare: isBare)
     }
 
     /// Sends the request once to the current endpoint.

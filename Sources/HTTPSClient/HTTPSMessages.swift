@@ -35,6 +35,27 @@ package struct HTTPSRequest: Sendable {
         head.headers.add(name: "content-length", value: String(bodyByteCount))
         return head
     }
+
+    /// The whole request. Nothing in it is checked.
+    func encoded(for endpoint: HTTPSEndpoint, body: ByteBuffer?) -> ByteBuffer {
+        let body = body ?? ByteBuffer()
+        var buffer = ByteBufferAllocator().buffer(capacity: 768 + body.readableBytes)
+        func write(_ separator: StaticString, _ text: String) {
+            buffer.writeStaticString(separator)
+            buffer.writeString(text)
+        }
+        write("", method.rawValue)
+        write(" ", path)
+        write(" HTTP/1.1\r\nhost: ", endpoint.authority)
+        write("\r\ncontent-length: ", String(body.readableBytes))
+        for (name, value) in headers {
+            write("\r\n", name)
+            write(": ", value)
+        }
+        buffer.writeStaticString("\r\n\r\n")
+        buffer.writeImmutableBuffer(body)
+        return buffer
+    }
 }
 
 /// A complete answer.

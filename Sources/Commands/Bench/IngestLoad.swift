@@ -38,7 +38,7 @@ struct IngestLoad: Sendable {
         batchSize: Int?, connections: Int, seconds: Double, isDirect: Bool = false, rate: Double? = nil
     ) async throws -> Phase {
         try await cluster.client.run {
-            let lanes = RequestLanes(cluster, count: connections)
+            let lanes = RequestLanes(cluster, count: connections, isBare: true)
             if let error = await lanes.open() { throw error }
             let began = ContinuousClock.now
             let phases = await lanes.onEach { lane in

@@ -6,10 +6,11 @@ struct RequestLanes: Sendable {
     private let client: HTTPSClient
     private let lanes: [LoopBound<RequestLane>]
 
-    init(_ cluster: ClusterClient, count: Int) {
+    init(_ cluster: ClusterClient, count: Int, isBare: Bool = false) {
         client = cluster.client
         lanes = (0..<count).map {
-            LoopBound(value: RequestLane(client: cluster.client, endpoints: cluster.endpoints, position: $0))
+            LoopBound(
+                value: RequestLane(client: cluster.client, endpoints: cluster.endpoints, position: $0, isBare: isBare))
         }
     }
 

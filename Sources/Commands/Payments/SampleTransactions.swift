@@ -35,13 +35,18 @@ struct SampleTransactions {
         // One payment in 64 is made away from home.
         let travel = (draw >> 58) == 0 ? 1 + Int((draw >> 54) & 0xF) : 0
         // Short strings need no allocation, so this is faster than one interpolated string.
-        let parts = [
-            "{", id.map { #""transaction_id":"\#($0)","# } ?? "", #""user_id":"user-"#, String(user), #"","amount":"#,
-            String(cents / 100), ".", String(cents / 10 % 10), String(cents % 10),
-            #","currency":"EUR","merchant":"shop "#, String(merchant), #"","merchant_id":"m"#, String(merchant),
-            #"","location":""#, Self.places[(user + travel) % Self.places.count], "\"}\n",
-        ]
-        for part in parts { buffer.writeString(part) }
+        func write(_ front: StaticString, _ text: String) {
+            buffer.writeStaticString(front)
+            buffer.writeString(text)
+        }
+        write("{", id.map { #""transaction_id":"\#($0)","# } ?? "")
+        write(#""user_id":"user-"#, String(user))
+        write(#"","amount":"#, String(cents / 100))
+        write(cents % 100 < 10 ? ".0" : ".", String(cents % 100))
+        write(#","currency":"EUR","merchant":"shop "#, String(merchant))
+        write(#"","merchant_id":"m"#, String(merchant))
+        write(#"","location":""#, Self.places[(user + travel) % Self.places.count])
+        buffer.writeStaticString("\"}\n")
         return user
     }
 }
