@@ -145,9 +145,6 @@ public final class Coordinator: Sendable {
         sequencer.stop()
     }
 
-    /// Handles the deadlines of requests and lost answers, until the task is cancelled.
-    public func keepTime() async { await forwarder.keepTime() }
-
     /// Drops the part of the log that is not needed. To be called about once a second.
     public func compact() async {
         installation.noteProgress(of: store, lastIndex: replica.lastIndex)
@@ -312,6 +309,7 @@ extension Coordinator: ReplicaDelegate {
         }
     }
 
+    public func timePassed() { forwarder.tick() }
     public func peerConnected(_ peer: NodeID) { forwarder.peerConnected(peer) }
     public func peerLost(_ peer: NodeID) { forwarder.peerLost(peer) }
     public func compactionFloorRose(to index: LogIndex) { retention.compactionFloorRose(to: index) }

@@ -36,8 +36,6 @@ package final class LeaderForwarder: Sendable {
     private let limits: Limits
     private let deliver: Deliver
     private let queues = Mutex(ForwarderQueues())
-    /// Yields when a request enters while no other waits.
-    private let arrivals = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
 
     package init(limits: Limits = Limits(), deliver: @escaping Deliver) {
         self.limits = limits
@@ -73,7 +71,6 @@ package final class LeaderForwarder: Sendable {
                     retryAfterSeconds: 1)
             }
             queues.enter(request)
-            if queues.count == 1 { arrivals.continuation.yield() }
             return nil
         }
         if let refusal { answer(.failure(refusal)) } else { pump() }
@@ -128,15 +125,9 @@ package final class LeaderForwarder: Sendable {
         }
     }
 
-    /// Ticks while requests wait, until the task is cancelled.
-    package func keepTime() async {
-        for await _ in arrivals.stream {
-            while depth > 0, (try? await Task.sleep(for: .milliseconds(20))) != nil { tick() }
-        }
-    }
-
     /// Answers requests whose deadline has passed, and sends batches again whose answer is late.
     package func tick(now: ContinuousClock.Instant = .now) {
+        guard depth > 0 else { return }
         let (expired, hasLeader) = queues.withLock { queues in
             // A batch of an import may wait for PostgreSQL, and its copy would report every payment as a duplicate.
             queues.requeue { now - $0.sentAt > limits.replyTimeout * ($0.lane == .past ? 5 : 1) }

@@ -179,27 +179,24 @@ public enum NodeService {
             registry: metrics, logger: logger, onListening: { _ in serviceManager?.gatewayListens() })
         await certificates.watch(gateway, configuration.gateway)
 
-        let clocks = [
-            Clock { await coordinator.keepTime() },
-            Clock {
-                // In tenths of a second. A node that is well and has had no entry for two seconds skips four of five.
-                var (time, step, busyAt, last) = (0, 1, 0, LogIndex.zero)
-                while (try? await Task.sleep(for: .milliseconds(100 * step))) != nil {
-                    time += step
-                    await membershipManager.tick()
-                    await upgrade.tick()
-                    // Every time, because readiness depends on how long trouble lasts.
-                    let isHeir = backend.isHeir
-                    if let serviceManager { backend.report(to: serviceManager) }
-                    if !isHeir || replica.lastIndex != last { (busyAt, last) = (time, replica.lastIndex) }
-                    guard time.isMultiple(of: 5) else { continue }
-                    await membershipManager.announce(isReady: isHeir)
-                    if time.isMultiple(of: 10) { await coordinator.compact() }
-                    step = time - busyAt < 20 ? 1 : 5
-                }
-            },
-        ]
-        var services = clocks.map { ServiceGroupConfiguration.ServiceConfiguration(service: $0) }
+        let clock = Clock {
+            // In tenths of a second. A node that is well and has had no entry for two seconds skips four of five.
+            var (time, step, busyAt, last) = (0, 1, 0, LogIndex.zero)
+            while (try? await Task.sleep(for: .milliseconds(100 * step))) != nil {
+                time += step
+                await membershipManager.tick()
+                await upgrade.tick()
+                // Every time, because readiness depends on how long trouble lasts.
+                let isHeir = backend.isHeir
+                if let serviceManager { backend.report(to: serviceManager) }
+                if !isHeir || replica.lastIndex != last { (busyAt, last) = (time, replica.lastIndex) }
+                guard time.isMultiple(of: 5) else { continue }
+                await membershipManager.announce(isReady: isHeir)
+                if time.isMultiple(of: 10) { await coordinator.compact() }
+                step = time - busyAt < 20 ? 1 : 5
+            }
+        }
+        var services = [ServiceGroupConfiguration.ServiceConfiguration(service: clock)]
         services.append(.init(service: tokens))
         services.append(
             .init(

@@ -71,6 +71,7 @@ extension Replica {
             step(.disk(health))
         }
         for _ in 0..<ticks { step(.tick) }
+        delegate?.timePassed()
         idleTicks += ticks
         if !isIdle || idleTicks % options.raft.electionTicks < ticks { renewOverview() }
     }

@@ -240,6 +240,8 @@ public protocol ReplicaDelegate: AnyObject, Sendable {
     func committed(through index: LogIndex)
     /// What another node's state machine has sent. The node need not be a member.
     func received(_ content: [UInt8], from node: NodeID)
+    /// With every tick; on an idle node with every heartbeat. A timer of the delegate's own would wake more threads.
+    func timePassed()
     func peerConnected(_ node: NodeID)
     func peerLost(_ node: NodeID)
     /// Every member has the log up to here on disk.
