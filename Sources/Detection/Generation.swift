@@ -65,6 +65,19 @@ public struct Generation<Key: MapKey, Value: Sendable>: Sendable {
         slots.withUnsafeBufferPointer { prefetchMemory(at: $0.baseAddress! + Int(hash(key) & mask)) }
     }
 
+    /// Fetches the entry that is probably the key's, and returns its position. Reads only slots.
+    @inlinable
+    func prefetchEntry(_ key: Key) -> Int? {
+        let (hash, mask) = (hash(key), mask)
+        var slot = Int(hash & mask)
+        while slots[slot] != 0, (slots[slot] ^ hash) & ~mask != 0 { slot = (slot &+ 1) & Int(mask) }
+        guard slots[slot] != 0 else { return nil }
+        let position = Int(slots[slot] & mask) - 1
+        keys.withUnsafeBufferPointer { prefetchMemory(at: $0.baseAddress! + position) }
+        values.withUnsafeBufferPointer { prefetchMemory(at: $0.baseAddress! + position) }
+        return position
+    }
+
     /// The key must be new.
     @inlinable
     mutating func append(_ key: Key, _ value: Value) {

@@ -55,7 +55,7 @@ extension LedgerState {
             case .payment(let place):
                 let event = draft.events[place]
                 insert(draft.records[place].id, draft.records[place].fingerprint, .pending(undo.ordinal), &undo)
-                profiles.prefetch(draft.events, after: place)
+                profiles.prefetch(draft.events, from: place)
                 let user = profiles[user: event.userKey]
                 let observation = profiles.observe(event, user: user, merchant: profiles[merchant: event.merchantKey])
                 judge.stage(event, observation, history: user?.sequence ?? TokenSequence())
@@ -102,7 +102,7 @@ extension LedgerState {
                 let record = past.records[place]
                 _ = ids.set(record.id, record.fingerprint, .settled(index), at: timeMicroseconds)
                 transactionCount += 1
-                profiles.prefetch(events, after: place)
+                profiles.prefetch(events, from: place)
                 profiles.fold(events[place], record.token ?? profiles.observe(events[place]).token)
             case .label(let place):
                 let label = past.labels[place].label

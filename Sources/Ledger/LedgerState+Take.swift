@@ -151,7 +151,7 @@ private struct Admission {
     /// Folds what is new, one by one, so that each is judged by all before it; judged together, which costs less.
     mutating func fold(into state: inout LedgerState, _ undo: inout LedgerUndo) {
         for (position, event) in events.enumerated() {
-            state.profiles.prefetch(events, after: position)
+            state.profiles.prefetch(events, from: position)
             let user = state.profiles[user: event.userKey]
             let observation = state.profiles.observe(
                 event, user: user, merchant: state.profiles[merchant: event.merchantKey])

@@ -226,7 +226,7 @@ public struct LedgerState: Sendable {
         }
         // What was known before each payment is the same here as it was for the leader that observed it.
         for (position, event) in events.enumerated() {
-            profiles.prefetch(events, after: position)
+            profiles.prefetch(events, from: position)
             profiles.fold(event, records[position].token ?? profiles.observe(event).token)
         }
         for group in groups {

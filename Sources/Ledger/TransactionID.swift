@@ -42,6 +42,7 @@ public struct TransactionID: Hashable, Comparable, Sendable, CustomStringConvert
     public func advanced(by count: Int) -> TransactionID { TransactionID(rawValue: rawValue + UInt128(count)) }
 
     /// Calls `body` with the 16 big-endian bytes: the id as a `uuid`, and the associated data of a sealed body.
+    @inlinable
     public func withBigEndianBytes<Result, Failure: Error>(
         _ body: (UnsafeRawBufferPointer) throws(Failure) -> Result
     ) throws(Failure) -> Result {
@@ -49,6 +50,7 @@ public struct TransactionID: Hashable, Comparable, Sendable, CustomStringConvert
         return try withUnsafeBytes(of: &big, body)
     }
 
+    @inlinable
     public static func < (left: TransactionID, right: TransactionID) -> Bool { left.rawValue < right.rawValue }
 
     public var description: String {

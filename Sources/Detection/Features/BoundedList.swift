@@ -100,10 +100,6 @@ struct Box<Value: Sendable>: @unchecked Sendable {
         storage.withUnsafeMutablePointerToElements { $0.initialize(to: value) }
     }
 
-    func prefetch() {
-        storage.withUnsafeMutablePointerToElements { prefetchMemory(at: $0, bytes: MemoryLayout<Value>.size) }
-    }
-
     /// Straight from one place to the other: passed as a value, it would be copied twice.
     private mutating func separate() {
         let own = Storage.create(minimumCapacity: 1) { _ in }
@@ -123,3 +119,12 @@ struct Box<Value: Sendable>: @unchecked Sendable {
         }
     }
 }
+
+/// A value that is nothing but a `Box`.
+protocol Boxed {
+    /// Of what is in the box.
+    static var byteCount: Int { get }
+}
+
+extension UserProfile: Boxed {}
+extension MerchantProfile: Boxed {}

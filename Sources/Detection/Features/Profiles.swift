@@ -41,10 +41,12 @@ public struct Profiles: Sendable {
     public subscript(user key: UInt64) -> UserProfile? { users[key] }
     public subscript(merchant key: UInt64) -> MerchantProfile? { merchants[key] }
 
-    /// Fetches the memory that the payments after the one at `position` will need, while that one is worked on.
-    public func prefetch(_ events: [PaymentEvent], after position: Int) {
-        if position + 2 < events.count { users.prefetch(events[position + 2].userKey) }
-        if position + 1 < events.count { users[events[position + 1].userKey]?.box.prefetch() }
+    /// To be called before each payment. Fetches the profiles of several payments at once.
+    public func prefetch(_ events: [PaymentEvent], from position: Int) {
+        guard position.isMultiple(of: 8) else { return }
+        let next = position..<min(position + 8, events.count)
+        users.prefetchValues(of: next.lazy.map { events[$0].userKey })
+        merchants.prefetchValues(of: next.lazy.map { events[$0].merchantKey })
     }
 
     /// What the profiles know about a payment before it is folded.

@@ -24,7 +24,7 @@ public struct UserProfile: Sendable {
     /// Bytes of one profile in memory, without its header (16 bytes) and the map's entry.
     public static var byteCount: Int { MemoryLayout<UserState>.stride }
 
-    private(set) var box = Box(UserState())
+    private var box = Box(UserState())
 
     public init() {}
 
