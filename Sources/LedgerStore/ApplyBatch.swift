@@ -236,46 +236,61 @@ extension ApplyBatch {
         return placed
     }
 
+    /// Where a payment is among the `placedGroups`.
+    private typealias Row = (id: TransactionID, group: Int, place: Int)
+
+    private func rows(of groups: [PlacedGroup]) -> [Row] {
+        var rows: [Row] = []
+        rows.reserveCapacity(transactions)
+        for group in groups.indices {
+            let records = groups[group].records
+            for place in records.indices { rows.append((records[place].id, group, place)) }
+        }
+        return rows
+    }
+
     private func copyTransactions(
         defaultReasons: [UInt8]?, _ connection: PostgresConnection
     ) throws(PostgresError) -> Int {
+        let groups = placedGroups
+        var (usual, others): ([Row], [Row]) = ([], [])
         // An index takes keys fastest in their order.
-        let groups = placedGroups.sorted { $0.records[0].id < $1.records[0].id }
-        var count = 0
-        if let defaultReasons {
-            count = try copy(groups, into: "transactions", withReasons: false, connection) { $0 == defaultReasons }
+        for row in rows(of: groups).sorted(by: { $0.id < $1.id }) {
+            if groups[row.group].records[row.place].reasons == defaultReasons {
+                usual.append(row)
+            } else {
+                others.append(row)
+            }
         }
-        guard count < transactions else { return count }
-        return try count + copy(groups, into: "transactions", withReasons: true, connection) { $0 != defaultReasons }
+        return try copy(usual, of: groups, into: "transactions", withReasons: false, connection)
+            + copy(others, of: groups, into: "transactions", withReasons: true, connection)
     }
 
-    /// - Parameter isMeant: selects payments by their reasons.
     private func copy(
-        _ groups: [PlacedGroup], into table: String, withReasons: Bool, _ connection: PostgresConnection,
-        where isMeant: ([UInt8]) -> Bool
+        _ rows: [Row], of groups: [PlacedGroup], into table: String, withReasons: Bool,
+        _ connection: PostgresConnection
     ) throws(PostgresError) -> Int {
+        guard !rows.isEmpty else { return 0 }
         let columns = withReasons ? LedgerTable.transactions.columnList : Self.columnsWithoutReasons
-        var rest = groups[...]
-        // Group by group: what is encoded leaves before the next.
+        var rest = rows.makeIterator()
         return try connection.copyIn("COPY \(table) (\(columns)) FROM STDIN (FORMAT binary)") { encoder in
-            guard let group = rest.popFirst() else { return false }
-            for (place, record) in group.records.enumerated() where isMeant(record.reasons) {
-                encoder.beginRow(fields: withReasons ? 19 : 18)
-                encoder.appendUUID(record.id.rawValue)
-                encoder.append(bits: group.index.rawValue)
-                encoder.append(Int32(group.position + place))
-                encoder.appendTimestamp(
-                    group.isPast ? LedgerPast.acceptance(of: record.occurredAtMicroseconds, at: group.time) : group.time
-                )
-                encoder.appendTimestamp(record.occurredAtMicroseconds)
-                encoder.append(bits: record.userKey)
-                encoder.append(record.decision)
-                encoder.append(record.score)
-                if withReasons { encoder.appendJSON(record.reasons) }
-                encoder.append(bits: record.fingerprint)
-                encoder.append(record.body)
-                encoder.append(record.scores, group.models)
-            }
+            guard let row = rest.next() else { return false }
+            let group = groups[row.group]
+            let record = group.records[row.place]
+            encoder.beginRow(fields: withReasons ? 19 : 18)
+            encoder.appendUUID(record.id.rawValue)
+            encoder.append(bits: group.index.rawValue)
+            encoder.append(Int32(group.position + row.place))
+            encoder.appendTimestamp(
+                group.isPast ? LedgerPast.acceptance(of: record.occurredAtMicroseconds, at: group.time) : group.time)
+            encoder.appendTimestamp(record.occurredAtMicroseconds)
+            encoder.append(bits: record.userKey)
+            encoder.append(record.decision)
+            encoder.append(record.score)
+            if withReasons { encoder.appendJSON(record.reasons) }
+            encoder.append(bits: record.fingerprint)
+            encoder.append(record.body)
+            encoder.append(record.scores, group.models)
             return true
         }
     }
@@ -285,7 +300,8 @@ extension ApplyBatch {
     private func insertThroughStaging(_ connection: PostgresConnection) throws(PostgresError) -> Int {
         try connection.execute(
             "CREATE TEMPORARY TABLE apply_staging (LIKE transactions, ordinal bigserial) ON COMMIT DROP")
-        _ = try copy(placedGroups, into: "apply_staging", withReasons: true, connection) { _ in true }
+        let groups = placedGroups
+        _ = try copy(rows(of: groups), of: groups, into: "apply_staging", withReasons: true, connection)
         // Not prepared: the temporary table is another one each time.
         try connection.execute("ALTER TABLE apply_staging ADD PRIMARY KEY (ordinal)")
         let columns = LedgerTable.transactions.columnList

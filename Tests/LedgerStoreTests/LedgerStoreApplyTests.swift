@@ -7,6 +7,18 @@ import Raft
 import Testing
 
 @Suite struct `Applying entries` {
+    @Test func `payments are written in the order of their ids, and keep their positions`() async throws {
+        let (database, log) = (try SharedPostgres.get().makeDatabase(), TestLog())
+        let store = try openStore(database, log)
+        defer { store.close() }
+        let groups = [[4, 0, 2], [1, 5, 3]].map { LedgerGroup(key: nil, records: $0.map { TestCommands.record($0) }) }
+        log.append(.transactions(timeMicroseconds: TestCommands.start, groups: groups))
+        try await store.applyAll(log)
+        let positions = try connect(database).query(
+            "SELECT string_agg(position::text, ' ' ORDER BY ctid) FROM transactions")
+        #expect(try positions.text(0, 0) == "1 3 2 5 0 4")
+    }
+
     @Test func `writes the entries that are ready in one database transaction`() async throws {
         let log = TestLog()
         log.append(TestCommands.command(0..<10, key: 1))
