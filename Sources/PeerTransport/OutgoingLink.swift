@@ -33,6 +33,7 @@ final class OutgoingLink: SecureConnectionOwner {
     /// Ends the wait between attempts, or an attempt that takes too long.
     private var timer: Timer?
     private var attemptStart: UInt64 = 0
+    private var attemptLimitMilliseconds = 0
     /// By address.
     private var lastReasons: [PeerAddress: String] = [:]
     private var limiter = LogLimiter(linesPerWindow: 1, windowMilliseconds: 60_000)
@@ -88,11 +89,19 @@ final class OutgoingLink: SecureConnectionOwner {
         state = .idle
     }
 
-    /// The peer has just dialled this node, so it is dialled soon.
+    /// The peer has just dialled this node, so it is dialled soon. An attempt that began during a partition may wait for
+    /// an answer that is lost, so one that is under way gets only a sixth of its time.
     func peerIsAlive() {
-        guard case .waiting = state else { return }
-        let next = attemptStart + Self.spacingMilliseconds
-        let now = transport.loop.nowMilliseconds
+        var delay = Self.spacingMilliseconds
+        switch state {
+        case .idle, .established: return
+        case .waiting: break
+        case .connecting, .greeting:
+            attemptLimitMilliseconds = max(1, transport.configuration.handshakeTimeoutMilliseconds / 6)
+            delay = UInt64(attemptLimitMilliseconds)
+            backoff.reset()
+        }
+        let (next, now) = (attemptStart + delay, transport.loop.nowMilliseconds)
         timer?.start(afterMilliseconds: next > now ? Int(next - now) : 0)
     }
 
@@ -115,12 +124,10 @@ final class OutgoingLink: SecureConnectionOwner {
         case .waiting: dial()
         case .connecting(let tcp):
             tcp.close()
-            retry(
-                ConnectionFailure("no TCP connection within \(transport.configuration.handshakeTimeoutMilliseconds) ms")
-            )
+            retry(ConnectionFailure("no TCP connection within \(attemptLimitMilliseconds) ms"))
         case .greeting(let connection):
             connection.close()
-            retry(ConnectionFailure("no welcome within \(transport.configuration.handshakeTimeoutMilliseconds) ms"))
+            retry(ConnectionFailure("no welcome within \(attemptLimitMilliseconds) ms"))
         case .idle, .established: break
         }
     }
@@ -130,6 +137,7 @@ final class OutgoingLink: SecureConnectionOwner {
         let addresses = transport.addresses(of: self)
         target = addresses[turn % addresses.count]
         let timeout = transport.configuration.handshakeTimeoutMilliseconds
+        attemptLimitMilliseconds = timeout
         do throws(EventLoopError) {
             let tcp = try TCPConnection(loop: transport.loop)
             state = .connecting(tcp)

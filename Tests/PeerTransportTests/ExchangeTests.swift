@@ -4,6 +4,7 @@ import Foundation
 import Logging
 import PeerTransport
 import Raft
+import SocketFixture
 import Testing
 
 @Suite(.timeLimit(.minutes(2))) struct ExchangeTests {
@@ -115,6 +116,16 @@ import Testing
         let second = try await node(2, ports)
         defer { second.stop() }
         #expect(try await first.isConnected(to: 2))
+    }
+
+    @Test func `an attempt that hangs ends early once the peer has dialled`() async throws {
+        let silent = try LoopbackSocket.listening()
+        let one = try await TestNode(1, peers: [2: silent.port]) { $0.handshakeTimeoutMilliseconds = 12_000 }
+        defer { one.stop() }
+        let two = try await TestNode(2, peers: [1: one.port])
+        defer { two.stop() }
+        #expect(await one.hasLogged("no welcome within 2000 ms"))
+        withExtendedLifetime(silent) {}
     }
 
     @Test func `a peer that acknowledges nothing is dialled again, except on the snapshot channel`()
