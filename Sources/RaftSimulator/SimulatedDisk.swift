@@ -28,6 +28,8 @@ final class SimulatedDisk: @unchecked Sendable {
         var count: Int
         /// The replaced bytes; empty if they were zeros.
         var before: [UInt8]
+        /// At the end, zeros that replaced zeros. Nothing is lost with them.
+        var padding = 0
         var isCreation: Bool
         /// The number of syncs requested before this change.
         var step: Int
@@ -83,7 +85,8 @@ final class SimulatedDisk: @unchecked Sendable {
             change.file.lastDurableStart = change.offset
             let end = change.offset + change.count
             changes.removeAll {
-                $0.isForgotten && $0.file === change.file && change.offset <= $0.offset && $0.offset + $0.count <= end
+                $0.isForgotten && $0.file === change.file && change.offset <= $0.offset
+                    && $0.offset + $0.count - $0.padding <= end
             }
         }
         changes.removeAll { $0.isSynced(by: step) }
@@ -188,10 +191,11 @@ final class SimulatedDisk: @unchecked Sendable {
         let isFresh = offset >= file.writtenEnd
         if file.writtenEnd == 0 { begunSegments += 1 }
         let before = isFresh ? [] : Array(file.bytes[offset..<offset + source.count])
+        let lastChanged = source.indices.last { source[$0] != 0 || file.bytes[offset + $0] != 0 } ?? -1
         changes.append(
             Change(
-                file: file, offset: offset, count: source.count, before: before, isCreation: false, step: steps,
-                syncedBy: 0))
+                file: file, offset: offset, count: source.count, before: before,
+                padding: source.count - lastChanged - 1, isCreation: false, step: steps, syncedBy: 0))
         file.bytes.withUnsafeMutableBytes { target in
             UnsafeMutableRawBufferPointer(rebasing: target[offset..<offset + source.count]).copyMemory(from: source)
         }

@@ -27,6 +27,21 @@ struct GroupCommitTests {
         #expect(found == entries(1...500))
     }
 
+    @Test("Each write ends with a page, so that the kernel need not read that page first")
+    func wholePages() throws {
+        let ends = Mutex<[Int]>([])
+        var calls = DiskCalls.system
+        calls.write = { descriptor, bytes, offset in
+            ends.withLock { $0.append(offset + bytes.count) }
+            return DiskCalls.system.write(descriptor, bytes, offset)
+        }
+        let directory = try TestDirectory()
+        let bench = try TestLog(directory, segmentBytes: 8 << 10, calls: calls)
+        for index in 1...200 { bench.write([entry(index)]) }
+        #expect(ends.withLock { $0.count >= 200 && $0.allSatisfy { $0.isMultiple(of: 4096) && $0 <= 8 << 10 } })
+        #expect(try TestLog(try directory.copy(), segmentBytes: 8 << 10).entries() == entries(1...200))
+    }
+
     @Test("Tickets become durable in order, also those without a write")
     func order() throws {
         let bench = try TestLog(try TestDirectory())
