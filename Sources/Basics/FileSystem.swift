@@ -123,18 +123,22 @@ package final class FileWriter {
     private let descriptor: Int32
     private let pace: Pace
     private let bytesPerFlush: Int
+    private let staysCached: Bool
     private var unflushedBytes = 0
     private var isFinished = false
     package private(set) var byteCount = 0
 
-    /// - Parameter bytesPerFlush: the file is flushed each time after this many bytes. A single flush at the end would
-    ///   delay the log's flushes.
+    /// - Parameters:
+    ///   - bytesPerFlush: the file is flushed each time after this many bytes. A single flush at the end would delay the
+    ///     log's flushes.
+    ///   - staysCached: false for a large file that nobody reads soon. It would push PostgreSQL's pages out of memory.
     package init(
-        path: String, pace: Pace = .unlimited, bytesPerFlush: Int = FileSystem.pieceBytes
+        path: String, pace: Pace = .unlimited, bytesPerFlush: Int = FileSystem.pieceBytes, staysCached: Bool = true
     ) throws(FileError) {
         self.path = path
         self.pace = pace
         self.bytesPerFlush = bytesPerFlush
+        self.staysCached = staysCached
         temporary = path + Self.temporarySuffix
         // A file or a link that is there already may belong to somebody else.
         unlink(temporary)
@@ -154,6 +158,7 @@ package final class FileWriter {
         if unflushedBytes >= bytesPerFlush {
             guard fdatasync(descriptor) == 0 else { throw .lastSystemError(temporary, "fdatasync") }
             unflushedBytes = 0
+            if !staysCached { posix_fadvise(descriptor, 0, 0, POSIX_FADV_DONTNEED) }
         }
         pace.spend(bytes.count)
     }

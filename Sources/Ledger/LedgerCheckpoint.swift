@@ -55,7 +55,7 @@ public struct LedgerCheckpoint: Sendable, Equatable {
     @discardableResult
     package func write(in directory: String, pace: Pace = .unlimited) throws(FileError) -> String {
         let path = "\(directory)/\(Self.fileName(index: index))"
-        let writer = try FileWriter(path: path, pace: pace)
+        let writer = try FileWriter(path: path, pace: pace, staysCached: false)
         try forEachPiece { piece throws(FileError) in try writer.write(piece) }
         try writer.finish()
         return path
