@@ -236,6 +236,8 @@ private struct ForwarderQueues: Sendable {
     private(set) var bytes = 0
     var isStopped = false
     private var lanes = [Deque<ForwardedRequest>](repeating: [], count: Lane.allCases.count)
+    /// No request ends earlier. Spares most ticks a look at every request, on the thread that consensus runs on.
+    private var earliestDeadline: ContinuousClock.Instant?
     private var lastBatch = UInt64.random(in: 1...(UInt64.max / 2))
 
     private subscript(lane: Lane) -> Deque<ForwardedRequest> {
@@ -246,6 +248,7 @@ private struct ForwarderQueues: Sendable {
     mutating func enter(_ request: ForwardedRequest) {
         count += 1
         bytes += request.bytes
+        earliestDeadline = min(earliestDeadline ?? request.deadline, request.deadline)
         self[Lane(request.proposal)].append(request)
     }
 
@@ -327,6 +330,7 @@ private struct ForwarderQueues: Sendable {
 
     /// Removes and returns all requests whose deadline has passed.
     mutating func expire(before now: ContinuousClock.Instant) -> [ForwardedRequest] {
+        guard let earliest = earliestDeadline, earliest < now else { return [] }
         // The answers of a batch come in the order of its proposals, so it is given up and repeated as a whole.
         requeue { $0.requests.contains { $0.deadline < now } }
         var expired: [ForwardedRequest] = []
@@ -335,6 +339,8 @@ private struct ForwarderQueues: Sendable {
             lanes[lane].removeAll { $0.deadline < now }
         }
         for request in expired { forget(request) }
+        let deadlines = lanes.joined().map(\.deadline) + underWay.values.flatMap { $0.requests.map(\.deadline) }
+        earliestDeadline = deadlines.min()
         return expired
     }
 }

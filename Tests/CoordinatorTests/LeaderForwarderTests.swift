@@ -176,6 +176,23 @@ private final class Leader: Sendable {
         ) { _ = try await answer.value }
     }
 
+    @Test func `each request ends at its own deadline, in whatever order they came`() async {
+        let forwarder = Leader().forwarder()
+        let start = ContinuousClock.now
+        var answers: [Task<Void, any Error>] = []
+        for seconds in [20, 10, 30] {
+            answers.append(
+                Task { _ = try await forwarder.submit(payment(seconds), deadline: start + .seconds(seconds)) })
+            while forwarder.depth < answers.count { await Task.yield() }
+        }
+        for (seconds, left) in [(9, 3), (11, 2), (19, 2), (21, 1), (31, 0)] {
+            forwarder.tick(now: start + .seconds(seconds))
+            #expect(forwarder.depth == left)
+        }
+        forwarder.stop()
+        for answer in answers { await #expect(throws: BackendError.self) { try await answer.value } }
+    }
+
     @Test func `past its deadline a request that was under way has an open outcome`() async throws {
         let leader = Leader()
         let forwarder = leader.forwarder()
