@@ -8,7 +8,6 @@ package final class BareResponseDecoder: ChannelInboundHandler {
     package typealias InboundOut = HTTPClientResponsePart
 
     private static let maxHeadBytes = 16_384
-    private static let maxBodyBytes = 64 << 20
     private static let closing: HTTPHeaders = ["connection": "close"]
 
     private var received: ByteBuffer?
@@ -47,7 +46,9 @@ package final class BareResponseDecoder: ChannelInboundHandler {
                     continue
                 }
                 guard !line.isEmpty else {
-                    guard let length, length <= maxBodyBytes else { throw HTTPParserError.invalidContentLength }
+                    guard let length, length <= HTTPSConnection.maxBodyBytes else {
+                        throw HTTPParserError.invalidContentLength
+                    }
                     let head = HTTPResponseHead(
                         version: .http1_1, status: .init(statusCode: status), headers: closes ? closing : HTTPHeaders())
                     return (head, end + 1, length)

@@ -10,6 +10,8 @@ package final class HTTPSConnection: ChannelInboundHandler, @unchecked Sendable 
     package typealias OutboundOut = HTTPClientRequestPart
     package typealias Exchange = Result<HTTPSResponse, HTTPSError>
 
+    static let maxBodyBytes = 64 << 20
+
     package let endpoint: HTTPSEndpoint
     private let authority: CertificateFile?
     private let loop: any EventLoop
@@ -92,8 +94,8 @@ package final class HTTPSConnection: ChannelInboundHandler, @unchecked Sendable 
             deadline = min(deadline, .now() + .seconds(1))
             loop.scheduleTask(deadline: deadline) { self.endIfLate() }
         case .body(var part):
-            if response?.body.readableBytes == 0 { response?.body = part } else { response?.body.writeBuffer(&part) }
-            let limit = needsBody ? 64 << 20 : 64 << 10
+            response?.body.writeBuffer(&part)
+            let limit = needsBody ? Self.maxBodyBytes : 64 << 10
             if response?.body.readableBytes ?? 0 > limit { end(.malformed(endpoint, "a body past \(limit) bytes")) }
         case .end:
             guard let response, let continuation = waiting.take() else { return }
