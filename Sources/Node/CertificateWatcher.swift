@@ -69,7 +69,7 @@ package actor CertificateWatcher {
 
     /// Until the task is cancelled.
     func run() async {
-        while (try? await Task.sleep(for: FileWatch.interval)) != nil { await look() }
+        while await sleepUntilNext(FileWatch.interval) { await look() }
     }
 
     package func look() async {

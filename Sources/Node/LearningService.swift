@@ -55,7 +55,7 @@ final class LearningService: Service {
             await withTaskCancellationHandler {
                 var next = ContinuousClock.now + .seconds(Self.firstStepSeconds)
                 var frauds: UInt64?
-                while (try? await Task.sleep(for: .seconds(5))) != nil {
+                while await sleepUntilNext(.seconds(5)) {
                     guard ContinuousClock.now >= next, self.isResponsible else { continue }
                     next = .now + .seconds(60 * self.settings.minutesBetweenSteps)
                     // Without news nothing would come of it.
@@ -111,7 +111,7 @@ final class LearningService: Service {
     private func runProcess() async throws -> LearningStep {
         // Leadership may move to this node, which then leaves the work to another one.
         let watch = Task {
-            while (try? await Task.sleep(for: .seconds(5))) != nil {
+            while await sleepUntilNext(.seconds(5)) {
                 if let responsibleNode, responsibleNode != node { return stopProcess() }
             }
         }

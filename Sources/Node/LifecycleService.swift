@@ -55,7 +55,7 @@ final class LifecycleService: Service {
     /// Until the task is cancelled. Logs an error once, as long as it stays the same.
     private func repeating(_ trouble: Logger.Message, _ work: () async throws -> Void) async {
         var known: String?
-        while (try? await Task.sleep(for: FileWatch.interval)) != nil {
+        while await sleepUntilNext(FileWatch.interval) {
             do {
                 try await work()
                 known = nil

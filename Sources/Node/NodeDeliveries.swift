@@ -101,7 +101,7 @@ final class NodeDeliveries: Service {
     /// Streams and channels hold alerts in memory, and must not send those of an erased customer later.
     private func followErasures() async {
         var known: UInt64 = 0
-        while (try? await Task.sleep(for: FileWatch.interval)) != nil {
+        while await sleepUntilNext(FileWatch.interval) {
             guard coordinator.lifecycle.erasureCount > known,
                 let (erasures, index) = try? await coordinator.appliedErasures(after: known)
             else { continue }
@@ -122,7 +122,7 @@ final class NodeDeliveries: Service {
             } catch {
                 if !Task.isCancelled { logger.warning("webhooks can't be read", metadata: ["error": "\(error)"]) }
             }
-            try? await Task.sleep(for: Self.refreshPause)
+            _ = await sleepUntilNext(Self.refreshPause)
         }
     }
 

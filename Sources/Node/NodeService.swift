@@ -182,7 +182,7 @@ public enum NodeService {
         let clock = Clock {
             // In tenths of a second. A node that is well and has had no entry for two seconds skips four of five.
             var (time, step, busyAt, last) = (0, 1, 0, LogIndex.zero)
-            while (try? await Task.sleep(for: .milliseconds(100 * step))) != nil {
+            while await sleepUntilNext(.milliseconds(100 * step)) {
                 time += step
                 await membershipManager.tick()
                 await upgrade.tick()

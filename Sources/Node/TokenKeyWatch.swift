@@ -39,7 +39,7 @@ final class TokenKeyWatch: Service {
                 if hasChanged { (paths, watch) = (now, FileWatch(now)) }
                 // A fault may pass without a change of the file.
                 if hasChanged || hasFault.load(ordering: .relaxed) { read(isRetry: !hasChanged) }
-            } while (try? await Task.sleep(for: FileWatch.interval)) != nil
+            } while await sleepUntilNext(FileWatch.interval)
         }
     }
 
