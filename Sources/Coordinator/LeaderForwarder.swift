@@ -5,9 +5,9 @@ import Synchronization
 
 /// Holds this node's requests until the leader answers them.
 ///
-/// Proposals queue while a batch is under way and are sent together when it is answered. A single request is thus sent
-/// at once, and batches grow under load. When a leader fails, its batches are sent to the next one with the same
-/// transaction ids, and the ledger drops those that it already has. Clients see an election only as a pause.
+/// Proposals queue while a batch is under way and are sent together when it is answered, or when many wait. A single
+/// request is thus sent at once, and batches grow under load. When a leader fails, its batches are sent to the next one
+/// with the same transaction ids, and the ledger drops those that it already has. Clients see an election only as a pause.
 ///
 /// Each lane has its own queue. New payments never wait for the PostgreSQL lookups that labels and possible repetitions
 /// need, and the batches of a stream keep their order.
@@ -18,6 +18,8 @@ package final class LeaderForwarder: Sendable {
         /// The most records and bytes in one batch. A larger proposal is sent alone.
         package var recordsPerBatch = 4096
         package var bytesPerBatch = 4 << 20
+        /// So many requests with payments leave as a second batch. They would otherwise miss the leader's next entry.
+        package var requestsForSecondBatch = 8
         /// The most proposals and bytes that may be queued or under way. Further requests are refused.
         package var proposalsWaiting = 20_000
         package var bytesWaiting = 128 << 20
@@ -56,7 +58,7 @@ package final class LeaderForwarder: Sendable {
         return try result.get()
     }
 
-    /// Proposals that one thread submits keep their order within their lane. Each is answered exactly once, on any
+    /// Proposals that one thread submits keep their order if their lane does. Each is answered exactly once, on any
     /// thread.
     func submit(
         _ proposal: Proposal, deadline: ContinuousClock.Instant, answer: @escaping @Sendable (Answer) -> Void
@@ -182,7 +184,6 @@ private struct ForwardedRequest: Sendable {
 
 /// The state of a forwarder.
 private struct ForwarderQueues: Sendable {
-    /// Each lane has at most one batch under way.
     enum Lane: Int, CaseIterable {
         /// Certainly new payments: the node made their ids, they have no idempotency key, and they are sent for the
         /// first time.
@@ -199,6 +200,9 @@ private struct ForwarderQueues: Sendable {
         case outbox
         /// Labels, reviews of alerts, and changes of rules, lists, models and stored data.
         case detection
+
+        /// Such a lane has at most one batch under way. Concurrent requests with payments have no order.
+        var keepsOrder: Bool { self != .new && self != .repeatable }
 
         init(_ proposal: Proposal) {
             self =
@@ -267,13 +271,19 @@ private struct ForwarderQueues: Sendable {
     /// Moves queued requests into a new batch for the leader. Returns nil if there is no request, room or leader.
     mutating func open(_ limits: LeaderForwarder.Limits) -> (id: UInt64, proposal: Proposal, leader: NodeID)? {
         guard !isStopped, let leader else { return nil }
-        for lane in Lane.allCases where !self[lane].isEmpty && !underWay.values.contains(where: { $0.lane == lane }) {
+        for lane in Lane.allCases where isDue(lane, limits) {
             let requests = gather(lane, limits)
             lastBatch += 1
             underWay[lastBatch] = Batch(lane: lane, requests: requests, leader: leader, sentAt: .now)
             return (lastBatch, Proposal.joined(requests.map(\.proposal)), leader)
         }
         return nil
+    }
+
+    private func isDue(_ lane: Lane, _ limits: LeaderForwarder.Limits) -> Bool {
+        guard !self[lane].isEmpty else { return false }
+        let batches = underWay.values.count { $0.lane == lane }
+        return batches == 0 || batches == 1 && !lane.keepsOrder && self[lane].count >= limits.requestsForSecondBatch
     }
 
     private mutating func gather(_ lane: Lane, _ limits: LeaderForwarder.Limits) -> [ForwardedRequest] {

@@ -132,6 +132,43 @@ private final class Leader: Sendable {
         _ = try await (first, second, third)
     }
 
+    @Test(arguments: [false, true])
+    func `many payments leave as a second batch, but never as a third, and streams wait`(isStream: Bool) async {
+        let leader = Leader()
+        let forwarder = leader.forwarder()
+        forwarder.leadershipChanged(leader: n1, term: Term(1))
+        var answers: [Task<Void, Never>] = []
+        for number in 0..<30 {
+            let proposal = isStream ? stretch(number) : payment(number)
+            answers.append(Task { _ = try? await forwarder.submit(proposal, deadline: soon) })
+            while forwarder.depth < answers.count { await Task.yield() }
+            // The tick sends what is due, if the task has not yet.
+            forwarder.tick(now: .now - .seconds(60))
+        }
+        forwarder.stop()
+        for answer in answers { await answer.value }
+        #expect(leader.all.map(\.groups.count).sorted() == (isStream ? [1] : [1, 8]))
+    }
+
+    @Test func `both batches under way go to the next leader, each payment once`() async throws {
+        let leader = Leader()
+        var limits = LeaderForwarder.Limits()
+        limits.requestsForSecondBatch = 1
+        let forwarder = leader.forwarder(limits)
+        forwarder.leadershipChanged(leader: n1, term: Term(1))
+        async let first = forwarder.submit(payment(1), deadline: soon)
+        _ = try await leader.delivery(0)
+        async let second = forwarder.submit(payment(2), deadline: soon)
+        let late = try await leader.delivery(1)
+        forwarder.leadershipChanged(leader: n2, term: Term(2))
+        let again = try await leader.delivery(2)
+        #expect(again.groups.map { $0.records[0].id.rawValue } == [1, 2])
+        #expect(again.groups.map(\.mayBeKnown) == [true, true])
+        forwarder.answered(batch: late.batch, .committed(LogIndex(1), .groups([accepted])))
+        forwarder.answered(batch: again.batch, .committed(LogIndex(2), .groups([accepted, accepted])))
+        #expect(try await [first.index, second.index] == [LogIndex(2), LogIndex(2)])
+    }
+
     @Test func `a batch whose leader falls goes to the next one with the same ids, as a repetition`() async throws {
         let leader = Leader()
         let forwarder = leader.forwarder()
