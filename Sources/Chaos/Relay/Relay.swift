@@ -83,6 +83,8 @@ private final class RelayEnd: ChannelInboundHandler, @unchecked Sendable {
     private var piecesRead = 0
     /// When the last piece is due. TCP keeps the order, so a quick piece waits for a slow one.
     private var lastDue = NIODeadline.now()
+    /// On a busy machine they may be overdue.
+    private var piecesScheduled = 0
     /// The end of what arrives here has been passed on, or will be after what is held.
     private var hasEnded = false
     /// When the connection breaks, if the settings give connections a life: connections that were made together must
@@ -154,7 +156,12 @@ private final class RelayEnd: ChannelInboundHandler, @unchecked Sendable {
         let jitter = Int.random(in: -settings.jitterMilliseconds...settings.jitterMilliseconds)
         let now = NIODeadline.now()
         lastDue = max(lastDue, now + .milliseconds(Int64(settings.delayMilliseconds + jitter)))
-        if lastDue <= now { body(false) } else { channel.eventLoop.scheduleTask(deadline: lastDue) { body(true) } }
+        guard lastDue > now || piecesScheduled > 0 else { return body(false) }
+        piecesScheduled += 1
+        channel.eventLoop.scheduleTask(deadline: lastDue) {
+            self.piecesScheduled -= 1
+            body(true)
+        }
     }
 
     private func passedOn(_ bytes: Int, _ isDelayed: Bool) {
