@@ -16,6 +16,18 @@ import Testing
         #expect(await producer.close(flushMilliseconds: 1_000) == 0)
     }
 
+    @Test func `sends the first record of a topic without waiting for the library's timer`() async throws {
+        let brokers = try MockBrokers()
+        let producer = try brokers.makeProducer()
+        let topics = (1...20).map { "topic-\($0)" }
+        for topic in topics { try brokers.createTopic(topic) }
+        let began = ContinuousClock.now
+        for topic in topics { _ = try await producer.send(numbered(topic, 1)) }
+        // The timer would take a second for each.
+        #expect(ContinuousClock.now - began < .seconds(15))
+        await producer.close(flushMilliseconds: 1_000)
+    }
+
     @Test func `dials a silent broker again long before the library would`() async throws {
         let port = try SilentPort()
         let connection = KafkaConnection(brokers: ["127.0.0.1:\(port.number)"], reconnectBackoffLimitMilliseconds: 200)
