@@ -7,7 +7,7 @@ package import Replica
 /// A member's own configuration counts once another member has reached it at that address, where it had to show its
 /// certificate. So an address that is wrong, or that other nodes can't use, never gets into the membership.
 package struct MemberAddresses {
-    /// Members repeat what they say about twice a second.
+    /// Members repeat what they say at least once a second.
     static let validity: Duration = .seconds(3)
 
     private var named: [NodeID: (contact: MemberContact, at: ContinuousClock.Instant)] = [:]

@@ -127,7 +127,7 @@ actor MembershipManager {
 
     // MARK: - Time
 
-    /// To be called several times a second.
+    /// To be called at least once a second.
     func tick() async {
         applicants.tidy(members: overview.membership, now: .now)
         let progress = store.progress
@@ -145,7 +145,7 @@ actor MembershipManager {
     }
 
     /// Asks to be admitted while this node is no member, says where it is if it has moved, and reports to the leader
-    /// whether this node could take over. To be called about twice a second.
+    /// whether this node could take over. To be called at least once a second.
     func announce(isReady: Bool) async {
         let overview = overview
         let asks = !overview.membership.contains(node) && (node.life != 0 || configuration.joins)

@@ -180,7 +180,7 @@ public enum NodeService {
         await certificates.watch(gateway, configuration.gateway)
 
         let clock = Clock {
-            // In tenths of a second. A node that is well and has had no entry for two seconds skips four of five.
+            // In tenths of a second. A node that is well and has had no entry for two seconds skips nine of ten.
             var (time, step, busyAt, last) = (0, 1, 0, LogIndex.zero)
             while await sleepUntilNext(.milliseconds(100 * step)) {
                 time += step
@@ -192,8 +192,9 @@ public enum NodeService {
                 if !isHeir || replica.lastIndex != last { (busyAt, last) = (time, replica.lastIndex) }
                 guard time.isMultiple(of: 5) else { continue }
                 await membershipManager.announce(isReady: isHeir)
-                if time.isMultiple(of: 10) { await coordinator.compact() }
-                step = time - busyAt < 20 ? 1 : 5
+                guard time.isMultiple(of: 10) else { continue }
+                await coordinator.compact()
+                step = time - busyAt < 20 ? 1 : 10
             }
         }
         var services = [ServiceGroupConfiguration.ServiceConfiguration(service: clock)]

@@ -104,7 +104,7 @@ final class ReadinessWatch: Sendable {
         state = Mutex((Readiness(), directory.isIncomplete))
     }
 
-    /// Why this node is not up to date, in words; nil if it is. To be called several times a second.
+    /// Why this node is not up to date, in words; nil if it is. To be called at least once a second.
     func look() -> String? {
         let overview = replica.overview.current
         let isRemoved = membershipManager.isRemoved

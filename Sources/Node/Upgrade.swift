@@ -54,8 +54,8 @@ final class Upgrade: Sendable {
     }
 
     /// At the leader, brings lists of version 0.1 into the form of today's payments, and finishes the upgrade of a cluster
-    /// that this version has founded as soon as all members are there: it has nothing to go back to. To be called several
-    /// times a second.
+    /// that this version has founded as soon as all members are there: it has nothing to go back to. To be called at least
+    /// once a second.
     func tick() async {
         let status = replica.overview.status
         guard status.leader == node, status.established else { return }
@@ -85,7 +85,7 @@ final class Upgrade: Sendable {
 
 /// What members say of the version that they know.
 package struct MemberVersions {
-    /// Members say it about twice a second.
+    /// Members say it at least once a second.
     static let validity: Duration = .seconds(3)
 
     private var heard: [NodeID: (version: UInt8, at: ContinuousClock.Instant)] = [:]

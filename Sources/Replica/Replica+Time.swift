@@ -18,9 +18,10 @@ extension Replica {
     /// After this time no election, read or handover is under way.
     private var isIdle: Bool { idleTicks >= 3 * options.raft.electionTicks }
 
-    /// An idle leader sends two heartbeats together, if they take at most a third of an election timeout.
+    /// An idle leader sends up to three heartbeats together, and at least one in each third of an election timeout.
     private var idlePeriod: Int {
-        (options.raft.electionTicks >= 6 * options.raft.heartbeatTicks ? 2 : 1) * options.raft.heartbeatTicks
+        let heartbeat = options.raft.heartbeatTicks
+        return max(heartbeat, min(3 * heartbeat, options.raft.electionTicks / 3))
     }
 
     func timerFired() {
