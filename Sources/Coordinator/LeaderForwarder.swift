@@ -252,8 +252,12 @@ private struct ForwarderQueues: Sendable {
     mutating func enter(_ request: ForwardedRequest) {
         count += 1
         bytes += request.bytes
-        earliestDeadline = min(earliestDeadline ?? request.deadline, request.deadline)
+        noteDeadline(of: request)
         self[Lane(request.proposal)].append(request)
+    }
+
+    private mutating func noteDeadline(of request: ForwardedRequest) {
+        earliestDeadline = min(earliestDeadline ?? request.deadline, request.deadline)
     }
 
     mutating func forget(_ request: ForwardedRequest) {
@@ -349,8 +353,11 @@ private struct ForwarderQueues: Sendable {
             lanes[lane].removeAll { $0.deadline < now }
         }
         for request in expired { forget(request) }
-        let deadlines = lanes.joined().map(\.deadline) + underWay.values.flatMap { $0.requests.map(\.deadline) }
-        earliestDeadline = deadlines.min()
+        earliestDeadline = nil
+        for request in lanes.joined() { noteDeadline(of: request) }
+        for batch in underWay.values {
+            for request in batch.requests { noteDeadline(of: request) }
+        }
         return expired
     }
 }
