@@ -153,7 +153,7 @@ final class LogWriter: @unchecked Sendable {
         let end = position.offset + buffer.count
         // The rest of the last page has zeros already. To write only a part of a page that it has not cached, the kernel
         // would first read it from the disk.
-        let padding = min(-end & (SegmentHeader.blockBytes - 1), position.segment.file.byteCount - end)
+        let padding = min(Segment.roundedUpToBlock(end), position.segment.file.byteCount) - end
         buffer.extend(by: padding).initializeMemory(as: UInt8.self, repeating: 0, count: padding)
         try position.segment.file.write(buffer.bytes, at: position.offset)
         position.offset = end

@@ -118,8 +118,10 @@ struct Segment: Sendable {
     let seed: UInt32
 
     /// The smallest segment that holds a record of `span` bytes.
-    static func byteCount(forRecordOf span: Int) -> Int {
-        (SegmentHeader.blockBytes + span + SegmentHeader.blockBytes - 1) & ~(SegmentHeader.blockBytes - 1)
+    static func byteCount(forRecordOf span: Int) -> Int { roundedUpToBlock(SegmentHeader.blockBytes + span) }
+
+    static func roundedUpToBlock(_ offset: Int) -> Int {
+        (offset + SegmentHeader.blockBytes - 1) & ~(SegmentHeader.blockBytes - 1)
     }
 }
 
