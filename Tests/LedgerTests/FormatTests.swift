@@ -138,6 +138,50 @@ import Testing
         #expect(text(command.encode()) == "16cedb31e816f383")
     }
 
+    /// A revocation, four eyes, the audit log, retention, a hold and an erasure: the entries, and the state that they leave.
+    private func governance(_ version: ClusterVersion) throws -> (entries: [UInt8], state: [UInt8]) {
+        var state = try state(version)
+        var entries: [UInt8] = []
+        func settle<Outcome>(_ taken: Taken<Outcome>?) throws {
+            entries += try #require(taken?.command).encode()
+            state.confirm(at: state.applied.next)
+        }
+        let revocation = Revocation(
+            .init(.subject, "eve"), author: "ada", reason: "left", timeMicroseconds: newYear,
+            untilMicroseconds: newYear * 2)
+        for change in [AccessChange.revoke(revocation), .requireApprovals] {
+            try settle(state.takeAccess(change, author: "ada", nowMicroseconds: newYear))
+        }
+        try settle(state.takeRequest(for: .setAlertLimit(.perDay(5)), author: "ada", nowMicroseconds: newYear))
+        try settle(state.takeAccess(.close(request: 1, .approve, note: "yes"), author: "bob", nowMicroseconds: newYear))
+        var record = AuditRecord(.read, timeMicroseconds: newYear, subject: "ada", action: "GET /alerts", status: 200)
+        record.customers = [1, 2]
+        let batch = AuditBatch(id: AuditBatchID(source: 1, sequence: 1), records: [record])
+        try settle(state.takeAudit(batch, nowMicroseconds: newYear))
+        let policy = try #require(RetentionPolicy(days: 30, fraudDays: 60, legitimateDays: 40))
+        let months = TransactionID(rawValue: 1)...TransactionID(rawValue: 9)
+        let changes: [LifecycleChange] = [
+            .setRetention(policy), .hold(userKeys: [4], sealedUser: [5, 6], reason: "case 114"),
+            .expire(Expiry(policy: policy, heldUsers: [4], scope: .partition(months))),
+            .erase(request: 7, userKeys: [ledger.blindIndex.index("u1", in: .user)], payments: 3),
+            .erasuresBackedUp(through: 1),
+        ]
+        for change in changes {
+            try settle(
+                state.takeLifecycle(
+                    change, members: [1], author: "ada", nowMicroseconds: newYear, sealer: ledger.sealer))
+        }
+        return (entries, state.encode())
+    }
+
+    @Test("Access, audit and privacy, in entries and in the state", arguments: ClusterVersion.allCases.dropFirst())
+    func governed(version: ClusterVersion) throws {
+        let known: [ClusterVersion: String] = [.v0_2: "a024cda1cd96d3a1"]
+        let (entries, state) = try governance(version)
+        #expect(text(entries) == "15f65dbc3fcbc147")
+        #expect(text(state) == known[version])
+    }
+
     @Test("A checkpoint")
     func checkpoint() throws {
         let known = "b17ddb20ef768826"

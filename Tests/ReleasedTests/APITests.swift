@@ -1,15 +1,15 @@
 import Testing
 
-@Suite struct `The API of version 0.1.0` {
-    @Test func `is there, down to the last field`() throws {
+@Suite struct `The API of each release` {
+    @Test(arguments: Release.all) func `is there, down to the last field`(release: Release) throws {
         let today = try #require(Repository.files(in: "Sources").first { $0.hasSuffix("/openapi.yaml") })
-        let comparison = try APIComparison(from: Repository.released("openapi.yaml"), to: Repository.text(today))
+        let comparison = try APIComparison(from: release.text("openapi.yaml"), to: Repository.text(today))
         for loss in comparison.losses { Issue.record("\(loss)") }
     }
 
     /// A comparison that overlooks something would let it go.
     @Test func `is missed where something goes`() throws {
-        let released = try Repository.released("openapi.yaml")
+        let released = try Release.first.text("openapi.yaml")
         var changed = released
         let changes = [
             ("  /rules/history:", "  /rules/past:", "/rules/history is gone"),
@@ -39,7 +39,7 @@ import Testing
     }
 
     @Test func `may get more`() throws {
-        let released = try Repository.released("openapi.yaml")
+        let released = try Release.first.text("openapi.yaml")
         let more = released.replacing("  /rules/history:", with: "  /rules/new: {}\n  /rules/history:")
             .replacing("maxItems: 10000", with: "maxItems: 20000")
             .replacing("required: [a, b, difference]", with: "required: [a, b, difference, c]")

@@ -2,12 +2,13 @@ import Foundation
 import SocketFixture
 import Testing
 
-@Suite struct `Commands of version 0.1.0` {
+@Suite struct `Commands of each release` {
     static let programs = ["redoubt", "redoubt-sim", "redoubt-chaos"]
 
-    @Test(arguments: programs) func `have their options and defaults`(program: String) async throws {
+    @Test(arguments: Release.all, programs)
+    func `have their options and defaults`(release: Release, program: String) async throws {
         let today = try await Usage(of: program).words
-        for line in try Repository.released("commands.txt").split(separator: "\n") {
+        for line in try release.text("commands.txt").split(separator: "\n") {
             let parts = line.split(separator: ": ", maxSplits: 1).map(String.init)
             guard parts[0].split(separator: " ")[0] == program else { continue }
             guard let now = today[parts[0]] else {
@@ -26,14 +27,15 @@ import Testing
 
     /// A cluster of which no node runs, named by the environment.
     private static func lostCluster() throws -> [String: String] {
-        let authority = Repository.root.appending(path: "Tests/ReleasedTests/0.1.0/ca.crt").path()
+        let authority = Repository.root.appending(path: Release.first.path("ca.crt")).path()
         let url = "https://127.0.0.1:\(try LoopbackSocket.unusedPort())"
         return ["REDOUBT_URLS": url, "REDOUBT_CACERT": authority, "REDOUBT_TOKEN": "token"]
     }
 
-    @Test(arguments: programs) func `end with their exit codes`(program: String) async throws {
+    @Test(arguments: Release.all, programs)
+    func `end with their exit codes`(release: Release, program: String) async throws {
         let environment = try Self.lostCluster()
-        for line in try Repository.released("exit-codes.txt").split(separator: "\n") {
+        for line in try release.text("exit-codes.txt").split(separator: "\n") {
             let words = line.split(separator: " ").map(String.init)
             guard words[1] == program else { continue }
             let run = try await Program.run(program, Array(words[2...]), environment: environment)

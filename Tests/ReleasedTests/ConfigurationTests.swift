@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-@Suite struct `The configuration files of version 0.1.0` {
+@Suite struct `The configuration files of each release` {
     /// What `redoubt recover` says of a node with that configuration. It reads the whole file before it looks for a log,
     /// which is not there, and names the file only if something in it is wrong.
     private func answer(to configuration: String) async throws -> String {
@@ -18,13 +18,14 @@ import Testing
         return run.errors
     }
 
-    @Test(arguments: ["least", "lowest", "highest"]) func `are accepted`(name: String) async throws {
-        let answer = try await answer(to: Repository.released("node/\(name).yaml"))
+    @Test(arguments: Release.all.flatMap { Repository.files(in: $0.path("node")) })
+    func `are accepted`(path: String) async throws {
+        let answer = try await answer(to: Repository.text(path))
         #expect(!answer.isEmpty && !answer.contains("node.yaml"), "\(answer)")
     }
 
     @Test func `are read to their ends`() async throws {
-        let file = try Repository.released("node/lowest.yaml")
+        let file = try Release.first.text("node/lowest.yaml")
         for key in ["election_milliseconds", "held_bytes", "verify_host_names", "parallelism"] {
             let answer = try await answer(to: file.replacing("\(key):", with: "\(key)_:"))
             #expect(answer.contains("node.yaml") && answer.contains("\(key)_"), "\(answer)")

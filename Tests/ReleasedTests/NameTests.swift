@@ -3,9 +3,9 @@ import Testing
 import Yams
 
 /// What people and programs call things by.
-@Suite struct `Names of version 0.1.0` {
-    private static func lines(_ list: String) throws -> [[String]] {
-        try Repository.released(list).split(separator: "\n").filter { !$0.hasPrefix("#") }
+@Suite struct `Names of each release` {
+    private static func lines(_ list: String, of release: Release) throws -> [[String]] {
+        try release.text(list).split(separator: "\n").filter { !$0.hasPrefix("#") }
             .map { $0.split(separator: " ").map(String.init) }
     }
 
@@ -15,8 +15,8 @@ import Yams
                 .flatMap { $0.matches(of: /[\w.-]*\w/).map { String($0.output) } })
     }
 
-    @Test func `occur where they did`() throws {
-        let places = Dictionary(grouping: try Self.lines("names.txt")) { $0[0] }.mapValues {
+    @Test(arguments: Release.all) func `occur where they did`(release: Release) throws {
+        let places = Dictionary(grouping: try Self.lines("names.txt", of: release)) { $0[0] }.mapValues {
             $0.flatMap { $0.dropFirst() }
         }
         for (place, names) in places {
@@ -27,8 +27,9 @@ import Yams
         }
     }
 
-    @Test func `include metrics`() throws {
-        let missing = Set(try Self.lines("metrics.txt").map { $0[1] }).subtracting(Self.words(in: "Sources"))
+    @Test(arguments: Release.all) func `include metrics`(release: Release) throws {
+        let names = try Self.lines("metrics.txt", of: release).map { $0[1] }
+        let missing = Set(names).subtracting(Self.words(in: "Sources"))
         #expect(missing.isEmpty)
     }
 
@@ -51,16 +52,16 @@ import Yams
         }
     }
 
-    @Test func `include containers with their volumes and ports`() throws {
-        let before = try Composition(Repository.released("docker-compose.yml"))
+    @Test(arguments: Release.all) func `include containers with their volumes and ports`(release: Release) throws {
+        let before = try Composition(release.text("docker-compose.yml"))
         let now = try Composition(Repository.text("docker-compose.yml"))
         #expect(before.volumes.subtracting(now.volumes).isEmpty)
         #expect(before.places.subtracting(now.places).isEmpty)
     }
 
     /// People have a copy of .env.template: what is in it still counts, and nothing else is needed.
-    @Test func `include settings of containers`() throws {
-        let settings = Set(try Repository.released("env.template").matches(of: /(?m)^(\w+)=/).map(\.output.1))
+    @Test(arguments: Release.all) func `include settings of containers`(release: Release) throws {
+        let settings = Set(try release.text("env.template").matches(of: /(?m)^(\w+)=/).map(\.output.1))
         let composition = try Repository.text("docker-compose.yml")
         let used = Set(composition.matches(of: /\$\{(\w+)/).map(\.output.1))
         let needed = Set(composition.matches(of: /\$\{(\w+):?\?/).map(\.output.1))

@@ -9,9 +9,6 @@ enum Repository {
         try String(contentsOf: root.appending(path: path), encoding: .utf8)
     }
 
-    /// What version 0.1.0 offered, as it was kept then. These files never change.
-    static func released(_ name: String) throws -> String { try text("Tests/ReleasedTests/0.1.0/\(name)") }
-
     /// All files in a folder and below it; the folder itself if it is a file.
     static func files(in folder: String) -> [String] {
         let place = root.appending(path: folder)
