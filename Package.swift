@@ -79,6 +79,8 @@ let package = Package(
         .target(name: "CConsole", exclude: ["web"]),
         // And the scripts of cluster/ with the model that ships, for `redoubt demo` and `redoubt setup`.
         .target(name: "CScripts"),
+        // And the file VERSION.
+        .target(name: "CVersion"),
         .module("Tables", ["API", "Basics", "CZlib"]),
         .module("Raft"),
         .module("EventLoop", ["CLibuv"]),
@@ -172,7 +174,7 @@ let package = Package(
             [
                 "API", "HTTPSClient", "Node", "Kafka", "LedgerStore", "Ledger", "Training", "Generator", "Detection",
                 "Backup", "Tables", "Coordinator", "Raft", "Postgres", "Security", "Basics", logging,
-                "CScripts",
+                "CScripts", "CVersion",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),

@@ -17,7 +17,7 @@ RUN source cluster/lib.sh && source cluster/install.sh \
     && apt-get install --yes --no-install-recommends "${BUILD_PACKAGES[@]}" \
     && rm -rf /var/lib/apt/lists/*
 
-COPY Package.swift ./
+COPY Package.swift VERSION ./
 COPY Sources Sources
 # The program embeds scripts and the model.
 COPY cluster cluster

@@ -95,7 +95,7 @@ find_swift() {
 # The sources of the last build for cluster/up, and the program that it made.
 BUILT=$REPOSITORY/.build/redoubt.built
 
-hash_sources() { (cd "$REPOSITORY" && find Sources Package.* -type f -print0 | sort -z | xargs -0 sha256sum | sha256sum); }
+hash_sources() { (cd "$REPOSITORY" && find Sources Package.* VERSION -type f -print0 | sort -z | xargs -0 sha256sum | sha256sum); }
 
 # build_program: builds redoubt, and notes what it was built from. An edit during the build counts as a change.
 build_program() {

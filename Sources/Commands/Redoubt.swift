@@ -1,4 +1,5 @@
 package import ArgumentParser
+import CVersion
 import Node
 
 package struct Redoubt: AsyncParsableCommand {
@@ -10,7 +11,7 @@ package struct Redoubt: AsyncParsableCommand {
 
               source .redoubt/env
             """,
-        version: "0.1.0",
+        version: String(String(cString: redoubt_version()).prefix { !$0.isNewline }),
         subcommands: [
             DemoCommand.self, SetupCommand.self,
             NodeCommand.self, TokenCommand.self, ClusterCommand.self, VerifyCommand.self, ReplayCommand.self,

@@ -24,7 +24,8 @@ class Installation(unittest.TestCase):
         with tempfile.TemporaryDirectory() as source, tempfile.TemporaryDirectory() as target:
             # A repository of its own, so that changes count before they are committed.
             shutil.copytree(REPOSITORY / "clients", f"{source}/clients", symlinks=True)
-            shutil.copy(REPOSITORY / "LICENSE", source)
+            for name in ("LICENSE", "VERSION"):
+                shutil.copy(REPOSITORY / name, source)
             for words in ("init", "add .", "-c user.name=test -c user.email=test@example.com commit -m Test"):
                 self.run_program(source, "git", *words.split())
             self.run_program(target, sys.executable, "-m", "venv", "--without-pip", ".")
@@ -33,6 +34,12 @@ class Installation(unittest.TestCase):
             code = "import redoubt; redoubt.Client('https://127.0.0.1', token='t').close(); print(redoubt.__file__)"
             package = Path(self.run_program(target, python, "-c", code).strip()).parent
             self.assertTrue(package.is_relative_to(target) and (package / "py.typed").exists())
+            version = (REPOSITORY / "VERSION").read_text()
+            self.assertEqual(
+                self.run_program(target, python, "-c", "import redoubt; print(redoubt.__version__)"), version
+            )
+            installed = self.run_program(target, sys.executable, "-m", "pip", "--python", python, "list")
+            self.assertIn(version.replace("-dev", ".dev0"), installed)
             self.assertEqual(
                 sorted(one.name.split("-")[0] for one in package.parent.iterdir()), ["redoubt", "redoubt_client"]
             )

@@ -1,1 +1,3 @@
-__version__ = "0.2.0.dev0"
+from pathlib import Path
+
+__version__: str = Path(__file__).with_name("VERSION").read_text().strip()
