@@ -6,6 +6,7 @@
 public enum ClusterVersion: UInt8, ByteCodable, CaseIterable, Comparable, Sendable, CustomStringConvertible {
     case v0_1 = 1
     case v0_2
+    case v0_3
 
     /// That of this program.
     public static let latest = allCases[allCases.count - 1]
@@ -24,6 +25,8 @@ public enum ClusterVersion: UInt8, ByteCodable, CaseIterable, Comparable, Sendab
             ]
         // The state names its version. The log differs in its number alone: 0.1 refuses to open it.
         case .v0_2: [.log: 3, .state: 3, .snapshot: 4, .schema: 4, .backup: 1]
+        // So that 0.2 refuses the log.
+        case .v0_3: [.log: 4]
         }
     }
 
@@ -39,6 +42,7 @@ public enum ClusterVersion: UInt8, ByteCodable, CaseIterable, Comparable, Sendab
         switch self {
         case .v0_1: "0.1"
         case .v0_2: "0.2"
+        case .v0_3: "0.3"
         }
     }
 

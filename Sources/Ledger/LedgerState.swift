@@ -247,11 +247,11 @@ public struct LedgerState: Sendable {
 
     /// What the new version computes begins here, on every node alike.
     mutating func upgrade(to version: ClusterVersion, author: String, timeMicroseconds time: Int64) {
+        let isNew = clusterVersion == .v0_1 && transactionCount == 0
         clusterVersion = version
         profiles.hasAmounts = true
         if activity == nil { activity = Activity(startMicroseconds: time) }
-        let change = RegistryChange.upgrade(version, isNew: transactionCount == 0)
-        _ = registry.apply(change, author: author, timeMicroseconds: time)
+        _ = registry.apply(.upgrade(version, isNew: isNew), author: author, timeMicroseconds: time)
     }
 
     /// Remembers an id, which must be new.

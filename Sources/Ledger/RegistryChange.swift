@@ -46,7 +46,7 @@ public enum RegistryChange: Sendable, Equatable {
     /// Nil: thresholds choose the alerts.
     case setAlertLimit(AlertLimit?)
     /// The cluster keeps to this version from now on: part of `Command.upgrade`.
-    /// - Parameter isNew: the cluster has no payments yet, and begins with an alert budget.
+    /// - Parameter isNew: the cluster leaves 0.1 without payments, and begins with an alert budget.
     case upgrade(ClusterVersion, isNew: Bool)
 }
 

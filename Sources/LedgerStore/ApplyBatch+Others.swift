@@ -57,7 +57,7 @@ extension ApplyBatch {
         }
     }
 
-    /// - Parameter isFirst: there are no payments yet.
+    /// - Parameter isFirst: the cluster is of version 0.1 and has no payments.
     func insertChanges(isFirst: Bool, _ connection: PostgresConnection) throws(PostgresError) {
         for entry in entries {
             let (time, author, change): (Int64, String, RegistryChange)

@@ -168,7 +168,11 @@ extension ApplyBatch {
         try upsertKeys(connection)
         if labels > 0 { try insertLabels(connection) }
         if auditBlocks > 0 { try insertAuditBlocks(connection) }
-        if changes > 0 { try insertChanges(isFirst: position.transactions + inserted == 0, connection) }
+        if changes > 0 {
+            // With a later schema the tables may be empty because payments were deleted.
+            let isFirst = position.schema == LedgerSchema.firstVersion && position.transactions + inserted == 0
+            try insertChanges(isFirst: isFirst, connection)
+        }
         if alerts > 0 { try insertAlerts(way, connection) }
         if reviews > 0 { try writeReviews(andSearch: hasSearch, connection) }
         if streamMoves > 0 { try writeStreams(connection) }

@@ -1,3 +1,4 @@
+internal import Basics
 internal import CChecksum
 internal import Raft
 
@@ -6,8 +7,8 @@ internal import Raft
 struct SegmentHeader: Equatable, Sendable {
     /// The header has a block to itself, so that no later write touches it.
     static let blockBytes = 4096
-    /// Version 1 has neither membership entries nor resets; 3 says that 0.1 can't apply the log. Else they are the same.
-    static let readableVersions: ClosedRange<UInt32> = 1...3
+    /// Version 1 has neither membership entries nor resets. Versions after 2 only keep older programs from the log.
+    static let readableVersions: ClosedRange<UInt32> = 1...UInt32(ClusterVersion.latest.version(of: .log))
     static let maximumClusterIDBytes = 64
     private static let magic: [UInt8] = Array("RDBTLOG\n".utf8)
 

@@ -10,12 +10,12 @@ struct UpgradeCommand: AsyncParsableCommand {
             Each round takes the three nodes to today's version one by one, and back. No payment may fail or take more \
             than 150 ms, and the nodes must be equal after each step. In the first round a node of each version loses \
             its disk, and one is killed while it starts. Then the upgrade is finished, and the released version must \
-            refuse to start. `chaos/released 0.1.0` builds a released program and prints its path.
+            refuse to start. `chaos/released 0.2.0` builds a released program and prints its path.
 
             With --payments the released version first stores so many. The run then upgrades the nodes once, finishes, \
             and measures what clients notice while each node migrates its database in the background.
 
-              redoubt-chaos upgrade --from "$(chaos/released 0.1.0)"
+              redoubt-chaos upgrade --from "$(chaos/released 0.2.0)"
 
             Exit code: 0 if everything holds, else 1.
             """)

@@ -7,6 +7,7 @@ import PostgresFixture
 import Raft
 import Testing
 
+import enum Basics.ClusterVersion
 import struct Security.SHA256Digest
 
 @Suite struct `Payments that share something` {
@@ -55,6 +56,20 @@ import struct Security.SHA256Digest
         #expect(LogIndex(UInt64(through)) == entry)
         try await awaitMigration(database)
         #expect(try await store.all(filter, limit: 5) == payments.scan { $0.transaction.merchant == "m0" })
+    }
+
+    /// The replicated state counts deleted payments too, and would not agree with the history.
+    @Test func `that are all deleted do not make the cluster a new one at a later upgrade`() async throws {
+        let database = try SharedPostgres.get().makeDatabase()
+        let log = TestLog()
+        for version in [ClusterVersion.v0_2, .v0_3] {
+            log.append(.upgrade(timeMicroseconds: TestCommands.start, author: "ada", to: version))
+        }
+        let store = try openStore(database, log)
+        defer { store.close() }
+        try await store.applyAll(log)
+        let rows = try connect(database).query("SELECT get_byte(change, length(change) - 1)::int8 FROM detection_changes ORDER BY log_index")
+        #expect([rows.int8(0, 0), rows.int8(1, 0)] == [1, 0], "the last byte says whether the cluster was new")
     }
 
     @Test func `are never left out in silence while old ones are yet to be linked`() async throws {

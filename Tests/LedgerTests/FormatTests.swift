@@ -86,7 +86,9 @@ import Testing
     /// Profiles are part of it, so this also holds how they are computed.
     @Test("The replicated state", arguments: ClusterVersion.allCases)
     func replicatedState(version: ClusterVersion) throws {
-        let known: [ClusterVersion: String] = [.v0_1: "c0274ccf53376e2e", .v0_2: "f84dbaa86ee7cbca"]
+        let known: [ClusterVersion: String] = [
+            .v0_1: "c0274ccf53376e2e", .v0_2: "f84dbaa86ee7cbca", .v0_3: "7585442136dd8ff2",
+        ]
         let bytes = try state(version).encode()
         #expect(Int(bytes[0]) == version.version(of: .state))
         #expect(text(bytes) == known[version])
@@ -95,7 +97,9 @@ import Testing
     @Test("Decisions, scores and reasons by rules", arguments: ClusterVersion.allCases)
     func decisions(version: ClusterVersion) throws {
         var state = try state(version)
-        let known: [ClusterVersion: String] = [.v0_1: "085a660e94c0ee23", .v0_2: "0947f9cb90cadb87"]
+        let known: [ClusterVersion: String] = [
+            .v0_1: "085a660e94c0ee23", .v0_2: "0947f9cb90cadb87", .v0_3: "0947f9cb90cadb87",
+        ]
         var said: [UInt8] = []
         for (place, amount) in ["3.00", "700.00", "12000.00"].enumerated() {
             let transaction = ledger.transaction(
@@ -176,7 +180,7 @@ import Testing
 
     @Test("Access, audit and privacy, in entries and in the state", arguments: ClusterVersion.allCases.dropFirst())
     func governed(version: ClusterVersion) throws {
-        let known: [ClusterVersion: String] = [.v0_2: "a024cda1cd96d3a1"]
+        let known: [ClusterVersion: String] = [.v0_2: "a024cda1cd96d3a1", .v0_3: "c24dc99f31af0ff2"]
         let (entries, state) = try governance(version)
         #expect(text(entries) == "15f65dbc3fcbc147")
         #expect(text(state) == known[version])

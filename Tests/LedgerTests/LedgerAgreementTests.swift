@@ -81,9 +81,10 @@ import Testing
                 if let command = taken.command, let undo = taken.undo { pending.append((command, undo)) }
             case 18:
                 guard random.below(20) == 0 else { continue }
-                let taken = leader.takeUpgrade(to: .v0_2, author: "ada", nowMicroseconds: now)
+                let version = max(leader.clusterVersion, random.below(2) == 0 ? .v0_2 : .latest)
+                let taken = leader.takeUpgrade(to: version, author: "ada", nowMicroseconds: now)
                 #expect((taken.command == nil) == (taken.undo == nil))
-                #expect(taken.outcome == .v0_2)
+                #expect(taken.outcome == version)
                 if let command = taken.command, let undo = taken.undo { pending.append((command, undo)) }
             case 16:
                 leader.advance(to: leader.applied.next)

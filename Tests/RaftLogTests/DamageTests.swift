@@ -153,10 +153,11 @@ struct DamageTests {
     @Test("A segment of a later format version is refused with that version")
     func laterVersion() throws {
         let directory = try Self.crashedLog()
-        // A complete header with version 4 and the right checksum.
-        #expect(throws: RaftLogError.unsupportedVersion(file: directory.file(1), version: 4)) {
+        let later = ClusterVersion.latest.version(of: .log) + 1
+        // A complete header with that version and the right checksum.
+        #expect(throws: RaftLogError.unsupportedVersion(file: directory.file(1), version: UInt32(later))) {
             var bytes = try directory.bytes(1)
-            bytes[8] = 4
+            bytes[8] = UInt8(later)
             let checksum = CRC32C.of(Array(bytes[0..<12]) + Array(bytes[16..<4096]))
             for place in 0..<4 { bytes[12 + place] = UInt8(truncatingIfNeeded: checksum >> (8 * UInt32(place))) }
             try directory.write(bytes, to: 1)
