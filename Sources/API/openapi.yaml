@@ -85,17 +85,17 @@ paths:
       parameters:
         - name: user_id
           in: query
-          schema: { type: string, minLength: 1, maxLength: 128 }
+          schema: { type: [string, integer], minLength: 1, maxLength: 128 }
         - name: merchant_id
           in: query
-          schema: { type: string, minLength: 1, maxLength: 128 }
+          schema: { type: [string, integer], minLength: 1, maxLength: 128 }
         - name: merchant
           in: query
           description: The merchant's name, whether or not the payments have a merchant_id.
           schema: { type: string, minLength: 1, maxLength: 256 }
         - name: device_id
           in: query
-          schema: { type: string, minLength: 1, maxLength: 128 }
+          schema: { type: [string, integer], minLength: 1, maxLength: 128 }
         - name: ip
           in: query
           description: In any spelling.
@@ -404,10 +404,10 @@ paths:
       parameters:
         - name: user_id
           in: query
-          schema: { type: string, minLength: 1, maxLength: 128 }
+          schema: { type: [string, integer], minLength: 1, maxLength: 128 }
         - name: device_id
           in: query
-          schema: { type: string, minLength: 1, maxLength: 128 }
+          schema: { type: [string, integer], minLength: 1, maxLength: 128 }
         - name: ip
           in: query
           description: In any spelling.
@@ -1197,7 +1197,7 @@ paths:
           schema: { enum: [review, block] }
         - name: user_id
           in: query
-          schema: { type: string, minLength: 1, maxLength: 128 }
+          schema: { type: [string, integer], minLength: 1, maxLength: 128 }
         - name: from
           in: query
           description: Earliest time of the alert, inclusive. The plus of an offset may be sent as it is.
@@ -1223,7 +1223,7 @@ paths:
           schema: { type: string, minLength: 1, maxLength: 64 }
         - name: merchant_id
           in: query
-          schema: { type: string, minLength: 1, maxLength: 128 }
+          schema: { type: [string, integer], minLength: 1, maxLength: 128 }
         - name: merchant
           in: query
           description: The merchant's name.
@@ -3182,7 +3182,13 @@ components:
       additionalProperties: false
       required: [user_id, amount, currency, merchant, location]
       properties:
-        user_id: { type: string, minLength: 1, maxLength: 128 }
+        user_id:
+          type: [string, integer]
+          minLength: 1
+          maxLength: 128
+          description: >-
+            An integer of any size is the same id as its digits in a string, and answers have that string. It is written
+            without a fraction or an exponent: 12345.0 is refused. The same holds for merchant_id and device_id.
         amount:
           description: >-
             A decimal number without a sign, exact to the currency's minor unit. A string or a number; never rounded.
@@ -3205,8 +3211,8 @@ components:
           type: [string, "null"]
           format: date-time
           description: The time of arrival if absent. At most a day after the arrival.
-        merchant_id: { type: [string, "null"], minLength: 1, maxLength: 128 }
-        device_id: { type: [string, "null"], minLength: 1, maxLength: 128 }
+        merchant_id: { type: [string, integer, "null"], minLength: 1, maxLength: 128 }
+        device_id: { type: [string, integer, "null"], minLength: 1, maxLength: 128 }
         ip: { type: [string, "null"], description: An IPv4 or IPv6 address. }
         channel: { enum: [card_present, online, mobile, atm, transfer, other, null] }
         transaction_id:
@@ -3216,6 +3222,7 @@ components:
             - { type: "null" }
       examples:
         - { user_id: u-1001, amount: "42.50", currency: EUR, merchant: Bakery, location: "Berlin, DE" }
+        - { user_id: 12345, amount: 1500.00, currency: USD, merchant: Online Store, location: "New York, US" }
     Result:
       type: object
       required: [transaction_id, decision, score, reasons, duplicate]
@@ -3628,6 +3635,11 @@ components:
         changed_by: { type: string }
         log_index: { type: integer }
         entry: { $ref: "#/components/schemas/ListEntry" }
+    ListValue:
+      type: [string, integer]
+      minLength: 1
+      maxLength: 256
+      description: An integer is the same as its digits in a string.
     ListEntry:
       type: object
       required: [value, added_at, added_by]
@@ -3651,7 +3663,7 @@ components:
       properties:
         kind: { $ref: "#/components/schemas/ListKind" }
         description: { type: [string, "null"], maxLength: 512 }
-        entries: { type: [array, "null"], maxItems: 10000, items: { type: string, minLength: 1, maxLength: 256 } }
+        entries: { type: [array, "null"], maxItems: 10000, items: { $ref: "#/components/schemas/ListValue" } }
         reason: { $ref: "#/components/schemas/EntryReason" }
         until: { $ref: "#/components/schemas/EntryEnd" }
     EntryReason:
@@ -3669,7 +3681,7 @@ components:
       additionalProperties: false
       required: [entries]
       properties:
-        entries: { type: array, minItems: 1, maxItems: 10000, items: { type: string, minLength: 1, maxLength: 256 } }
+        entries: { type: array, minItems: 1, maxItems: 10000, items: { $ref: "#/components/schemas/ListValue" } }
         reason: { $ref: "#/components/schemas/EntryReason" }
         until: { $ref: "#/components/schemas/EntryEnd" }
     Entries:
@@ -3677,7 +3689,7 @@ components:
       additionalProperties: false
       required: [entries]
       properties:
-        entries: { type: array, minItems: 1, maxItems: 10000, items: { type: string, minLength: 1, maxLength: 256 } }
+        entries: { type: array, minItems: 1, maxItems: 10000, items: { $ref: "#/components/schemas/ListValue" } }
     Model:
       type: object
       required: [id, name, state, bytes, created_at, rows, frauds, metrics, pushed_by, pushed_at]

@@ -94,8 +94,8 @@ struct DocumentFields {
         return RFC3339.microseconds(from: text) ?? fault(name, RFC3339.fault)
     }
 
-    /// An array of non-empty strings of at most `maxLength` characters each.
-    mutating func strings(_ name: String, count: ClosedRange<Int>, maxLength: Int) -> [String]? {
+    /// An array of non-empty strings of at most `maxLength` characters each. An integer counts as its digits.
+    mutating func names(_ name: String, count: ClosedRange<Int>, maxLength: Int) -> [String]? {
         guard let value = required(name) else { return nil }
         guard case .array(let elements) = value else { return wrongType(name, "an array of strings", value) }
         guard count.contains(elements.count) else {
@@ -103,7 +103,14 @@ struct DocumentFields {
         }
         var strings: [String] = []
         for (place, element) in elements.enumerated() {
-            guard case .string(let text) = element else { return wrongType("\(name)[\(place)]", "a string", element) }
+            let text: String
+            switch element {
+            case .string(let string): text = string
+            case .number(let digits) where JSONNumber.isInteger(digits.utf8): text = digits
+            case .number:
+                return fault("\(name)[\(place)]", "must be a string or an integer, not \(JSONNumber.nonInteger)")
+            default: return wrongType("\(name)[\(place)]", "a string or an integer", element)
+            }
             guard !text.isEmpty, text.hasAtMost(characters: maxLength) else {
                 return fault("\(name)[\(place)]", "must have 1 to \(maxLength) characters")
             }
@@ -112,8 +119,8 @@ struct DocumentFields {
         return strings
     }
 
-    mutating func optionalStrings(_ name: String, count: ClosedRange<Int>, maxLength: Int) -> [String]? {
-        isPresent(name) ? strings(name, count: count, maxLength: maxLength) : nil
+    mutating func optionalNames(_ name: String, count: ClosedRange<Int>, maxLength: Int) -> [String]? {
+        isPresent(name) ? names(name, count: count, maxLength: maxLength) : nil
     }
 
     /// The objects of an array. Each keeps its faults to itself.

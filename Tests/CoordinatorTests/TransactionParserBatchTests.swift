@@ -27,7 +27,7 @@ struct TransactionParserBatchTests {
 
     @Test("Faults are listed by line, blank lines counted")
     func faults() {
-        let batch = "\(line)\n\n{\"user_id\":1}\nnot json\n"
+        let batch = "\(line)\n\n{\"user_id\":1.5}\nnot json\n"
         #expect {
             try parse(batch)
         } throws: { error in

@@ -39,12 +39,16 @@ struct TransactionParserFuzzTests {
 
         init(from decoder: any Decoder) throws {
             let container = try decoder.container(keyedBy: CodingKeys.self)
-            userID = try container.decode(String.self, forKey: .userID)
+            func id(_ key: CodingKeys) throws -> String? {
+                if let number = try? container.decode(Decimal.self, forKey: key) { return "\(number)" }
+                return try container.decodeIfPresent(String.self, forKey: key)
+            }
+            userID = try #require(try id(.userID))
             currency = try container.decode(String.self, forKey: .currency)
             merchant = try container.decode(String.self, forKey: .merchant)
             location = try container.decode(String.self, forKey: .location)
-            merchantID = try container.decodeIfPresent(String.self, forKey: .merchantID)
-            deviceID = try container.decodeIfPresent(String.self, forKey: .deviceID)
+            merchantID = try id(.merchantID)
+            deviceID = try id(.deviceID)
             ip = try container.decodeIfPresent(String.self, forKey: .ip)
             channel = try container.decodeIfPresent(String.self, forKey: .channel)
             transactionID = try container.decodeIfPresent(String.self, forKey: .transactionID)
@@ -128,11 +132,11 @@ private struct DocumentGenerator {
 
     mutating func next() -> [UInt8] {
         var members = [
-            "\"user_id\":\(text())", "\"amount\":\(amount())", "\"currency\":\"\(pick(["EUR", "USD", "JPY", "KWD"]))\"",
+            "\"user_id\":\(id())", "\"amount\":\(amount())", "\"currency\":\"\(pick(["EUR", "USD", "JPY", "KWD"]))\"",
             "\"merchant\":\(text())", "\"location\":\(text())",
         ]
-        if chance(30) { members.append("\"merchant_id\":\(pick([text(), "null"]))") }
-        if chance(30) { members.append("\"device_id\":\(text())") }
+        if chance(30) { members.append("\"merchant_id\":\(pick([id(), "null"]))") }
+        if chance(30) { members.append("\"device_id\":\(id())") }
         if chance(30) { members.append("\"ip\":\(pick(["\"10.0.0.1\"", "\"::1\"", "null", "\"x\""]))") }
         if chance(30) { members.append("\"channel\":\(pick(["\"online\"", "\"atm\"", "null"]))") }
         if chance(20) { members.append("\"transaction_id\":\"txn_01m81sqc8h8x8k5qqmcf2z6qtr\"") }
@@ -164,6 +168,11 @@ private struct DocumentGenerator {
             let end = min(bytes.count, place + Int.random(in: 1..<20, using: &random))
             bytes.insert(contentsOf: Array(bytes[place..<end]), at: Int.random(in: 0...bytes.count, using: &random))
         }
+    }
+
+    /// Integers have up to 18 digits, so that a Decimal still holds them exactly when a mutation has made them longer.
+    private mutating func id() -> String {
+        chance(70) ? text() : "\(Int64.random(in: 1..<1 << 59, using: &random) >> Int.random(in: 0..<50, using: &random) + 1)"
     }
 
     private mutating func text() -> String {

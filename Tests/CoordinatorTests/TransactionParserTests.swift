@@ -84,6 +84,31 @@ struct TransactionParserTests {
         #expect(faults(["amount": "null", "user_id": "null"]).keys.sorted() == ["amount", "user_id"])
     }
 
+    @Test(
+        "An integer is the same id as its digits, however large",
+        arguments: ["user_id", "merchant_id", "device_id"],
+        ["0", "12345", "-7", "9007199254740993", "18446744073709551617", String(repeating: "9", count: 128)])
+    func integerIDs(field: String, digits: String) throws {
+        let submitted = try parse(document([field: digits]))
+        #expect(try submitted == parse(document([field: "\"\(digits)\""])))
+        let transaction = submitted.transaction
+        #expect([transaction.userID, transaction.merchantID, transaction.deviceID].contains(digits))
+    }
+
+    @Test(
+        "Any other number is no id", arguments: ["user_id", "merchant_id", "device_id"],
+        ["1.5", "12345.0", "1e3", "1E+3", "-0.5"])
+    func otherNumbers(field: String, number: String) {
+        let reason = "must be a string or an integer, not a number with a fraction or an exponent"
+        #expect(faults([field: number]) == [field: reason])
+    }
+
+    @Test("An integer has the limits of an id, and is nothing but an id")
+    func integerLimits() {
+        #expect(faults(["user_id": String(repeating: "9", count: 129)]).keys.sorted() == ["user_id"])
+        #expect(faults(["merchant": "7"]) == ["merchant": "must be a string, not a number"])
+    }
+
     @Test("Escapes mean what RFC 8259 says, in keys as well")
     func escapes() throws {
         let text = #""\"\\\/ \u00e9\u20AC\uD83D\ude00é€😀""#
@@ -151,7 +176,7 @@ struct TransactionParserTests {
     @Test("All faults are listed at once, in the order of the schema")
     func allFaults() {
         let bad = """
-            {"merchant":"","extra":{"a":[1,null]},"amount":"-1","user_id":7,"currency":"RMB","ip":"1.2.3","channel":"pigeon",
+            {"merchant":"","extra":{"a":[1,null]},"amount":"-1","user_id":7.5,"currency":"RMB","ip":"1.2.3","channel":"pigeon",
             "occurred_at":"now","transaction_id":"7","extra":1,"device_id":true,"ip":"::1"}
             """
         guard case .fields(let fields) = failure(bad) else {

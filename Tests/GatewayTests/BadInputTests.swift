@@ -27,11 +27,11 @@ struct BadInputTests {
 
     @Test("Every field of a wrong type is named in one answer")
     func wrongTypes() async throws {
-        let document = TestGateway.document(["user_id": "1", "amount": "true", "merchant": "[]", "location": "{}"])
+        let document = TestGateway.document(["user_id": "1.5", "amount": "true", "merchant": "[]", "location": "{}"])
         let response = try await refused(document, 422)
         #expect(
             try response.faults("invalid-fields") == [
-                "user_id": "must be a string, not a number",
+                "user_id": "must be a string or an integer, not a number with a fraction or an exponent",
                 "amount": "must be a number or a string, not a boolean",
                 "merchant": "must be a string, not an array",
                 "location": "must be a string, not an object",

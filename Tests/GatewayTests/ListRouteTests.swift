@@ -73,12 +73,12 @@ struct ListRouteTests {
     @Test("A list is made or replaced, with or without entries")
     func put() async throws {
         try await TestGateway.run { (gateway: TestGateway) async throws -> Void in
-            let full = #"{"kind":"device","description":"stolen","entries":["d-17","ü"]}"#
+            let full = #"{"kind":"device","description":"stolen","entries":["d-17","ü",9007199254740993]}"#
             #expect(try await gateway.administer("PUT", "/lists/blocked", full).status == 200)
             #expect(try await gateway.administer("PUT", "/lists/empty", #"{"kind":"country"}"#).status == 200)
             #expect(
                 gateway.backend.calls == [
-                    .change(.putList("blocked", kind: .device, description: "stolen", entries: ["d-17", "ü"])),
+                    .change(.putList("blocked", kind: .device, description: "stolen", entries: ["d-17", "ü", "9007199254740993"])),
                     .change(.putList("empty", kind: .country, description: "", entries: [])),
                 ])
         }
@@ -87,7 +87,7 @@ struct ListRouteTests {
     @Test("Faults of a list are listed by field and place")
     func faults() async throws {
         try await TestGateway.run { gateway in
-            let body = #"{"kind":"planet","entries":["d",7],"extra":true}"#
+            let body = #"{"kind":"planet","entries":["d",7.5],"extra":true}"#
             let response = try await gateway.administer("PUT", "/lists/blocked", body)
             #expect(response.status == 422)
             let faults = try response.faults("invalid-fields")

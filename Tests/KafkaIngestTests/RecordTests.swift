@@ -40,6 +40,12 @@ import Testing
         #expect(try plain.withUnsafeBytes { try TransactionBody.decode($0) } == payment(7).transaction)
     }
 
+    @Test func `an integer in plain JSON is the same customer as its digits`() {
+        let value = #"{"user_id":9007199254740993,"amount":1,"currency":"EUR","merchant":"m","location":"l"}"#
+        let keys = decode([KafkaReceivedRecord(offset: 0, value: Array(value.utf8))]).records.map(\.userKey)
+        #expect(keys == [blindIndex.index("9007199254740993", in: .user)])
+    }
+
     @Test func `a text with more bytes than version 0.1 reads waits for the end of an upgrade`() {
         let text = String(repeating: "ร", count: 100)
         let value = #"{"user_id":"u","amount":1,"currency":"EUR","merchant":"\#(text)","location":"l"}"#

@@ -26,6 +26,17 @@ enum JSONValue {
     case object
 }
 
+package enum JSONNumber {
+    /// What `isInteger` refuses, for messages.
+    package static let nonInteger = "a number with a fraction or an exponent"
+
+    /// Whether a valid number has only a sign and digits. `12345.0` and `1.2345e18` do not: they have passed through
+    /// floating point, which may have changed the last digits, and so the id that they mean is unknown.
+    package static func isInteger(_ number: some Sequence<UInt8>) -> Bool {
+        !number.contains { $0 == UInt8(ascii: ".") || $0 | 0x20 == UInt8(ascii: "e") }
+    }
+}
+
 /// Walks over a document, strictly by RFC 8259. Checks every byte that it passes, including UTF-8, and copies nothing.
 struct JSONCursor {
     /// Deeper documents are refused. The schema has one level, so more can only be a mistake.

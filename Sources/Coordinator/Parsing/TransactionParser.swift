@@ -7,7 +7,8 @@ public import Ledger
 ///
 /// Strict RFC 8259: one object with the fields of the API and no others, each at most once. `null` for an optional
 /// field equals its absence. `amount` is a number, or a string with one, and is never converted to binary floating
-/// point. Names and ids are taken in their normal form. A document in UTF-16 or with a byte-order mark is taken too.
+/// point. The id of a user, merchant or device may be an integer, which is the same as its digits in a string. Names and
+/// ids are taken in their normal form. A document in UTF-16 or with a byte-order mark is taken too.
 public struct TransactionParser: Sendable {
     /// 64 KiB.
     public static let defaultMaxDocumentBytes = 65_536
@@ -105,7 +106,11 @@ private struct DocumentScan {
         case .string(let text):
             texts[field.rawValue] = text
         case .number(let text):
-            if field == .amount { texts[field.rawValue] = text } else { note(field, "must be a string, not a number") }
+            if field == .amount || (field.takesIntegers && JSONNumber.isInteger(slice(text))) {
+                texts[field.rawValue] = text
+            } else {
+                note(field, mustBe(field) + ", not " + (field.takesIntegers ? JSONNumber.nonInteger : "a number"))
+            }
         case .null:
             if field.isRequired { note(field, "is required and must not be null") }
         case .boolean:
@@ -118,7 +123,8 @@ private struct DocumentScan {
     }
 
     private func mustBe(_ field: TransactionField) -> String {
-        field == .amount ? "must be a number or a string" : "must be a string"
+        if field.takesIntegers { return "must be a string or an integer" }
+        return field == .amount ? "must be a number or a string" : "must be a string"
     }
 
     private func field(of key: JSONText) -> TransactionField? {
@@ -280,6 +286,8 @@ enum TransactionField: Int, CaseIterable {
     case occurredAt, merchantID, deviceID, ip, channel, transactionID
 
     var isRequired: Bool { rawValue <= TransactionField.location.rawValue }
+
+    var takesIntegers: Bool { self == .userID || self == .merchantID || self == .deviceID }
 
     var name: String {
         switch self {

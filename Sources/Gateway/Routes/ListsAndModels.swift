@@ -58,7 +58,7 @@ extension Responder {
         let description = fields.optionalString("description") ?? ""
         if !description.hasAtMost(characters: 512) { fields.note("description", "must have at most 512 characters") }
         let entries =
-            fields.optionalStrings("entries", count: 0...10_000, maxLength: ListedValue.maximumLength) ?? []
+            fields.optionalNames("entries", count: 0...10_000, maxLength: ListedValue.maximumLength) ?? []
         let (reason, until) = fields.entryDetails()
         try fields.finish()
         return try await changeVersion(
@@ -98,7 +98,7 @@ extension Responder {
             return [entry]
         }
         var fields = try DocumentFields(request.body)
-        let entries = fields.strings("entries", count: 1...10_000, maxLength: ListedValue.maximumLength)
+        let entries = fields.names("entries", count: 1...10_000, maxLength: ListedValue.maximumLength)
         readOthers(&fields)
         try fields.finish()
         return entries!

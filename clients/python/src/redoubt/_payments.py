@@ -99,10 +99,10 @@ class Payments(Resource[Mode]):
     def list(
         self,
         *,
-        user_id: str | None = None,
-        merchant_id: str | None = None,
+        user_id: str | int | None = None,
+        merchant_id: str | int | None = None,
         merchant: str | None = None,
-        device_id: str | None = None,
+        device_id: str | int | None = None,
         ip: str | None = None,
         decision: Decision | None = None,
         since: datetime | None = None,

@@ -35,15 +35,16 @@ def _require_zone(name: str, moment: datetime | None) -> None:
 class Payment:
     """A payment to send. One object is one payment: it is stored once, however often you send it."""
 
-    user_id: str
+    user_id: str | int
+    """`12345` and `"12345"` are the same customer. So it is with `merchant_id` and `device_id`."""
     amount: Decimal | int | str
     """In whole units, such as `Decimal("12.50")`. It is never rounded."""
     currency: str
     merchant: str
     location: str
     occurred_at: datetime | None = None
-    merchant_id: str | None = None
-    device_id: str | None = None
+    merchant_id: str | int | None = None
+    device_id: str | int | None = None
     ip: str | None = None
     channel: Channel | None = None
     transaction_id: str | None = None
