@@ -44,8 +44,6 @@ let package = Package(
         .executable(name: "redoubt-chaos", targets: ["redoubt-chaos"]),
     ],
     dependencies: [
-        // Without its default traits, which bring other ways to configure it.
-        .package(url: "https://github.com/hummingbird-project/hummingbird.git", from: "2.28.1", traits: []),
         .package(url: "https://github.com/apple/swift-argument-parser.git", from: "1.8.2"),
         .package(url: "https://github.com/apple/swift-collections.git", from: "1.6.0"),
         .package(url: "https://github.com/apple/swift-http-types.git", from: "1.8.0"),
@@ -150,7 +148,6 @@ let package = Package(
                 "Security", "Basics",
                 "HTTPSClient", "API", "CAPIDescription", "CConsole", "CZlib", logging,
                 .product(name: "CoreMetrics", package: "swift-metrics"),
-                .product(name: "HummingbirdCore", package: "hummingbird"),
                 .product(name: "HTTPTypes", package: "swift-http-types"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
@@ -268,6 +265,7 @@ let package = Package(
                 "Security", "HTTPSClient", "Commands", logging,
                 .product(name: "CoreMetrics", package: "swift-metrics"),
                 .product(name: "NIOCore", package: "swift-nio"),
+                .product(name: "NIOEmbedded", package: "swift-nio"),
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
             ]),
         .tests(

@@ -1,13 +1,10 @@
 import Basics
-import HummingbirdCore
-import Logging
 import NIOCore
-import NIOHTTP1
-import NIOSSL
+import ServiceLifecycle
 import Synchronization
 
 /// One client's connection, with the task of its current request or stream.
-final class Connection: ServerChildChannelValue {
+final class Connection: Sendable {
     let channel: any Channel
     /// What requests for stored data get here; nil if they are served.
     let refusal: Problem?
@@ -35,8 +32,21 @@ final class Connection: ServerChildChannelValue {
 
     func cancel() { task.withLock { $0 }?.cancel() }
 
-    /// Waits for the end of the task, if there is one.
-    func ended() async { await task.withLock { $0 }?.value }
+    /// Waits until the connection and its task have ended; the handlers do the work. At a graceful shutdown the
+    /// connection ends after its current request, at a cancellation at once.
+    func run() async {
+        await withTaskCancellationHandler {
+            await withGracefulShutdownHandler {
+                try? await channel.closeFuture.get()
+            } onGracefulShutdown: { [channel] in
+                channel.pipeline.fireUserInboundEventTriggered(ChannelShouldQuiesceEvent())
+            }
+        } onCancel: {
+            channel.close(promise: nil)
+            cancel()
+        }
+        await task.withLock { $0 }?.value
+    }
 }
 
 /// The open connections of a port. At the limit those that have been idle for longest make room for new ones.
@@ -78,49 +88,5 @@ final class Connections: Sendable {
     private static func longestIdle(of connections: some Sequence<Connection>, _ count: Int) -> [Connection] {
         connections.compactMap { connection in connection.idleSince.map { (since: $0, connection: connection) } }
             .sorted { $0.since < $1.since }.prefix(count).map(\.connection)
-    }
-}
-
-/// The handlers of each connection.
-struct RequestChannel: ServerChildChannel {
-    let responder: Responder
-    let connections: Connections
-    /// Nil for plain HTTP.
-    let certificate: GatewayCertificate?
-
-    func setup(channel: any Channel, logger: Logger) -> EventLoopFuture<Connection> {
-        channel.eventLoop.makeCompletedFuture {
-            // One small read at a time, so that what a refused client sends takes little memory.
-            try channel.syncOptions?.setOption(.maxMessagesPerRead, value: 1)
-            try channel.syncOptions?.setOption(
-                .recvAllocator, value: AdaptiveRecvByteBufferAllocator(minimum: 64, initial: 2_048, maximum: 32_768))
-            let configuration = responder.configuration
-            var limits = NIOHTTPDecoderLimitConfiguration()
-            limits.maxHeaderFieldSize = configuration.maxHeaderBytes
-            limits.maxHeaderListSize = configuration.maxHeaderBytes
-            limits.maxHeaderFieldCount = configuration.maxHeaders
-            if let certificate {
-                try channel.pipeline.syncOperations.addHandler(NIOSSLServerHandler(context: certificate.context))
-            }
-            let connection = connections.add(channel)
-            try channel.pipeline.syncOperations.addHandlers([
-                IdleStateHandler(readTimeout: .milliseconds(configuration.idleTimeoutMilliseconds)),
-                ByteToMessageHandler(
-                    HTTPRequestDecoder(limitConfiguration: limits), maximumBufferSize: 2 * configuration.maxHeaderBytes),
-                RequestHandler(responder: responder, connection: connection),
-            ])
-            return connection
-        }
-    }
-
-    /// Waits until the connection and its tasks have ended. The handlers do the work.
-    func handle(value: Connection, logger: Logger) async {
-        await withTaskCancellationHandler {
-            try? await value.channel.closeFuture.get()
-        } onCancel: {
-            value.channel.close(promise: nil)
-            value.cancel()
-        }
-        await value.ended()
     }
 }

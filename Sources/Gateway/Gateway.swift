@@ -1,8 +1,6 @@
 public import Deliveries
-import HummingbirdCore
 public import Logging
 import NIOCore
-import NIOPosix
 public import Security
 public import ServiceLifecycle
 
@@ -36,12 +34,14 @@ public final class Gateway: Service {
 
     /// Serves until the task is cancelled or a graceful shutdown begins; then finishes the current requests.
     public func run() async throws {
-        let clients = RequestChannel(responder: responder, connections: responder.connections, certificate: certificate)
         try await withThrowingTaskGroup(of: Void.self) { ports in
             ports.addTask { [self] in
-                try await serve(
-                    clients, host: configuration.host, port: configuration.port, limit: configuration.maxConnections,
-                    eventLoops: configuration.eventLoops, onListening: onListening)
+                // New connections wait only while those that make room for them close.
+                let listener = Listener(
+                    responder: responder, connections: responder.connections, certificate: certificate,
+                    maxSockets: configuration.maxConnections + Self.connectionsAboveLimit,
+                    eventLoops: configuration.eventLoops, logger: logger)
+                try await listener.run(host: configuration.host, port: configuration.port, onListening: onListening)
             }
             if let health = configuration.healthAddress {
                 ports.addTask { [self] in
@@ -49,45 +49,15 @@ public final class Gateway: Service {
                     let limit = 256
                     let refusal = Problem(
                         .notFound, "this port has only health, metrics and the description of the API")
-                    let connections = Connections(limit: limit, refusal: refusal)
-                    try await serve(
-                        RequestChannel(responder: responder, connections: connections, certificate: nil),
-                        host: health.host, port: health.port, limit: limit, eventLoops: 1, onListening: { _ in })
+                    let listener = Listener(
+                        responder: responder, connections: Connections(limit: limit, refusal: refusal),
+                        certificate: nil, maxSockets: limit + Self.connectionsAboveLimit, eventLoops: 1, logger: logger)
+                    try await listener.run(host: health.host, port: health.port)
                 }
             }
             // If one port fails, the other is closed.
             for try await _ in ports {}
         }
-    }
-
-    private func serve(
-        _ connections: some ServerChildChannel, host: String, port: Int, limit: Int, eventLoops: Int,
-        onListening: @escaping @Sendable (Int) -> Void
-    ) async throws {
-        let group = MultiThreadedEventLoopGroup(numberOfThreads: eventLoops)
-        do {
-            try await serve(connections, host: host, port: port, limit: limit, on: group, onListening: onListening)
-        } catch {
-            try? await group.shutdownGracefully()
-            throw error
-        }
-        try await group.shutdownGracefully()
-    }
-
-    /// In a function of its own, because the server uses its event loop when it is released.
-    private func serve(
-        _ connections: some ServerChildChannel, host: String, port: Int, limit: Int,
-        on group: MultiThreadedEventLoopGroup, onListening: @escaping @Sendable (Int) -> Void
-    ) async throws {
-        let server = connections.server(
-            configuration: ServerConfiguration(
-                address: .hostname(host, port: port), backlog: 1024,
-                // New connections wait only while those that make room for them close.
-                availableConnectionsDelegate: MaximumAvailableConnections(
-                    limit + Self.connectionsAboveLimit, logger: logger)),
-            onServerRunning: { channel in onListening(channel.localAddress?.port ?? 0) },
-            eventLoopGroup: group, logger: logger)
-        try await server.run()
     }
 
     /// Throws if the certificate or its key cannot be used.
