@@ -25,6 +25,8 @@ extension Target {
 
 let logging: Target.Dependency = .product(name: "Logging", package: "swift-log")
 let metrics: Target.Dependency = .product(name: "Metrics", package: "swift-metrics")
+let arguments: Target.Dependency = .product(name: "ArgumentParser", package: "swift-argument-parser")
+let signals: Target.Dependency = .product(name: "UnixSignals", package: "swift-service-lifecycle")
 let deque: Target.Dependency = .product(name: "DequeModule", package: "swift-collections")
 
 /// The Swift runtime goes into the executable: its calls then cost a node 15 % less processor time than those into shared
@@ -163,25 +165,48 @@ let package = Package(
                 "Backup", "Replica", "Identity", "RaftLog", "HTTPSClient", "Postgres",
                 "PeerTransport", "EventLoop", "Raft", "Basics", "Detection", "Security", logging, metrics,
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
-                .product(name: "UnixSignals", package: "swift-service-lifecycle"),
+                signals,
                 .product(name: "Yams", package: "Yams"),
             ]),
+        // The commands are several modules, so that a build can compile some beside the node and beside each other.
         .module(
-            "Commands",
+            "ClientCommands",
             [
-                "API", "HTTPSClient", "Node", "Kafka", "LedgerStore", "Ledger", "Training", "Generator", "Detection",
-                "Backup", "Tables", "Coordinator", "Raft", "Postgres", "Security", "Basics", logging,
-                "CScripts", "CVersion",
-                .product(name: "ArgumentParser", package: "swift-argument-parser"),
+                "API", "HTTPSClient", "Tables", "Detection", "Security", "Basics", arguments,
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
-                .product(name: "UnixSignals", package: "swift-service-lifecycle"),
             ]),
+        .module(
+            "DataCommands",
+            [
+                "ClientCommands", "API", "HTTPSClient", "Coordinator", "Ledger", "Training", "Generator", "Detection",
+                "Tables", "Postgres", "Security", "Basics", arguments, signals,
+                .product(name: "NIOCore", package: "swift-nio"),
+            ]),
+        .module(
+            "KafkaCommands",
+            ["DataCommands", "ClientCommands", "API", "HTTPSClient", "Node", "Kafka", "Basics", arguments, signals, logging]),
+        .module(
+            "BenchCommands",
+            [
+                "KafkaCommands", "DataCommands", "ClientCommands", "API", "HTTPSClient", "Kafka", "LedgerStore",
+                "Training", "Generator", "Detection", "Postgres", "Basics", arguments,
+                .product(name: "NIOCore", package: "swift-nio"),
+            ]),
+        .module(
+            "NodeCommands",
+            [
+                "DataCommands", "ClientCommands", "API", "Node", "Backup", "LedgerStore", "Ledger", "Training",
+                "Generator", "Detection", "Tables", "Raft", "Security", "Basics", "CScripts", arguments,
+            ]),
+        .module(
+            "Commands",
+            ["NodeCommands", "BenchCommands", "KafkaCommands", "DataCommands", "ClientCommands", "CVersion", arguments]),
         .executableTarget(
             name: "redoubt",
             dependencies: [
-                "Commands", "CJemalloc", .product(name: "ArgumentParser", package: "swift-argument-parser"),
+                "Commands", "CJemalloc", arguments,
             ],
             swiftSettings: strict, linkerSettings: [.unsafeFlags(staticRuntime, .when(platforms: [.linux]))]),
 
@@ -192,7 +217,7 @@ let package = Package(
         .module("RaftSimulator", ["Raft", "RaftLog", "HistoryChecker", "Basics", "CChecksum", logging]),
         .executableTarget(
             name: "redoubt-sim",
-            dependencies: ["RaftSimulator", .product(name: "ArgumentParser", package: "swift-argument-parser")],
+            dependencies: ["RaftSimulator", arguments],
             swiftSettings: strict),
 
         // Real processes, real faults, and checkers of what clients saw.
@@ -206,7 +231,7 @@ let package = Package(
             ]),
         .executableTarget(
             name: "redoubt-chaos",
-            dependencies: ["Chaos", .product(name: "ArgumentParser", package: "swift-argument-parser")],
+            dependencies: ["Chaos", arguments],
             swiftSettings: strict),
 
         // These tests hold what released versions offered. They read files and run programs, and import no module of the
@@ -262,7 +287,7 @@ let package = Package(
             "Gateway",
             [
                 "SocketFixture", "API", "Deliveries", "Coordinator", "LedgerStore", "Ledger", "Raft", "Detection",
-                "Security", "HTTPSClient", "Commands", logging,
+                "Security", "HTTPSClient", "ClientCommands", logging,
                 .product(name: "CoreMetrics", package: "swift-metrics"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOEmbedded", package: "swift-nio"),
@@ -288,8 +313,9 @@ let package = Package(
         .tests(
             "Commands",
             [
+                "NodeCommands", "BenchCommands", "KafkaCommands", "DataCommands", "ClientCommands",
                 "API", "HTTPSClient", "Kafka", "Node", "Raft", "Tables", "Training", "Generator", "Detection",
-                .product(name: "ArgumentParser", package: "swift-argument-parser"),
+                arguments,
                 .product(name: "NIOCore", package: "swift-nio"),
             ]),
         .testTarget(

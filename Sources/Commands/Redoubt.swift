@@ -1,6 +1,10 @@
 package import ArgumentParser
+import BenchCommands
 import CVersion
-import Node
+import ClientCommands
+import DataCommands
+import KafkaCommands
+import NodeCommands
 
 package struct Redoubt: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
@@ -12,42 +16,7 @@ package struct Redoubt: AsyncParsableCommand {
               source .redoubt/env
             """,
         version: String(String(cString: redoubt_version()).prefix { !$0.isNewline }),
-        subcommands: [
-            DemoCommand.self, SetupCommand.self,
-            NodeCommand.self, TokenCommand.self, ClusterCommand.self, VerifyCommand.self, ReplayCommand.self,
-            LabelCommand.self, RulesCommand.self, ListsCommand.self, BudgetCommand.self, ModelCommand.self,
-            ApprovalsCommand.self,
-            SimulateCommand.self, TrainCommand.self, EvaluateCommand.self, LearnCommand.self, BenchCommand.self,
-            ImportCommand.self, ExportCommand.self,
-            KeysCommand.self, RetentionCommand.self, UsersCommand.self,
-            KafkaCommand.self, BackupCommand.self, RestoreCommand.self, RecoverCommand.self, ConsoleCommand.self,
-            AuditCommand.self,
-        ])
+        subcommands: nodeCommands + clientCommands + dataCommands + [KafkaCommand.self, BenchCommand.self])
 
     package init() {}
-}
-
-struct NodeCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
-        commandName: "node",
-        abstract: "Run one node of a cluster.",
-        discussion: """
-            Runs in the foreground and logs to standard error. SIGTERM and SIGINT stop it in good order; kill -9 is \
-            safe at any time.
-            """)
-
-    @Option(name: .long, help: ArgumentHelp("The node's configuration, a YAML file.", valueName: "file"))
-    var config: String
-
-    @Flag(name: .long, help: "Check the configuration and the files that it names, and start nothing.")
-    var check = false
-
-    func run() async throws {
-        guard !check else {
-            try await NodeService.check(configurationPath: config)
-            print("\(config) is valid.")
-            return
-        }
-        try await NodeService.run(configurationPath: config)
-    }
 }

@@ -1,6 +1,7 @@
 import API
 import ArgumentParser
-import Commands
+import ClientCommands
+import NodeCommands
 import Testing
 
 @Suite("Commands that change the cluster say what they were told to say")

@@ -1,8 +1,9 @@
 import API
-import Commands
+import ClientCommands
 import Foundation
 import NIOCore
 import Node
+import NodeCommands
 import Raft
 import Testing
 

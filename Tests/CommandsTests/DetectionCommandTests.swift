@@ -1,6 +1,6 @@
 import API
 import ArgumentParser
-import Commands
+import ClientCommands
 import Foundation
 import Testing
 

@@ -1,6 +1,6 @@
 import ArgumentParser
-import Commands
 import Foundation
+import NodeCommands
 import Testing
 import Training
 

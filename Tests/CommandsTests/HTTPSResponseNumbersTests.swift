@@ -1,4 +1,4 @@
-import Commands
+import DataCommands
 import HTTPSClient
 import NIOCore
 import Testing

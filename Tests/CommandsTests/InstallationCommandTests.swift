@@ -1,5 +1,5 @@
-import Commands
 import Foundation
+import NodeCommands
 import Testing
 
 @Suite struct `The commands demo and setup` {

@@ -1,6 +1,8 @@
 import ArgumentParser
-import Commands
+import BenchCommands
+import ClientCommands
 import Kafka
+import KafkaCommands
 import Testing
 
 @Suite("Commands for Kafka")

@@ -1,4 +1,4 @@
-import Commands
+import DataCommands
 import Testing
 
 @Suite("Figures of a measurement")

@@ -1,7 +1,7 @@
-import Commands
 import Detection
 import Foundation
 import Generator
+import NodeCommands
 import Testing
 import Training
 

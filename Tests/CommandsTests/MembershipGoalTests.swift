@@ -1,5 +1,5 @@
 import API
-import Commands
+import ClientCommands
 import Foundation
 import HTTPSClient
 import Testing

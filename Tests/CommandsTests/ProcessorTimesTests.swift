@@ -1,5 +1,5 @@
 import Basics
-import Commands
+import BenchCommands
 import Testing
 
 @Suite struct `The status of a process` {

@@ -1,4 +1,4 @@
-import Commands
+import DataCommands
 import Foundation
 import NIOCore
 import Tables

@@ -1,5 +1,6 @@
 import API
-import Commands
+import BenchCommands
+import DataCommands
 import Foundation
 import Testing
 

@@ -1,4 +1,4 @@
-import Commands
+import ClientCommands
 import Coordinator
 import Deliveries
 import HTTPSClient

@@ -1,0 +1,127 @@
+import API
+import ArgumentParser
+import Basics
+import HTTPSClient
+
+struct RevocationTargetOptions: ParsableArguments {
+    @Option(name: .long, help: ArgumentHelp("One token, by its id: the claim jti.", valueName: "id"))
+    var id: String?
+
+    @Option(name: .long, help: ArgumentHelp("The tokens of this subject.", valueName: "name"))
+    var subject: String?
+}
+
+struct TokenRevokeCommand: AdministrationCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "revoke",
+        abstract: "Make all nodes refuse a token, or all tokens that a subject has got until now.",
+        discussion: """
+              redoubt token revoke --file leaked.token --reason "found in a build log"
+              redoubt token revoke --subject ada --until 30d
+
+            Exit code: 0 when it is in effect, 1 when it was refused, 2 when the outcome is not known.
+            """)
+
+    @OptionGroup var administration: AdministrationOptions
+    @OptionGroup var target: RevocationTargetOptions
+
+    @Option(name: .long, help: ArgumentHelp("The token itself; - is standard input.", valueName: "file"))
+    var file: String?
+
+    @Option(
+        name: .long,
+        help: ArgumentHelp(
+            "With --id and --subject: when the tokens have expired, such as 30d or 2027-01-31. Default: never.",
+            valueName: "end"),
+        transform: { try EntryEnd.text(of: $0, now: wallClockMicroseconds()) })
+    var until: String?
+
+    @Option(name: .long, help: ArgumentHelp("Why.", valueName: "text"))
+    var reason: String?
+
+    func validate() throws {
+        guard [file, target.id, target.subject].count(where: { $0 != nil }) == 1 else {
+            throw ValidationError("Give one of --file, --id and --subject.")
+        }
+    }
+
+    func answer(from cluster: ClusterClient) async throws -> AccessResult {
+        let token = try file.map { String(decoding: try InputFile.bytes($0, maxBytes: 32 << 10), as: UTF8.self) }
+        let fields = [
+            "token": token, "token_id": target.id, "subject": target.subject, "reason": reason,
+            "until": until == "never" ? nil : until,
+        ]
+        let receipt: AccessReceipt = try await cluster.send(try AdministrationRequest("POST", "/revocations", fields))
+        let what =
+            receipt.subject.map { "The tokens that \($0) has got until now are" }
+            ?? "The token \(receipt.tokenID ?? "") is"
+        return AccessResult(receipt, "\(what) revoked from log entry \(receipt.logIndex) on.")
+    }
+}
+
+struct TokenRevocationsCommand: AdministrationCommand {
+    static let configuration = CommandConfiguration(commandName: "revocations", abstract: "Show what is revoked.")
+
+    @OptionGroup var administration: AdministrationOptions
+
+    func answer(from cluster: ClusterClient) async throws -> RevocationCollection {
+        try await cluster.send(AdministrationRequest(method: "GET", path: "/revocations"))
+    }
+}
+
+struct TokenLiftCommand: AdministrationCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "lift", abstract: "Lift a revocation: its tokens are accepted again until they expire.")
+
+    @OptionGroup var administration: AdministrationOptions
+    @OptionGroup var target: RevocationTargetOptions
+
+    func validate() throws {
+        guard (target.id == nil) != (target.subject == nil) else {
+            throw ValidationError("Give one of --id and --subject.")
+        }
+    }
+
+    func answer(from cluster: ClusterClient) async throws -> AccessResult {
+        let name = HTTPSRequest.escaped(target.id ?? target.subject ?? "")
+        let path = "/revocations/\(target.id == nil ? "subjects" : "tokens")/\(name)"
+        let receipt: AccessReceipt = try await cluster.send(AdministrationRequest(method: "DELETE", path: path))
+        return AccessResult(
+            receipt, "The revocation is lifted from log entry \(receipt.logIndex) on.",
+            unchanged: "there is no such revocation")
+    }
+}
+
+extension AdministrationRequest {
+    /// With a JSON object of the fields that are not nil.
+    package init<Value: Encodable>(_ method: String, _ path: String, _ fields: [String: Value?]) throws {
+        let body = try JSONDocument.encode(fields.compactMapValues { $0 })
+        self.init(method: method, path: path, body: String(decoding: body, as: UTF8.self))
+    }
+}
+
+// MARK: - Results
+
+struct AccessResult: CommandResult {
+    let receipt: AccessReceipt
+    let text: String
+
+    init(_ receipt: AccessReceipt, _ changed: String, unchanged: String = "it was so already") {
+        self.receipt = receipt
+        text = receipt.changed ? changed : "Nothing changed: \(unchanged)."
+    }
+
+    func encode(to encoder: any Encoder) throws { try receipt.encode(to: encoder) }
+}
+
+extension RevocationCollection: CommandResult {
+    package var text: String {
+        guard !revocations.isEmpty else { return "Nothing is revoked." }
+        return TextTable.text(
+            ["TOKEN", "SUBJECT", "REVOKED", "BY", "UNTIL", "REASON"],
+            revocations.map {
+                [$0.tokenID ?? "all before", $0.subject, $0.revokedAt, $0.revokedBy, $0.until, $0.reason]
+            }
+        )
+    }
+}

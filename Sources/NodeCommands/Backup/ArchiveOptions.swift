@@ -1,0 +1,68 @@
+import ArgumentParser
+import Backup
+import ClientCommands
+import Node
+import Raft
+import Tables
+
+/// Where backups are, and what opens them. Options win over a node's configuration.
+struct ArchiveOptions: ParsableArguments {
+    @Option(
+        name: .long,
+        help: ArgumentHelp("A node's configuration, a YAML file. Default: $REDOUBT_CONFIG.", valueName: "file"))
+    var config: String?
+
+    @Option(
+        name: .long, help: ArgumentHelp("A folder or s3://BUCKET/FOLDER. Default: backup.target.", valueName: "target"))
+    var from: String?
+
+    @Option(name: .long, help: ArgumentHelp("The backup key. Default: backup.key.", valueName: "file"))
+    var key: String?
+
+    @Option(name: .long, help: ArgumentHelp("Whose backups, if the target has several clusters.", valueName: "id"))
+    var cluster: String?
+
+    func node() throws -> NodeConfiguration? {
+        try (config ?? ClusterOptions.environment("REDOUBT_CONFIG")).map(NodeConfiguration.load)
+    }
+
+    /// Without `--cluster`: the node's own backups, or for a new node or with `--from` the only ones there. Blocks.
+    func archive(_ node: NodeConfiguration?, isNew: Bool = false) throws -> Archive {
+        guard let target = from ?? node?.backup?.target, let keyPath = key ?? node?.backup?.keyPath else {
+            throw ValidationError("Pass --config with a section backup, or --from TARGET and --key FILE.")
+        }
+        var settings = BackupSettings(target: target, keyPath: keyPath)
+        settings.s3 = node?.backup?.s3 ?? settings.s3
+        if let known = cluster ?? (isNew || from != nil ? nil : node?.clusterID) {
+            return try settings.archive(of: known)
+        }
+        let found = try Archive.clusters(in: try settings.openTarget())
+        guard !found.isEmpty else {
+            throw CommandFailure("\(target) has no full backup. A target has a folder for each cluster.")
+        }
+        guard found.count == 1 else {
+            throw CommandFailure("\(target) has backups of \(found.joined(separator: ", ")): choose with --cluster.")
+        }
+        return try settings.archive(of: found[0])
+    }
+}
+
+struct GoalOption: ParsableArguments {
+    @Option(
+        name: .long,
+        help: ArgumentHelp(
+            "The last entry, or a time such as 2026-03-01T14:30:00+01:00; UTC without an offset. Default: everything.",
+            valueName: "time|index"))
+    var to: String?
+
+    func validate() throws { _ = try goal() }
+
+    func goal() throws -> RestoreGoal {
+        guard let to else { return .latest }
+        if let index = UInt64(to) { return .entry(LogIndex(index)) }
+        guard let time = WrittenTime.read(to) else {
+            throw ValidationError("--to must be the index of an entry, or a time such as 2026-03-01T14:30:00Z.")
+        }
+        return .time(microseconds: time)
+    }
+}

@@ -1,0 +1,28 @@
+import ArgumentParser
+import ClientCommands
+import Node
+
+struct NodeCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "node",
+        abstract: "Run one node of a cluster.",
+        discussion: """
+            Runs in the foreground and logs to standard error. SIGTERM and SIGINT stop it in good order; kill -9 is \
+            safe at any time.
+            """)
+
+    @Option(name: .long, help: ArgumentHelp("The node's configuration, a YAML file.", valueName: "file"))
+    var config: String
+
+    @Flag(name: .long, help: "Check the configuration and the files that it names, and start nothing.")
+    var check = false
+
+    func run() async throws {
+        guard !check else {
+            try await NodeService.check(configurationPath: config)
+            print("\(config) is valid.")
+            return
+        }
+        try await NodeService.run(configurationPath: config)
+    }
+}

@@ -1,0 +1,142 @@
+import ArgumentParser
+import ClientCommands
+import DataCommands
+import Detection
+import Foundation
+import Ledger
+import Training
+
+struct EvaluateCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "evaluate",
+        abstract: "Measure how well the engines detect fraud.",
+        discussion: """
+            Replays labelled payments through the same profiles and detectors as a node, trains on the training \
+            window as it was known when the test window began, and scores the test window: rules, isolation forest, \
+            transformer without and with merchants' labels, and the fusion of all.
+
+            The protocol is the Fraud Detection Handbook's: a label of day d may be used from day d + DELAY on; users \
+            with a known fraud leave the test window. The result has the area under the ROC curve, average precision, \
+            card precision at 100 a day, and the share of frauds among the 100 highest scores a day; with several \
+            seeds their mean.
+
+              redoubt evaluate --data DIR --train 2018-07-25..2018-07-31 --delay 7 --test 2018-08-08..2018-08-14
+              redoubt evaluate --generated 7 --json
+              redoubt evaluate --forest table.csv.gz
+
+            --life shows the first weeks of a new cluster instead: it begins with the model that ships and an alert \
+            budget, analysts decide each alert after a day, and the cluster trains on its own payments.
+
+              redoubt evaluate --life DIR --days 70
+            """)
+
+    @Option(name: .long, help: ArgumentHelp("CSV file of labelled payments, or a folder of them.", valueName: "dir"))
+    var data: String?
+
+    @Option(name: .long, help: ArgumentHelp("Days to learn from, both included.", valueName: "from..to"))
+    var train: String?
+
+    @Option(name: .long, help: ArgumentHelp("Days until a payment's label may be used.", valueName: "days"))
+    var delay = 7
+
+    @Option(name: .long, help: ArgumentHelp("Days to score, both included.", valueName: "from..to"))
+    var test: String?
+
+    @Flag(name: .long, help: "Learn from everything whose label is known when the test window begins.")
+    var history = false
+
+    @Option(name: .long, help: ArgumentHelp("Number of trainings that differ only by their seed.", valueName: "number"))
+    var seeds: Int?
+
+    @Option(
+        name: .long,
+        help: ArgumentHelp(
+            "Measure the forest alone on a table with a column 'label' or 'class'.", valueName: "file.csv.gz"))
+    var forest: String?
+
+    @Option(name: .long, help: ArgumentHelp("Measure on payments generated from this seed.", valueName: "seed"))
+    var generated: UInt64?
+
+    @Option(
+        name: .long,
+        help: ArgumentHelp(
+            "Live through a folder of CSV files of labelled payments, or through payments generated from a seed.",
+            valueName: "dir|seed"))
+    var life: String?
+
+    @OptionGroup var lifeOptions: LifeOptions
+    @OptionGroup var tables: TableOptions
+
+    @Option(name: .long, help: ArgumentHelp("Draw the curves of the first seed.", valueName: "file.svg"))
+    var curves: String?
+
+    @OptionGroup var format: OutputFormat
+
+    func validate() throws {
+        let kinds = [data != nil, forest != nil, generated != nil, life != nil].count { $0 }
+        guard kinds == 1 else { throw ValidationError("Give one of --data, --forest, --generated and --life.") }
+        try check("--seeds", seeds, in: 1...100)
+        try check("--delay", delay, in: 0...365)
+        if data != nil {
+            for (name, text) in [("--train", train), ("--test", test)] {
+                guard let text, DayRange(text) != nil else {
+                    throw ValidationError("\(name) must be days like 2018-07-25..2018-07-31.")
+                }
+            }
+        } else if train != nil || test != nil || (history && forest != nil) {
+            throw ValidationError("--train, --test and --history belong to --data.")
+        }
+        if curves != nil, forest != nil { throw ValidationError("--curves belongs to --data and --generated.") }
+    }
+
+    func run() async throws {
+        if let life {
+            try format.print(try lifeOptions.run(life, delay: delay, tables.payments, curves: curves))
+        } else if let forest {
+            try evaluateForest(forest)
+        } else if let generated {
+            let payments = GeneratedEvaluation(seed: generated)
+            try evaluate(payments.payments, payments.windows, title: "generated payments, seed \(generated)")
+        } else if let data, let train = train.flatMap({ DayRange($0) }), let test = test.flatMap({ DayRange($0) }) {
+            let windows = try EvaluationWindows(train: train, delayDays: delay, test: test)
+            var progress = ProgressLine()
+            let files = PaymentFiles(labelDelayDays: delay, options: tables.payments) { Currency(tag: $0)?.exponent }
+            let payments = try files.read(data) { progress.show(fraction: $0, "reading \($1)") }
+            progress.finish()
+            try evaluate(payments, windows, title: "test \(test), train \(history ? "history" : "\(train)")")
+        }
+    }
+
+    private func evaluate(_ payments: [LabelledPayment], _ windows: EvaluationWindows, title: String) throws {
+        var options = Evaluation.Options(windows: windows)
+        options.usesHistory = history
+        options.seeds = (1...UInt64(seeds ?? 1)).map { $0 }
+        var progress = ProgressLine()
+        let began = ContinuousClock.now
+        let result = try Evaluation(options).run(payments) { progress.show(fraction: $0, $1) }
+        progress.finish()
+        if let curves {
+            let series = Evaluation.Engine.allCases.compactMap { engine in
+                result.rankings[engine].map { CurvePlot.Series(name: engine.rawValue, ranking: $0) }
+            }
+            try Data(CurvePlot(title: title, series: series).svg.utf8).write(to: URL(fileURLWithPath: curves))
+        }
+        try format.print(
+            EvaluationReport(
+                result, windows: windows, usesHistory: history, seconds: (ContinuousClock.now - began).seconds))
+    }
+
+    private func evaluateForest(_ path: String) throws {
+        let table = try LabelledTable(path: path, forms: tables.forms)
+        if !table.otherColumns.isEmpty {
+            StandardError.line("left out, because they are no numbers: \(table.otherColumns.joined(separator: ", "))")
+        }
+        var progress = ProgressLine()
+        let count = seeds ?? 5
+        let evaluation = try ForestEvaluation(table, seeds: (1...UInt64(count)).map { $0 }) {
+            progress.show(fraction: Double($0) / Double(count), "forest \($0) of \(count)")
+        }
+        progress.finish()
+        try format.print(ForestReport(evaluation))
+    }
+}
