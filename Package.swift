@@ -8,6 +8,9 @@ let strict: [SwiftSetting] = [
     .enableUpcomingFeature("NonisolatedNonsendingByDefault"),
 ]
 
+/// For tests: optimising their assertions takes longer than running them. The product under test stays optimised.
+let unoptimised = strict + [.unsafeFlags(["-Onone", "-no-emit-module-separately-wmo"])]
+
 extension Target {
     /// A library of the house: Swift 6 mode and the same strict flags everywhere.
     static func module(
@@ -19,7 +22,8 @@ extension Target {
     /// The tests beside a module.
     static func tests(_ name: String, _ dependencies: [Target.Dependency] = []) -> Target {
         .testTarget(
-            name: "\(name)Tests", dependencies: [.byName(name: name)] + dependencies, swiftSettings: strict)
+            name: "\(name)Tests", dependencies: [.byName(name: name), "TestSupport"] + dependencies,
+            swiftSettings: unoptimised)
     }
 }
 
@@ -182,11 +186,15 @@ let package = Package(
             [
                 "ClientCommands", "API", "HTTPSClient", "Coordinator", "Ledger", "Training", "Generator", "Detection",
                 "Tables", "Postgres", "Security", "Basics", arguments, signals,
+                .product(name: "NIOHTTP1", package: "swift-nio"),
                 .product(name: "NIOCore", package: "swift-nio"),
             ]),
         .module(
             "KafkaCommands",
-            ["DataCommands", "ClientCommands", "API", "HTTPSClient", "Node", "Kafka", "Basics", arguments, signals, logging]),
+            [
+                "DataCommands", "ClientCommands", "API", "HTTPSClient", "Node", "Kafka", arguments, signals, logging,
+                .product(name: "NIOCore", package: "swift-nio"),
+            ]),
         .module(
             "BenchCommands",
             [
@@ -238,9 +246,9 @@ let package = Package(
         // product, so that a rename there does not touch them.
         .testTarget(
             name: "ReleasedTests", dependencies: ["SocketFixture", .product(name: "Yams", package: "Yams")],
-            exclude: ["0.1.0", "0.2.0", "Cluster"], swiftSettings: strict),
+            exclude: ["0.1.0", "0.2.0", "Cluster"], swiftSettings: unoptimised),
         .testTarget(
-            name: "RaftTests", dependencies: ["Raft"], resources: [.copy("Scenarios")], swiftSettings: strict),
+            name: "RaftTests", dependencies: ["Raft"], resources: [.copy("Scenarios")], swiftSettings: unoptimised),
         .tests("Basics"),
         .tests("API", ["Basics"]),
         .tests("Tables", ["API", "Basics", "CZlib"]),
@@ -318,13 +326,15 @@ let package = Package(
                 arguments,
                 .product(name: "NIOCore", package: "swift-nio"),
             ]),
-        .testTarget(
-            name: "LedgerStoreTests",
-            dependencies: [
-                "API", "LedgerStore", "Ledger", "Detection", "Postgres", "PostgresFixture", "ModelFixture", "Raft",
-                "Backup", "RaftLog", "Security", "Basics", logging,
-            ],
-            swiftSettings: strict),
+        .tests(
+            "LedgerStore",
+            [
+                "API", "Ledger", "Detection", "Postgres", "PostgresFixture", "ModelFixture", "Raft", "Backup",
+                "RaftLog",
+                "Security", "Basics", logging,
+            ]),
+        // Waiting for conditions, and seeds.
+        .target(name: "TestSupport", path: "Tests/TestSupport", swiftSettings: strict),
         // Small models for tests.
         .target(
             name: "ModelFixture", dependencies: ["Detection", "Basics"], path: "Tests/ModelFixture",

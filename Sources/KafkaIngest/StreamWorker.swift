@@ -95,6 +95,9 @@ public final class StreamWorker: Sendable {
 
     public var isPaused: Bool { state.withLock { $0.isPaused } }
 
+    /// Those that the consumer has stopped fetching, which is a moment after `pause`.
+    package var pausedPartitions: Set<KafkaPartition> { state.withLock { $0.consumer }?.pausedPartitions ?? [] }
+
     // MARK: Reading
 
     /// Replaces consumers that fail, or that end for new certificates.

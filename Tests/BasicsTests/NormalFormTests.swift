@@ -1,4 +1,5 @@
 import Basics
+import TestSupport
 import Testing
 
 @Suite("Names and ids have one normal form")
@@ -16,7 +17,7 @@ struct NormalFormTests {
         #expect(Array(text.inNormalForm.utf8) == Array(normal.utf8))
     }
 
-    @Test("Equal texts have equal bytes, and what is in the form stays", arguments: [1, 2, 3] as [UInt64])
+    @Test("Equal texts have equal bytes, and what is in the form stays", arguments: seeds(3) as [UInt64])
     func properties(seed: UInt64) {
         var random = SeededRandom(seed: seed)
         let pieces = [

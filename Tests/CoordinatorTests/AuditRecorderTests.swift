@@ -7,6 +7,7 @@ import Logging
 import PostgresFixture
 import Security
 import Synchronization
+import TestSupport
 import Testing
 
 @Suite struct `The recorder of a node` {

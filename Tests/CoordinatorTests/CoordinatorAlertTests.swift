@@ -6,6 +6,7 @@ import Ledger
 import LedgerStore
 import PostgresFixture
 import Raft
+import TestSupport
 import Testing
 
 /// Alerts through a whole coordinator with a real PostgreSQL.
@@ -82,7 +83,7 @@ import Testing
         _ = try await node.coordinator.upgrade(to: .latest, author: "ada")
         try await node.settle()
         // Until the alerts from before it are there.
-        while (try? await node.coordinator.alerts(query)) == nil { try await Task.sleep(for: .milliseconds(5)) }
+        try await eventually { (try? await node.coordinator.alerts(query)) != nil }
         #expect(try await node.coordinator.alerts(query).records.count == 2)
         let statistics = try await node.coordinator.alertStatistics(days: 7, consistency: .local)
         #expect(statistics.days == 7 && statistics.analysts.isEmpty)

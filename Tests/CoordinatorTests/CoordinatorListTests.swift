@@ -5,6 +5,7 @@ import Detection
 import Ledger
 import LedgerStore
 import PostgresFixture
+import TestSupport
 import Testing
 
 /// Why entries are in lists, until when, and which lists have one.
@@ -55,9 +56,7 @@ import Testing
 
         try await change(
             .addToList("blocked_users", entries: ["Eve"], until: wallClockMicroseconds() + 1_000_000), node)
-        while try await entries(node).count == 3 {
-            try await Task.sleep(for: .milliseconds(20))
-        }
+        try await eventually("the entry ends") { try await entries(node).count < 3 }
         #expect(try await entries(node).map(\.value) == ["Bob", "Jos\u{e9}"])
         #expect(try await node.coordinator.lists()[0].changedBy == "redoubt")
         #expect(try await decision(on: "Eve", node) == .approve)

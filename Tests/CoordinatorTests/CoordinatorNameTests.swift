@@ -6,6 +6,7 @@ import Ledger
 import LedgerStore
 import PostgresFixture
 import Security
+import TestSupport
 import Testing
 
 /// Names that are spelled in several ways, on lists, in payments and in questions.

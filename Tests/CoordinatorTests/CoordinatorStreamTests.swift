@@ -6,6 +6,7 @@ import LedgerStore
 import PostgresFixture
 import Raft
 import Synchronization
+import TestSupport
 import Testing
 
 /// Stretches of streams through a whole coordinator into PostgreSQL.

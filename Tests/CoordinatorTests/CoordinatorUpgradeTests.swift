@@ -4,6 +4,7 @@ import Coordinator
 import Detection
 import Ledger
 import PostgresFixture
+import TestSupport
 import Testing
 
 /// A node of version 0.1 may be there until an upgrade is finished.

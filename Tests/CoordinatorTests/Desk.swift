@@ -8,6 +8,7 @@ import Logging
 import Raft
 import RaftLog
 import Synchronization
+import TestSupport
 
 import struct Security.BlindIndex
 import class Security.Sealer
@@ -137,13 +138,8 @@ final class Desk: Consensus, LedgerDatabase {
 
     var lastIndex: LogIndex { content.withLock { LogIndex(UInt64($0.log.count)) } }
 
-    func eventually(_ condition: (Content) -> Bool) async -> Bool {
-        let deadline = ContinuousClock.now + .seconds(60)
-        while ContinuousClock.now < deadline {
-            if content.withLock({ condition($0) }) { return true }
-            await Task.yield()
-        }
-        return false
+    func wait(until condition: (Content) -> Bool) async throws {
+        try await eventually { content.withLock { condition($0) } }
     }
 }
 
@@ -157,12 +153,8 @@ final class Answers: Sendable {
 
     subscript(_ number: Int) -> ProposalReply? { outcomes.withLock { $0[number] } }
 
-    func wait(for number: Int) async -> ProposalReply? {
-        let deadline = ContinuousClock.now + .seconds(60)
-        while ContinuousClock.now < deadline {
-            if let outcome = self[number] { return outcome }
-            await Task.yield()
-        }
-        return nil
+    func wait(for number: Int) async throws -> ProposalReply? {
+        try await eventually("answer \(number)") { self[number] != nil }
+        return self[number]
     }
 }

@@ -1,6 +1,7 @@
 import Coordinator
 import Ledger
 import Raft
+import TestSupport
 import Testing
 
 @Suite("Digests of the fold")
@@ -16,10 +17,10 @@ struct FoldDigestsTests {
             state.advance(to: LogIndex(UInt64(index)))
             digests.compute(state, at: LogIndex(UInt64(index)))
         }
-        while digests.digest(at: LogIndex(100)) == nil { try await Task.sleep(for: .milliseconds(1)) }
+        try await eventually { digests.digest(at: LogIndex(100)) != nil }
         #expect(digests.digest(at: LogIndex(100)) == state.digest())
         // Those between were passed over, and nothing still runs.
         digests.compute(state, at: LogIndex(101))
-        while digests.digest(at: LogIndex(101)) == nil { try await Task.sleep(for: .milliseconds(1)) }
+        try await eventually { digests.digest(at: LogIndex(101)) != nil }
     }
 }

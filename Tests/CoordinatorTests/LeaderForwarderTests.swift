@@ -3,6 +3,7 @@ import Detection
 import Ledger
 import Raft
 import Synchronization
+import TestSupport
 import Testing
 
 /// What a forwarder hands over, and the means to answer it.
@@ -26,15 +27,9 @@ private final class Leader: Sendable {
 
     /// Waits for the delivery with this number, counted from zero.
     func delivery(_ number: Int) async throws -> Delivery {
-        let deadline = ContinuousClock.now + .seconds(60)
-        while ContinuousClock.now < deadline {
-            if all.count > number { return all[number] }
-            await Task.yield()
-        }
-        throw Timeout()
+        try await eventually("delivery \(number)") { all.count > number }
+        return all[number]
     }
-
-    struct Timeout: Error {}
 }
 
 @Suite(.timeLimit(.minutes(1))) struct LeaderForwarderTests {
@@ -74,9 +69,9 @@ private final class Leader: Sendable {
         async let first = forwarder.submit(stretch(0), deadline: soon)
         let alone = try await leader.delivery(0)
         async let second = forwarder.submit(stretch(1), deadline: soon)
-        while forwarder.depth < 2 { await Task.yield() }
+        try await eventually { forwarder.depth >= 2 }
         async let third = forwarder.submit(stretch(2), deadline: soon)
-        while forwarder.depth < 3 { await Task.yield() }
+        try await eventually { forwarder.depth >= 3 }
         // A request need not wait for them, nor they for it.
         async let request = forwarder.submit(payment(9), deadline: soon)
         let own = try await leader.delivery(1)
@@ -123,7 +118,7 @@ private final class Leader: Sendable {
         let alone = try await leader.delivery(0)
         async let second = forwarder.submit(payment(2), deadline: soon)
         async let third = forwarder.submit(payment(3), deadline: soon)
-        while forwarder.depth < 3 { await Task.yield() }
+        try await eventually { forwarder.depth >= 3 }
         #expect(leader.all.count == 1)
         forwarder.answered(batch: alone.batch, .committed(LogIndex(1), .groups([accepted])))
         let together = try await leader.delivery(1)
@@ -133,7 +128,7 @@ private final class Leader: Sendable {
     }
 
     @Test(arguments: [false, true])
-    func `many payments leave as a second batch, but never as a third, and streams wait`(isStream: Bool) async {
+    func `many payments leave as a second batch, but never as a third, and streams wait`(isStream: Bool) async throws {
         let leader = Leader()
         let forwarder = leader.forwarder()
         forwarder.leadershipChanged(leader: n1, term: Term(1))
@@ -141,7 +136,7 @@ private final class Leader: Sendable {
         for number in 0..<30 {
             let proposal = isStream ? stretch(number) : payment(number)
             answers.append(Task { _ = try? await forwarder.submit(proposal, deadline: soon) })
-            while forwarder.depth < answers.count { await Task.yield() }
+            try await eventually { forwarder.depth >= answers.count }
             // The tick sends what is due, if the task has not yet.
             forwarder.tick(now: .now - .seconds(60))
         }
@@ -202,25 +197,25 @@ private final class Leader: Sendable {
         _ = try await answer
     }
 
-    @Test func `without a leader a request waits until its deadline and says that nothing was taken`() async {
+    @Test func `without a leader a request waits until its deadline and says that nothing was taken`() async throws {
         let forwarder = Leader().forwarder()
         let deadline = ContinuousClock.now + .milliseconds(1)
         let answer = Task { try await forwarder.submit(payment(1), deadline: deadline) }
-        while forwarder.depth < 1 { await Task.yield() }
+        try await eventually { forwarder.depth >= 1 }
         forwarder.tick(now: deadline + .milliseconds(1))
         await #expect(
             throws: BackendError.unavailable(reason: "no leader: a majority may be away", retryAfterSeconds: 1)
         ) { _ = try await answer.value }
     }
 
-    @Test func `each request ends at its own deadline, in whatever order they came`() async {
+    @Test func `each request ends at its own deadline, in whatever order they came`() async throws {
         let forwarder = Leader().forwarder()
         let start = ContinuousClock.now
         var answers: [Task<Void, any Error>] = []
         for seconds in [20, 10, 30] {
             answers.append(
                 Task { _ = try await forwarder.submit(payment(seconds), deadline: start + .seconds(seconds)) })
-            while forwarder.depth < answers.count { await Task.yield() }
+            try await eventually { forwarder.depth >= answers.count }
         }
         for (seconds, left) in [(9, 3), (11, 2), (19, 2), (21, 1), (31, 0)] {
             forwarder.tick(now: start + .seconds(seconds))
@@ -248,7 +243,7 @@ private final class Leader: Sendable {
         limits.proposalsWaiting = 1
         let forwarder = leader.forwarder(limits)
         async let first = forwarder.submit(payment(1), deadline: soon)
-        while forwarder.depth < 1 { await Task.yield() }
+        try await eventually { forwarder.depth >= 1 }
         await #expect(throws: BackendError.self) { try await forwarder.submit(payment(2), deadline: soon) }
         forwarder.leadershipChanged(leader: n1, term: Term(1))
         let delivery = try await leader.delivery(0)

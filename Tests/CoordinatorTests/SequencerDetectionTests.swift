@@ -30,9 +30,9 @@ import Testing
     private func commit(_ proposal: Proposal, _ sequencer: Sequencer, number: Int) async throws -> ProposalOutcome {
         let last = desk.lastIndex
         sequencer.submit(proposal, reply: answers.reply(number))
-        #expect(await desk.eventually { UInt64($0.log.count) > last.rawValue } || answers[number] != nil)
+        try await desk.wait { UInt64($0.log.count) > last.rawValue || answers[number] != nil }
         sequencer.committed(through: desk.lastIndex)
-        guard case .committed(_, let answer) = await answers.wait(for: number) else {
+        guard case .committed(_, let answer) = try await answers.wait(for: number) else {
             Issue.record("answered \(String(describing: answers[number]))")
             throw NoAnswer()
         }
@@ -56,7 +56,7 @@ import Testing
         #expect(first == .labels([.accepted, .unknownTransaction, .changed, .accepted]))
         let entries = desk.lastIndex
         sequencer.submit(.labels([label(1, .legitimate), label(2)]), reply: answers.reply(3))
-        guard case .committed(_, let again) = await answers.wait(for: 3) else { throw NoAnswer() }
+        guard case .committed(_, let again) = try await answers.wait(for: 3) else { throw NoAnswer() }
         #expect(again == .labels([.unchanged, .unchanged]))
         #expect(desk.lastIndex == entries)
         sequencer.stop()
@@ -68,17 +68,17 @@ import Testing
         _ = try await commit(.groups([desk.group(1, amount: 20_000_00)]), sequencer, number: 1)
         sequencer.submit(.labels([label(1)]), reply: answers.reply(2))
         // The label, and what closes the alert.
-        #expect(await desk.eventually { $0.log.count == 4 })
+        try await desk.wait { $0.log.count == 4 }
         sequencer.committed(through: LogIndex(3))
         sequencer.committed(through: LogIndex(4))
-        guard case .committed(LogIndex(4), let answer) = await answers.wait(for: 2) else { throw NoAnswer() }
+        guard case .committed(LogIndex(4), let answer) = try await answers.wait(for: 2) else { throw NoAnswer() }
         #expect(answer == .labels([.accepted]))
         let last = try #require(desk.content.withLock { $0.log.last })
         guard case .reviews(_, let reviews) = try Command.decode(last.payload) else { throw NoAnswer() }
         #expect(reviews.map(\.standing.state) == [.confirmed] && reviews[0].label == nil)
         // Repeated, it has nothing to close.
         sequencer.submit(.labels([label(1)]), reply: answers.reply(3))
-        guard case .committed(LogIndex(4), let again) = await answers.wait(for: 3) else { throw NoAnswer() }
+        guard case .committed(LogIndex(4), let again) = try await answers.wait(for: 3) else { throw NoAnswer() }
         #expect(again == .labels([.unchanged]))
         sequencer.stop()
     }
@@ -96,9 +96,9 @@ import Testing
             author: "ada", .putRules(text: RuleProgram.standardText, comment: "", restores: 0, expecting: nil))
         let last = desk.lastIndex
         sequencer.submit(back, reply: answers.reply(2))
-        #expect(await desk.eventually { UInt64($0.log.count) > last.rawValue })
+        try await desk.wait { UInt64($0.log.count) > last.rawValue }
         sequencer.statusChanged(Status(role: .follower, term: Term(2), leader: nil, established: false))
-        guard case .refused(.leadershipLost) = await answers.wait(for: 2) else { throw NoAnswer() }
+        guard case .refused(.leadershipLost) = try await answers.wait(for: 2) else { throw NoAnswer() }
         desk.content.withLock { _ = $0.log.removeLast() }
         lead(sequencer, term: 3)
         #expect(try await decision(of: 3, sequencer) == .review)
@@ -125,13 +125,13 @@ import Testing
             name: "blocked_users", kind: .user, description: "",
             values: [ListedValue(key: 7, keys: [7], sealed: [1])], details: ListEntryDetails(until: 1_000_000))
         _ = try await commit(.change(author: "ada", list), sequencer, number: 2)
-        #expect(await desk.eventually { $0.log.count == 4 })
+        try await desk.wait { $0.log.count == 4 }
         // The removal is lost with the leadership.
         sequencer.statusChanged(Status(role: .follower, term: Term(2), leader: nil, established: false))
         #expect(try await entries(sequencer) == 1)
         desk.content.withLock { _ = $0.log.removeLast() }
         lead(sequencer, term: 3)
-        #expect(await desk.eventually { $0.log.count == 5 })
+        try await desk.wait { $0.log.count == 5 }
         let last = try #require(desk.content.withLock { $0.log.last })
         guard case .change(_, "redoubt", let change) = try Command.decode(last.payload) else { throw NoAnswer() }
         #expect(change == .removeFromList(name: "blocked_users", keys: [7]))
@@ -149,7 +149,7 @@ import Testing
         lead(sequencer, term: 1)
         let unknown = ModelID(rawValue: 7)
         sequencer.submit(.change(author: "ada", .activateModel(unknown)), reply: answers.reply(1))
-        guard case .committed(_, .change(let outcome)) = await answers.wait(for: 1) else { throw NoAnswer() }
+        guard case .committed(_, .change(let outcome)) = try await answers.wait(for: 1) else { throw NoAnswer() }
         #expect(outcome == .refused(.unknownModel(unknown)))
         #expect(desk.lastIndex == LogIndex(1))
         sequencer.stop()
@@ -159,7 +159,7 @@ import Testing
         let sequencer = desk.sequencer()
         lead(sequencer, term: 1)
         sequencer.submit(.groups([desk.group(1)]), reply: answers.reply(1))
-        #expect(await desk.eventually { $0.log.count == 2 })
+        try await desk.wait { $0.log.count == 2 }
         async let count = sequencer.read { state, _ in state.transactionCount }
         // Undone: the reader sees what is left.
         sequencer.statusChanged(Status(role: .follower, term: Term(2), leader: nil, established: false))

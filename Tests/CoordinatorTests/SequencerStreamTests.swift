@@ -40,25 +40,25 @@ import Testing
         let sequencer = desk.sequencer()
         lead(sequencer, term: 1)
         sequencer.submit(.groups([stretch(0...1)]), reply: answers.reply(1))
-        #expect(await desk.eventually { $0.log.count == 2 })
+        try await desk.wait { $0.log.count == 2 }
         sequencer.committed(through: desk.lastIndex)
-        guard case .committed(_, let first) = await answers.wait(for: 1) else { Issue.record("not taken"); return }
+        guard case .committed(_, let first) = try await answers.wait(for: 1) else { Issue.record("not taken"); return }
         let receipt = StreamReceipt(nextOffset: 2, accepted: 2, duplicates: 0, deadLetters: 0)
         #expect(first == .groups([.streamed(receipt)]))
         // The next one is lost with the leadership.
         sequencer.submit(.groups([stretch(2...3)]), reply: answers.reply(2))
-        #expect(await desk.eventually { $0.log.count == 3 })
+        try await desk.wait { $0.log.count == 3 }
         sequencer.statusChanged(Status(role: .follower, term: Term(2), leader: nil, established: false))
-        guard case .refused(.leadershipLost) = await answers.wait(for: 2) else { Issue.record("answered"); return }
+        guard case .refused(.leadershipLost) = try await answers.wait(for: 2) else { Issue.record("answered"); return }
         desk.content.withLock { _ = $0.log.removeLast() }
         #expect(try await next(sequencer) == 2)
         lead(sequencer, term: 3)
         // A copy of the first, and the lost one twice: by the worker, and by one that does not know that it was replaced.
         sequencer.submit(
             .groups([stretch(0...1), stretch(2...3), stretch(2...3), stretch(4...4)]), reply: answers.reply(3))
-        #expect(await desk.eventually { $0.log.count == 4 })
+        try await desk.wait { $0.log.count == 4 }
         sequencer.committed(through: desk.lastIndex)
-        guard case .committed(_, .groups(let outcomes)) = await answers.wait(for: 3) else {
+        guard case .committed(_, .groups(let outcomes)) = try await answers.wait(for: 3) else {
             Issue.record("not taken")
             return
         }
@@ -77,13 +77,13 @@ import Testing
         let sequencer = desk.sequencer()
         lead(sequencer, term: 1)
         sequencer.submit(.groups([stretch(0...1)]), reply: answers.reply(1))
-        #expect(await desk.eventually { $0.log.count == 2 })
+        try await desk.wait { $0.log.count == 2 }
         // Told only when what it says is committed: by then both have been looked at.
         sequencer.submit(.groups([stretch(0...1)]), reply: answers.reply(2))
         for _ in 0..<2 { await pass(sequencer) }
         #expect(answers[2] == nil)
         sequencer.committed(through: desk.lastIndex)
-        guard case .committed(_, .groups(let outcomes)) = await answers.wait(for: 2) else {
+        guard case .committed(_, .groups(let outcomes)) = try await answers.wait(for: 2) else {
             Issue.record("no answer")
             return
         }
@@ -98,15 +98,15 @@ import Testing
         let change = StreamChange(
             partition: partition, position: StreamPosition(clusterID: "kafka", nextOffset: 40))
         sequencer.submit(.stream(author: "ada", change), reply: answers.reply(1))
-        #expect(await desk.eventually { $0.log.count == 2 })
+        try await desk.wait { $0.log.count == 2 }
         sequencer.committed(through: desk.lastIndex)
-        guard case .committed(_, .stream(let outcome)) = await answers.wait(for: 1) else {
+        guard case .committed(_, .stream(let outcome)) = try await answers.wait(for: 1) else {
             Issue.record("no answer")
             return
         }
         #expect(outcome == .changed(previous: nil))
         sequencer.submit(.stream(author: "ada", change), reply: answers.reply(2))
-        guard case .committed(_, .stream(.unchanged)) = await answers.wait(for: 2) else {
+        guard case .committed(_, .stream(.unchanged)) = try await answers.wait(for: 2) else {
             Issue.record("no answer")
             return
         }

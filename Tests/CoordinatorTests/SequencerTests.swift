@@ -7,6 +7,7 @@ import Logging
 import Raft
 import RaftLog
 import Synchronization
+import TestSupport
 import Testing
 
 import struct Security.BlindIndex
@@ -48,10 +49,10 @@ import struct Security.SealingKey
         let sequencer = desk.sequencer()
         lead(sequencer, term: 1)
         sequencer.submit(.groups([desk.group(1)]), reply: answers.reply(1))
-        #expect(await desk.eventually { $0.log.count == 2 })
+        try await desk.wait { $0.log.count == 2 }
         #expect(answers[1] == nil)
         sequencer.committed(through: LogIndex(2))
-        #expect(isAccepted(await answers.wait(for: 1)))
+        #expect(isAccepted(try await answers.wait(for: 1)))
         sequencer.stop()
     }
 
@@ -72,7 +73,7 @@ import struct Security.SealingKey
         ]
         for (number, proposal) in proposals.enumerated() {
             sequencer.submit(proposal, reply: answers.reply(number))
-            try #require(await desk.eventually { $0.log.count >= number + 2 })
+            try await desk.wait { $0.log.count >= number + 2 }
             sequencer.committed(through: LogIndex(UInt64(number + 2)))
         }
         let bodies = try desk.content.withLock { $0.log }.dropFirst().flatMap { entry -> [[UInt8]] in
@@ -90,11 +91,11 @@ import struct Security.SealingKey
         let sequencer = desk.sequencer()
         lead(sequencer, term: 1)
         sequencer.submit(.groups([desk.group(1)]), reply: answers.reply(1))
-        #expect(await desk.eventually { $0.log.count == 2 })
+        try await desk.wait { $0.log.count == 2 }
         sequencer.submit(.groups([desk.group(1, mayBeKnown: true)]), reply: answers.reply(2))
         #expect(answers[2] == nil)
         sequencer.committed(through: LogIndex(2))
-        #expect(isDuplicate(await answers.wait(for: 2)))
+        #expect(isDuplicate(try await answers.wait(for: 2)))
         #expect(desk.lastIndex == LogIndex(2))
         sequencer.stop()
     }
@@ -103,9 +104,9 @@ import struct Security.SealingKey
         let sequencer = desk.sequencer()
         lead(sequencer, term: 1)
         sequencer.submit(.groups([desk.group(1)]), reply: answers.reply(1))
-        #expect(await desk.eventually { $0.log.count == 2 })
+        try await desk.wait { $0.log.count == 2 }
         sequencer.statusChanged(status(.follower, 2))
-        guard case .refused(.leadershipLost) = await answers.wait(for: 1) else {
+        guard case .refused(.leadershipLost) = try await answers.wait(for: 1) else {
             Issue.record("the deposed leader answered \(String(describing: answers[1]))")
             return
         }
@@ -113,9 +114,9 @@ import struct Security.SealingKey
         desk.content.withLock { _ = $0.log.removeLast() }
         lead(sequencer, term: 3)
         sequencer.submit(.groups([desk.group(1, mayBeKnown: true)]), reply: answers.reply(2))
-        #expect(await desk.eventually { $0.log.count == 3 })
+        try await desk.wait { $0.log.count == 3 }
         sequencer.committed(through: LogIndex(3))
-        #expect(isAccepted(await answers.wait(for: 2)))
+        #expect(isAccepted(try await answers.wait(for: 2)))
         sequencer.stop()
     }
 
@@ -123,13 +124,13 @@ import struct Security.SealingKey
         let sequencer = desk.sequencer()
         lead(sequencer, term: 1)
         sequencer.submit(.groups([desk.group(1)]), reply: answers.reply(1))
-        #expect(await desk.eventually { $0.log.count == 2 })
+        try await desk.wait { $0.log.count == 2 }
         sequencer.statusChanged(status(.follower, 2))
-        _ = await answers.wait(for: 1)
+        _ = try await answers.wait(for: 1)
         // The entry stayed in the log; it is committed with the no-op of the next term.
         lead(sequencer, term: 3)
         sequencer.submit(.groups([desk.group(1, mayBeKnown: true)]), reply: answers.reply(2))
-        #expect(isDuplicate(await answers.wait(for: 2)))
+        #expect(isDuplicate(try await answers.wait(for: 2)))
         sequencer.stop()
     }
 
@@ -139,12 +140,12 @@ import struct Security.SealingKey
         sequencer.statusChanged(status(.leader, 1))
         sequencer.submit(.groups([desk.group(1)]), reply: answers.reply(1))
         sequencer.statusChanged(status(.follower, 2))
-        guard case .refused(.notLeader) = await answers.wait(for: 1) else {
+        guard case .refused(.notLeader) = try await answers.wait(for: 1) else {
             Issue.record("answered \(String(describing: answers[1]))")
             return
         }
         sequencer.submit(.groups([desk.group(1)]), reply: answers.reply(2))
-        guard case .refused(.notLeader) = await answers.wait(for: 2) else {
+        guard case .refused(.notLeader) = try await answers.wait(for: 2) else {
             Issue.record("a follower answered \(String(describing: answers[2]))")
             return
         }
@@ -156,15 +157,15 @@ import struct Security.SealingKey
         lead(sequencer, term: 1)
         desk.content.withLock { $0.refusesProposals = true }
         sequencer.submit(.groups([desk.group(1)]), reply: answers.reply(1))
-        guard case .refused = await answers.wait(for: 1) else {
+        guard case .refused = try await answers.wait(for: 1) else {
             Issue.record("answered \(String(describing: answers[1]))")
             return
         }
         desk.content.withLock { $0.refusesProposals = false }
         sequencer.submit(.groups([desk.group(1)]), reply: answers.reply(2))
-        #expect(await desk.eventually { $0.log.count == 2 })
+        try await desk.wait { $0.log.count == 2 }
         sequencer.committed(through: LogIndex(2))
-        #expect(isAccepted(await answers.wait(for: 2)))
+        #expect(isAccepted(try await answers.wait(for: 2)))
         sequencer.stop()
     }
 
@@ -184,13 +185,13 @@ import struct Security.SealingKey
         let noop = desk.append(noop: Term(1))
         sequencer.committed(through: noop)
         sequencer.statusChanged(status(.leader, 1, established: true))
-        guard case .refused(.unreadable) = await answers.wait(for: 1) else {
+        guard case .refused(.unreadable) = try await answers.wait(for: 1) else {
             Issue.record("answered \(String(describing: answers[1]))")
             return
         }
-        #expect(await desk.eventually { $0.log.count == 2 })
+        try await desk.wait { $0.log.count == 2 }
         sequencer.committed(through: LogIndex(2))
-        #expect(isAccepted(await answers.wait(for: 2)))
+        #expect(isAccepted(try await answers.wait(for: 2)))
         #expect(desk.content.withLock { $0.failure } == nil)
         sequencer.stop()
     }
@@ -200,9 +201,9 @@ import struct Security.SealingKey
         lead(sequencer, term: 1)
         for number in 1...4 {
             sequencer.submit(.groups([desk.group(number)]), reply: answers.reply(number))
-            #expect(await desk.eventually { $0.log.count == number + 1 })
+            try await desk.wait { $0.log.count == number + 1 }
             sequencer.committed(through: LogIndex(UInt64(number + 1)))
-            #expect(isAccepted(await answers.wait(for: number)))
+            #expect(isAccepted(try await answers.wait(for: number)))
         }
         let first = desk.group(1, mayBeKnown: true)
         desk.content.withLock { content in
@@ -210,7 +211,7 @@ import struct Security.SealingKey
                 ids: [first.records[0].id: first.records[0].fingerprint], through: LogIndex(5))
         }
         sequencer.submit(.groups([first]), reply: answers.reply(5))
-        #expect(isDuplicate(await answers.wait(for: 5)))
+        #expect(isDuplicate(try await answers.wait(for: 5)))
         #expect(desk.content.withLock { $0.lookUps.count } == 1)
         sequencer.stop()
     }
@@ -226,7 +227,7 @@ import struct Security.SealingKey
         }
         #expect(try await desk.checkpoints.newest()?.membership == first)
         sequencer.committed(through: desk.append(.membership, [1, 2, 3], term: Term(3)))
-        #expect(await desk.eventually { $0.failure == "entry 3 holds no membership that can be read" })
+        try await desk.wait { $0.failure == "entry 3 holds no membership that can be read" }
         sequencer.stop()
     }
 
@@ -242,9 +243,9 @@ import struct Security.SealingKey
             }
             let last = leader.lastIndex
             sequencer.submit(.groups([leader.group(number)]), reply: answers.reply(100 + number))
-            #expect(await leader.eventually { $0.log.count == Int(last.rawValue) + 1 })
+            try await leader.wait { $0.log.count == Int(last.rawValue) + 1 }
             sequencer.committed(through: leader.lastIndex)
-            #expect(isAccepted(await answers.wait(for: 100 + number)))
+            #expect(isAccepted(try await answers.wait(for: 100 + number)))
         }
         sequencer.stop()
         let log = leader.content.withLock { $0.log }
@@ -258,14 +259,9 @@ import struct Security.SealingKey
     }
 
     private func digest(at index: UInt64, _ sequencer: Sequencer) async throws -> SHA256Digest {
-        for _ in 0..<10_000 {
-            if let digest = sequencer.digests.digest(at: LogIndex(index)) { return digest }
-            try await Task.sleep(for: .milliseconds(1))
-        }
-        throw NoDigest()
+        try await eventually("the digest") { sequencer.digests.digest(at: LogIndex(index)) != nil }
+        return try #require(sequencer.digests.digest(at: LogIndex(index)))
     }
-
-    private struct NoDigest: Error {}
 
     @Test func `a follower goes on from a snapshot's fold, as if it had folded the log before it`() async throws {
         let (log, fold) = try await ledLog()
@@ -318,13 +314,13 @@ import struct Security.SealingKey
         let sequencer = desk.sequencer()
         lead(sequencer, term: 1)
         sequencer.submit(.groups([desk.group(1), desk.group(2)]), reply: answers.reply(1))
-        #expect(await desk.eventually { $0.log.count == 2 })
+        try await desk.wait { $0.log.count == 2 }
         sequencer.submit(.verification(id: 9), reply: answers.reply(2))
         sequencer.committed(through: LogIndex(2))
-        #expect(await desk.eventually { $0.log.count == 3 })
+        try await desk.wait { $0.log.count == 3 }
         sequencer.submit(.groups([desk.group(3)]), reply: answers.reply(3))
         sequencer.committed(through: LogIndex(3))
-        #expect(await answers.wait(for: 2) != nil)
+        #expect(try await answers.wait(for: 2) != nil)
 
         let follower = Desk()
         follower.content.withLock { $0.log = desk.content.withLock { $0.log } }

@@ -7,6 +7,7 @@ import PostgresFixture
 import Raft
 import RaftLog
 import Replica
+import TestSupport
 import Testing
 
 import enum Coordinator.BackendError

@@ -9,6 +9,7 @@ import Raft
 import RaftLog
 import Replica
 import Synchronization
+import TestSupport
 
 import enum Basics.ClusterVersion
 import enum Coordinator.BackendError

@@ -4,9 +4,10 @@ import Coordinator
 import Detection
 import Foundation
 import Ledger
+import TestSupport
 import Testing
 
-/// The own parser against Foundation's, on documents that are generated and then mutated, the same in every run.
+/// The own parser against Foundation's, on documents that are generated and then mutated.
 ///
 /// Held: what ours takes, Foundation takes, with equal values, but for the normal form of names; what Foundation refuses
 /// as JSON, ours refuses as JSON. Where the two differ on purpose, ours is the stricter: repeated keys, unknown fields,
@@ -64,7 +65,7 @@ struct TransactionParserFuzzTests {
     /// 2026-11-23.
     private static let now: Int64 = 1_795_400_000_000_000
 
-    @Test("Twenty thousand documents", arguments: [1, 2, 3, 4] as [UInt64])
+    @Test("Twenty thousand documents", arguments: seeds(4) as [UInt64])
     func agreement(seed: UInt64) throws {
         var generator = DocumentGenerator(seed: seed)
         let parser = TransactionParser()
@@ -172,7 +173,8 @@ private struct DocumentGenerator {
 
     /// Integers have up to 18 digits, so that a Decimal still holds them exactly when a mutation has made them longer.
     private mutating func id() -> String {
-        chance(70) ? text() : "\(Int64.random(in: 1..<1 << 59, using: &random) >> Int.random(in: 0..<50, using: &random) + 1)"
+        chance(70)
+            ? text() : "\(Int64.random(in: 1..<1 << 59, using: &random) >> Int.random(in: 0..<50, using: &random) + 1)"
     }
 
     private mutating func text() -> String {

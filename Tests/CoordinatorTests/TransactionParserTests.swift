@@ -247,7 +247,7 @@ struct TransactionParserTests {
         #expect(faults(["occurred_at": #""2062-12-18T01:00:00Z""#]).keys.sorted() == ["occurred_at"])
         let seconds = #""1970-01-21T18:43:20Z""#
         #expect(faults(["occurred_at": seconds]).keys.sorted() == ["occurred_at"])
-        #expect(faults(["occurred_at": seconds, "user_id": "1"]).keys.sorted() == ["occurred_at", "user_id"])
+        #expect(faults(["occurred_at": seconds, "user_id": "1.5"]).keys.sorted() == ["occurred_at", "user_id"])
     }
 
     @Test(

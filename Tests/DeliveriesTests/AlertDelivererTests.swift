@@ -2,6 +2,7 @@ import Deliveries
 import Ledger
 import Logging
 import Synchronization
+import TestSupport
 import Testing
 
 @Suite("Delivering by the leader", .serialized, .timeLimit(.minutes(1)))
@@ -129,8 +130,9 @@ struct AlertDelivererTests {
             try await eventually("it is cut short") { channel.books.withLock { $0.underWay.isEmpty } }
             hangs.withLock { $0 = false }
             source.raise(10, users: 1)
-            try await Task.sleep(for: .milliseconds(50))
-            #expect(channel.attempts == 1 && channel.delivered.isEmpty)
+            try await consistently("nothing is tried", for: .milliseconds(50)) {
+                channel.attempts == 1 && channel.delivered.isEmpty
+            }
             deliverer.setLeading(true)
             try await eventually("all are delivered") { channel.delivered.count == 20 }
         }
@@ -161,16 +163,17 @@ struct AlertDelivererTests {
 
     @Test("A node stops soon even if a receiver can't be interrupted, and its cursors are committed if it can")
     func stopping() async throws {
+        let hang = Task { try await Task.sleep(for: .seconds(600)) }
+        defer { hang.cancel() }
         let hanging = ScriptedChannel("hanging") { _, _ in
-            await Task { try? await Task.sleep(for: .seconds(5)) }.value
+            _ = await hang.result
             return .delivered
         }
         source.raise(10)
-        let begin = ContinuousClock.now
         try await leading([hanging]) { _ in
             try await eventually("attempts are under way") { hanging.attempts > 0 }
         }
-        #expect(ContinuousClock.now - begin < .seconds(4))
+        #expect(hanging.delivered.isEmpty)
         let quick = ScriptedChannel("quick")
         let deliverer = AlertDeliverer(
             source: source, cursors: cursors.view(of: 0), cursorInterval: .seconds(60),
@@ -229,10 +232,10 @@ struct AlertDelivererTests {
         source.raise(100, users: 50)
         try await leading([channel]) { _ in
             try await eventually("some attempts were made") { channel.attempts >= 6 }
-            let before = channel.attempts
-            try await Task.sleep(for: .milliseconds(200))
-            // Without the circuit eight lanes with pauses of 4 ms would make hundreds; probes are 40 ms apart by now.
-            #expect(channel.attempts - before < 20)
+            let (before, began) = (channel.attempts, ContinuousClock.now)
+            try await eventually("more probes") { channel.attempts >= before + 20 }
+            // Without the circuit eight lanes with pauses of 4 ms would need 10 ms; probes are 40 ms apart by now.
+            #expect(ContinuousClock.now - began > .milliseconds(200))
             isUp.withLock { $0 = true }
             try await eventually("all are delivered") { channel.delivered.count == 100 }
         }
@@ -267,8 +270,9 @@ struct AlertDelivererTests {
         source.raise(200, users: 200)
         try await leading([channel]) { _ in
             try await eventually("the window is full") { channel.delivered.count == 29 }
-            try await Task.sleep(for: .milliseconds(50))
-            #expect(channel.delivered.count == 29 && cursor() == .start)
+            try await consistently("it stays full", for: .milliseconds(50)) {
+                channel.delivered.count == 29 && cursor() == .start
+            }
             hangs.withLock { $0 = false }
             try await eventually("all are delivered") { channel.delivered.count == 200 }
         }

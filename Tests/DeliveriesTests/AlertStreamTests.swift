@@ -1,6 +1,7 @@
 import Deliveries
 import Ledger
 import Logging
+import TestSupport
 import Testing
 
 @Suite("The live stream of alerts", .serialized, .timeLimit(.minutes(1)))

@@ -4,6 +4,7 @@ import Logging
 import NIOHTTP1
 import NIOSSL
 import Synchronization
+import TestSupport
 import Testing
 
 @Suite("Posting to webhooks", .serialized, .timeLimit(.minutes(1)))
@@ -137,7 +138,7 @@ struct WebhookSenderTests {
                 let target = try endpoint("http://hooks.example:\(receiver.port)/")
                 let silent = await sender.deliver(alert, to: target, attempt: 1)
                 #expect(silent.outcome == .failed(reason: "did not answer in time", retryAfter: nil))
-                #expect(silent.duration < .seconds(3))
+                #expect(silent.duration >= .milliseconds(250))
                 reply.withLock { $0 = .close }
                 guard case .failed = await sender.deliver(alert, to: target, attempt: 1).outcome else {
                     Issue.record("hanging up is no delivery")
@@ -155,11 +156,11 @@ struct WebhookSenderTests {
     @Test("An answer without end does no harm")
     func babble() async throws {
         try await TestReceiver.run(script: { _ in .babble }) { receiver in
-            try await sending(options()) { sender in
+            // If it read on, the test would reach its time limit first.
+            try await sending(options(timeout: .seconds(600))) { sender in
                 let report = await sender.deliver(
                     alert, to: try endpoint("http://hooks.example:\(receiver.port)/"), attempt: 1)
                 #expect(report.outcome == .delivered)
-                #expect(report.duration < .seconds(4))
             }
         }
     }
@@ -167,13 +168,13 @@ struct WebhookSenderTests {
     @Test("A delivery that is cancelled ends at once")
     func cancellation() async throws {
         try await TestReceiver.run(script: { _ in .silence }) { receiver in
-            try await sending(options(timeout: .seconds(60))) { sender in
+            try await sending(options(timeout: .seconds(600))) { sender in
                 let target = try endpoint("http://hooks.example:\(receiver.port)/")
                 let delivery = Task { await sender.deliver(alert, to: target, attempt: 1) }
                 try await eventually("the request is there") { receiver.requests.count == 1 }
                 delivery.cancel()
                 let report = await delivery.value
-                #expect(report.duration < .seconds(10) && report.outcome != .delivered)
+                #expect(report.outcome != .delivered)
             }
         }
     }

@@ -1,5 +1,6 @@
 public import Basics
 public import Detection
+import TestSupport
 import Testing
 
 @Suite struct GenerationalMapTests {
@@ -23,7 +24,7 @@ import Testing
     }
 
     /// Against the plainest model: the list of all writes, from which the content follows.
-    @Test(arguments: 0..<20)
+    @Test(arguments: seeds(20) as [Int])
     func anyWritesAndUndosLeaveWhatTheModelHas(seed: Int) {
         var random = SeededRandom(UInt64(seed))
         let capacity = 2 + random.below(12)
@@ -53,7 +54,7 @@ import Testing
         #expect(map.count == 0)
     }
 
-    @Test(arguments: 0..<5)
+    @Test(arguments: seeds(5) as [Int])
     func anUpdateInPlaceIsASetOfTheChangedValue(seed: Int) {
         var random = SeededRandom(UInt64(100 + seed))
         var inPlace = Map(capacity: 10)

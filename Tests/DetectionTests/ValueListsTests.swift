@@ -1,5 +1,6 @@
 import Basics
 import Detection
+import TestSupport
 import Testing
 
 @Suite struct ValueListsTests {
@@ -27,7 +28,7 @@ import Testing
         }
     }
 
-    @Test(arguments: 0..<5)
+    @Test(arguments: seeds(5) as [Int])
     func changesUndoneInReverseLeaveNoTrace(seed: Int) {
         var random = SeededRandom(seed: UInt64(seed))
         var lists = ValueLists()

@@ -1,5 +1,6 @@
 import EventLoop
 import Glibc
+import TestSupport
 import Testing
 
 import class Foundation.Thread
@@ -53,9 +54,7 @@ import class Foundation.Thread
             try await loop.run { counter.incrementFromCallback() }
             #expect(await counter.count == 1)
             try await counter.tick()
-            let deadline = ContinuousClock.now + .seconds(60)
-            while await counter.count < 5, ContinuousClock.now < deadline {}
-            #expect(await counter.count >= 5)
+            try await eventually { await counter.count >= 5 }
         }
     }
 
@@ -85,7 +84,7 @@ import class Foundation.Thread
                     }
                 }
             }
-            #expect(await eventually { total.value == 20_000 })
+            try await eventually { total.value == 20_000 }
             let all = try await loop.run { seen.value }
             for sender in all { #expect(sender == Array(0..<5000)) }
         }
@@ -107,7 +106,7 @@ import class Foundation.Thread
                 timer.start(afterMilliseconds: 5)
                 again()
             }
-            #expect(await eventually { isDone.value })
+            try await eventually { isDone.value }
         }
     }
 
@@ -121,7 +120,7 @@ import class Foundation.Thread
                 }
                 loop.execute { order.update { $0.append("job") } }
             }
-            #expect(await eventually { order.value.count == 3 })
+            try await eventually { order.value.count == 3 }
             #expect(order.value == ["job", "end", "next end"])
         }
     }
@@ -180,7 +179,7 @@ import class Foundation.Thread
                 threads.update { $0 += 1 }
             }
         }
-        #expect(await eventually { threads.value == 4 })
+        try await eventually { threads.value == 4 }
         #expect(count.value == 2000)
     }
 
@@ -195,7 +194,7 @@ import class Foundation.Thread
                 }
                 group.addTask { loop.stop() }
             }
-            #expect(await eventually { count.value == 300 })
+            try await eventually { count.value == 300 }
         }
     }
 

@@ -19,16 +19,6 @@ func withLoop(_ body: (EventLoop) async throws -> Void) async throws {
     try await body(loop)
 }
 
-/// Waits until `condition` holds; false if it does not within the deadline.
-func eventually(within seconds: Double = 60, _ condition: () throws -> Bool) async rethrows -> Bool {
-    let deadline = ContinuousClock.now + .seconds(seconds)
-    while try !condition() {
-        if ContinuousClock.now > deadline { return false }
-        try? await Task.sleep(for: .milliseconds(1))
-    }
-    return true
-}
-
 /// A value that several threads share.
 final class Shared<Value: Sendable>: Sendable {
     private let mutex: Mutex<Value>

@@ -1,5 +1,6 @@
 import EventLoop
 import SocketFixture
+import TestSupport
 import Testing
 
 @Suite struct TCPTests {
@@ -33,7 +34,7 @@ import Testing
                     }
                 }
             }
-            #expect(await eventually { received.value.count >= bytes.count })
+            try await eventually { received.value.count >= bytes.count }
             // Compared before the macro, which would print megabytes.
             let isEqual = received.value == bytes
             #expect(isEqual)
@@ -69,7 +70,7 @@ import Testing
                 connection.onClosed = { reason in error.update { $0 = reason } }
                 connection.connect(host: host, port: port, timeoutMilliseconds: timeoutMilliseconds) {}
             }
-            #expect(await eventually { error.value != nil })
+            try await eventually { error.value != nil }
         }
         return error.value
     }
@@ -121,14 +122,13 @@ import Testing
             }
             var dials: Set<Int> = []
             // The kernel alone would try three times in the time of a dozen dials, and always from the same port.
-            #expect(
-                try await eventually {
-                    try dials.formUnion(port.dials())
-                    return dials.count >= 3
-                })
+            try await eventually {
+                try dials.formUnion(port.dials())
+                return dials.count >= 3
+            }
             #expect(!isConnected.value)
             try port.answer()
-            #expect(await eventually { isConnected.value })
+            try await eventually { isConnected.value }
         }
     }
 
@@ -147,7 +147,7 @@ import Testing
                     client.write([UInt8](repeating: 0, count: 32 << 20))
                 }
             }
-            #expect(await eventually { error.value != nil })
+            try await eventually { error.value != nil }
             #expect(error.value.map { "\($0)".contains("ETIMEDOUT") } == true)
         }
     }
@@ -174,11 +174,10 @@ import Testing
                     client.close()
                 }
             }
-            let gone = await eventually {
+            try await eventually("a write fails") {
                 loop.execute { accepted.value?.write([1, 2, 3]) }
                 return !ends.value.isEmpty
             }
-            #expect(gone)
             #expect(ends.value.count == 1)
             #expect(ends.value[0].hasPrefix("writing: "))
         }
@@ -206,13 +205,13 @@ import Testing
                     isConnected.update { $0 = true }
                 }
             }
-            #expect(await eventually { isConnected.value })
+            try await eventually { isConnected.value }
             let total = 32 << 20
             try await loop.run { for _ in 0..<32 { client.value?.write([UInt8](repeating: 7, count: 1 << 20)) } }
             #expect(try await loop.run { client.value!.queuedBytes } > 1 << 20)
             #expect(!isDrained.value)
             try await loop.run { accepted.value?.startReading() }
-            #expect(await eventually { received.value == total && isDrained.value })
+            try await eventually { received.value == total && isDrained.value }
             #expect(try await loop.run { client.value!.queuedBytes } == 0)
         }
     }

@@ -1,4 +1,5 @@
 import EventLoop
+import TestSupport
 import Testing
 
 @Suite struct TimerTests {
@@ -11,7 +12,7 @@ import Testing
                 timer.start(afterMilliseconds: 20)
                 return Confined(timer)
             }
-            #expect(await eventually { !fired.value.isEmpty })
+            try await eventually { !fired.value.isEmpty }
             #expect(fired.value[0] - start >= .milliseconds(19))
             #expect(try await loop.run { !timer.value.isActive })
             #expect(fired.value.count == 1)
@@ -26,7 +27,7 @@ import Testing
                 timer.start(afterMilliseconds: 0, everyMilliseconds: 1)
                 return Confined(timer)
             }
-            #expect(await eventually { count.value >= 3 })
+            try await eventually { count.value >= 3 }
             let stoppedAt = try await loop.run {
                 timer.value.stop()
                 return count.value
@@ -37,10 +38,10 @@ import Testing
                 let other = try Timer(loop: loop) { later.update { $0 = true } }
                 other.start(afterMilliseconds: 10)
             }
-            #expect(await eventually { later.value })
+            try await eventually { later.value }
             #expect(count.value == stoppedAt)
             try await loop.run { timer.value.start(afterMilliseconds: 1) }
-            #expect(await eventually { count.value == stoppedAt + 1 })
+            try await eventually { count.value == stoppedAt + 1 }
         }
     }
 
@@ -56,7 +57,7 @@ import Testing
                 let other = try Timer(loop: loop) { count.update { $0 += 100 } }
                 other.start(afterMilliseconds: 5)
             }
-            #expect(await eventually { count.value > 0 })
+            try await eventually { count.value > 0 }
             #expect(count.value == 100)
         }
     }
@@ -73,7 +74,7 @@ import Testing
                 }
                 timer.value?.start(afterMilliseconds: 0, everyMilliseconds: 1)
             }
-            #expect(await eventually { count.value == 1 })
+            try await eventually { count.value == 1 }
             #expect(try await loop.run { timer.value == nil })
         }
     }

@@ -7,6 +7,7 @@ import Raft
 import Security
 import ServiceLifecycle
 import Synchronization
+import TestSupport
 import Testing
 
 @Suite("Alerts are streamed over HTTPS as they come", .serialized)

@@ -2,6 +2,7 @@ import Foundation
 import Gateway
 import Security
 import Synchronization
+import TestSupport
 import Testing
 
 /// What may come over one connection, as bytes.
@@ -117,8 +118,7 @@ struct ConnectionTests {
                 _ = try? await gateway.stopped()
                 hasStopped.withLock { $0 = true }
             }
-            try await Task.sleep(for: .milliseconds(300))
-            #expect(!hasStopped.withLock { $0 })
+            try await consistently("it waits for the request") { !hasStopped.withLock { $0 } }
             gateway.backend.release()
             await stopping.value
         }

@@ -1,6 +1,7 @@
 import Foundation
 import Security
 import Synchronization
+import TestSupport
 import Testing
 
 /// A client that keeps a request open and hears what comes, while it comes.
@@ -59,10 +60,4 @@ final class EventStreamClient: Sendable {
 
     /// Goes without a word.
     func leave() { process.withLock { if $0.isRunning { kill($0.processIdentifier, SIGKILL) } } }
-}
-
-/// Waits until the condition holds, for a minute at most.
-func eventually(_ condition: () async throws -> Bool) async throws {
-    let deadline = ContinuousClock.now + .seconds(60)
-    while try await !condition(), ContinuousClock.now < deadline { try await Task.sleep(for: .milliseconds(5)) }
 }

@@ -78,7 +78,10 @@ struct ListRouteTests {
             #expect(try await gateway.administer("PUT", "/lists/empty", #"{"kind":"country"}"#).status == 200)
             #expect(
                 gateway.backend.calls == [
-                    .change(.putList("blocked", kind: .device, description: "stolen", entries: ["d-17", "ü", "9007199254740993"])),
+                    .change(
+                        .putList(
+                            "blocked", kind: .device, description: "stolen", entries: ["d-17", "ü", "9007199254740993"])
+                    ),
                     .change(.putList("empty", kind: .country, description: "", entries: [])),
                 ])
         }

@@ -1,10 +1,10 @@
-import Eventually
 import Gateway
 import NIOCore
 import NIOEmbedded
 import ServiceLifecycle
 import SocketFixture
 import Synchronization
+import TestSupport
 import Testing
 
 @Suite struct `A port of the gateway` {

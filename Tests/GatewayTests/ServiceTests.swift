@@ -4,6 +4,7 @@ import Gateway
 import Glibc
 import Security
 import Synchronization
+import TestSupport
 import Testing
 
 @Suite("What is open to everyone, and what no one gets past", .serialized)
@@ -64,14 +65,11 @@ struct ServiceTests {
                 "redoubt_verified_tokens_cached 2",
             ]
             // A request is counted after its response has left, which may be after curl has ended.
-            let deadline = ContinuousClock.now + .seconds(60)
-            var text = ""
-            repeat {
+            try await eventually("\(expected)") {
                 let response = try await gateway.request("GET", "/metrics", token: .none)
                 #expect(response.headers["content-type"] == "text/plain; version=0.0.4; charset=utf-8")
-                text = response.text
-            } while !expected.allSatisfy(text.contains) && ContinuousClock.now < deadline
-            for line in expected { #expect(text.contains(line)) }
+                return expected.allSatisfy(response.text.contains)
+            }
         }
     }
 

@@ -3,6 +3,7 @@ import Gateway
 import Security
 import SocketFixture
 import Synchronization
+import TestSupport
 import Testing
 
 @Suite("Strangers at the port take neither its memory nor its places", .serialized)

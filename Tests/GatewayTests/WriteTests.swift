@@ -4,6 +4,7 @@ import Foundation
 import Gateway
 import Ledger
 import Synchronization
+import TestSupport
 import Testing
 
 @Suite("Writes are answered as the API promises", .serialized)
@@ -156,10 +157,6 @@ struct WriteTests {
 extension TestGateway {
     /// Returns once a submission waits in the backend; fails after ten seconds.
     func waitUntilHeld() async throws {
-        let deadline = ContinuousClock.now + .seconds(60)
-        while backend.state.withLock({ $0.held.isEmpty }) {
-            try #require(ContinuousClock.now < deadline, "no submission came")
-            await Task.yield()
-        }
+        try await eventually("a submission") { backend.state.withLock { !$0.held.isEmpty } }
     }
 }

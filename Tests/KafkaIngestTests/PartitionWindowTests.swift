@@ -1,6 +1,7 @@
 import API
 import Kafka
 import KafkaIngest
+import TestSupport
 import Testing
 
 @Suite struct `A partition's window` {
@@ -148,7 +149,7 @@ import Testing
 
     /// A partition with gaps, a ledger that loses requests and answers and answers in any order, and another node that now
     /// and then takes the partition a step on.
-    @Test(arguments: 0..<400) func `brings every record once, whatever happens on the way`(seed: Int) {
+    @Test(arguments: seeds(400) as [Int]) func `brings every record once, whatever happens on the way`(seed: Int) {
         var random = Seeded(UInt64(seed + 1))
         var offsets: [Int64] = []
         var offset: Int64 = 5

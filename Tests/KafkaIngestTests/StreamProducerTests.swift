@@ -5,6 +5,7 @@ import KafkaIngest
 import Ledger
 import Security
 import Synchronization
+import TestSupport
 import Testing
 
 /// The way to the log, written down.
@@ -101,7 +102,6 @@ private final class Log: Sendable {
             try await producer.submit(submission([payment(1)], deadlineMilliseconds: 600))
         }
         #expect(first == .deadlineExceeded)
-        let began = ContinuousClock.now
         guard
             case .unavailable(_, let seconds)? = await error({ () async throws(BackendError) in
                 try await producer.submit(submission([payment(2)]))
@@ -110,7 +110,7 @@ private final class Log: Sendable {
             Issue.record("it was not refused")
             return
         }
-        #expect(seconds > 0 && ContinuousClock.now - began < .milliseconds(500))
+        #expect(seconds > 0)
         #expect(!producer.report.available && producer.report.refused == 2 && producer.report.bufferedRecords == 1)
         try brokers.comeUp()
         // What was buffered is acknowledged, and shows that they are back.

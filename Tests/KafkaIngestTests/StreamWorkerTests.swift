@@ -2,6 +2,7 @@ import API
 import Kafka
 import KafkaIngest
 import Ledger
+import TestSupport
 import Testing
 
 @Suite(.timeLimit(.minutes(3))) struct `A worker` {
@@ -80,7 +81,7 @@ import Testing
             $0.heldRecords = 200
         }
         try await brokers.send((0..<2_000).map { envelope($0, topic: "payments", partition: Int32($0 % 2)) })
-        try await eventually(within: 60) { ledger.count == 2_000 }
+        try await eventually { ledger.count == 2_000 }
         ledger.mood = .well
         try await eventually { worker.report.heldRecords == 0 }
         for number in 0..<2 {
@@ -108,13 +109,14 @@ import Testing
         try await eventually("it has read what it may") {
             worker.report.heldRecords >= 300 && worker.report.queuedRecords > 150
         }
-        let calls = ledger.calls
-        try await Task.sleep(for: .milliseconds(500))
+        let (calls, began) = (ledger.calls, ContinuousClock.now)
+        try await consistently("it reads no more") {
+            worker.report.heldRecords < 300 + 50 && worker.report.queuedRecords <= 300 + 50
+        }
         let report = worker.report
-        #expect(report.heldRecords < 300 + 50 && report.queuedRecords <= 300 + 50)
         #expect(report.state == .waiting && report.partitions.first?.state == .waiting)
         // It asks now and then.
-        #expect(ledger.calls - calls < 30)
+        #expect(Double(ledger.calls - calls) < (ContinuousClock.now - began) / .milliseconds(17))
         ledger.mood = .well
         try await eventually("all is taken") { ledger.count == 5_000 }
         #expect(ledger.ids(first) == ids(0..<5_000))
@@ -144,10 +146,9 @@ import Testing
         try await eventually { ledger.count == 1 }
         worker.pause()
         #expect(worker.isPaused)
-        try await Task.sleep(for: .milliseconds(200))
+        try await eventually("the consumer has paused") { worker.pausedPartitions.count == 1 }
         try await brokers.send((1..<100).map { envelope($0, topic: "payments", partition: 0) })
-        try await Task.sleep(for: .milliseconds(500))
-        #expect(ledger.count == 1 && worker.report.state == .paused)
+        try await consistently("it takes no more") { ledger.count == 1 && worker.report.state == .paused }
         worker.resume()
         try await eventually { ledger.count == 100 }
         #expect(ledger.ids(first) == ids(0..<100))
@@ -166,8 +167,7 @@ import Testing
         let stopped = try #require(worker.report.partitions.first)
         #expect(stopped.state == .stopped && stopped.alarm?.kind == .otherCluster)
         #expect(stopped.alarm?.message.contains("another") == true)
-        try await Task.sleep(for: .milliseconds(500))
-        #expect(ledger.count == 10 && worker.report.counters.alarms == 1)
+        try await consistently("it takes no more") { ledger.count == 10 && worker.report.counters.alarms == 1 }
         let clusterID = try #require(worker.report.clusterID)
         ledger.reset(first, to: LedgerOffset(clusterID: clusterID, next: 4))
         try await eventually { ledger.count == 16 }
@@ -190,8 +190,7 @@ import Testing
         let worker = try brokers.makeWorker(ledger)
         try await eventually { worker.report.partitions.first?.alarm?.kind == .offsetBeyondEnd }
         try await brokers.send((10..<100).map { envelope($0, topic: "payments", partition: 0) })
-        try await Task.sleep(for: .milliseconds(1_000))
-        #expect(ledger.count == 10 && worker.report.state == .alarm)
+        try await consistently("it takes no more") { ledger.count == 10 && worker.report.state == .alarm }
         ledger.reset(first, to: LedgerOffset(clusterID: clusterID, next: 10))
         try await eventually { ledger.count == 100 }
         #expect(ledger.ids(first) == ids(0..<100))
@@ -237,12 +236,12 @@ import Testing
         for turn in 0..<4 {
             let worker = try brokers.makeWorker(ledger, member: "node-1") { $0.batchRecords = 20 }
             let goal = (turn + 1) * 1_200
-            try await eventually(within: 60) { ledger.count >= goal }
+            try await eventually { ledger.count >= goal }
             await worker.stop()
         }
         let last = try brokers.makeWorker(ledger, member: "node-1") { $0.batchRecords = 20 }
         try await sending.value
-        try await eventually(within: 60) { ledger.count == 6_000 }
+        try await eventually { ledger.count == 6_000 }
         await last.stop()
         for number in 0..<2 {
             let partition = KafkaPartition(topic: "payments", number: Int32(number))
@@ -265,7 +264,7 @@ import Testing
             try await brokers.send(
                 (start..<start + 400).map { envelope($0, topic: "payments", partition: Int32($0 % 2)) })
         }
-        try await eventually(within: 60) { ledger.count == 4_000 }
+        try await eventually { ledger.count == 4_000 }
         for worker in workers { await worker.stop() }
         for number in 0..<2 {
             let partition = KafkaPartition(topic: "payments", number: Int32(number))

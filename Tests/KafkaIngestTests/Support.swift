@@ -12,17 +12,6 @@ let key = SealingKey(bytes: (0..<32).map { UInt8($0) })
 let sealer = Sealer(key: key)
 let blindIndex = BlindIndex(key: key)
 
-/// Waits until the condition holds, for `seconds` at most.
-func eventually(
-    within seconds: Int = 90, _ what: String = "the condition", _ condition: () throws -> Bool
-) async throws {
-    let deadline = ContinuousClock.now + .seconds(seconds)
-    while try !condition() {
-        guard ContinuousClock.now < deadline else { throw MockBrokers.Failure(message: "\(what) did not come to hold") }
-        try await Task.sleep(for: .milliseconds(2))
-    }
-}
-
 /// Numbers from a seed.
 struct Seeded: RandomNumberGenerator {
     private var state: UInt64

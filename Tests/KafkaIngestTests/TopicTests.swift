@@ -3,6 +3,7 @@ import Basics
 import CRdkafka
 import Kafka
 import KafkaIngest
+import TestSupport
 import Testing
 
 @Suite(.timeLimit(.minutes(3))) struct `A worker's topic` {

@@ -1,6 +1,7 @@
 import Basics
 import CRdkafka
 import Kafka
+import TestSupport
 import Testing
 
 @Suite(.timeLimit(.minutes(3))) struct `A Kafka consumer` {
@@ -124,8 +125,7 @@ import Testing
         consumer.pause()
         try await eventually { consumer.pausedPartitions == [payments] }
         try await brokers.fill("payments", numbers: 10..<500)
-        try await Task.sleep(for: .milliseconds(300))
-        #expect(consumer.held.records == 0)
+        try await consistently("it fetches nothing") { consumer.held.records == 0 }
         consumer.resume()
         #expect(try await consumer.take(490).map(\.number) == Array(10..<500))
         // The same for one partition.
@@ -150,8 +150,7 @@ import Testing
         #expect(try await consumer.take(10).map(\.number) == Array(1_990..<2_000))
         consumer.pause()
         try await consumer.seek(payments, to: 100)
-        try await Task.sleep(for: .milliseconds(200))
-        #expect(consumer.held.records == 0)
+        try await consistently("it fetches nothing") { consumer.held.records == 0 }
         consumer.resume()
         #expect(try await consumer.take(1_900).map(\.number) == Array(100..<2_000))
         let error = try await #require(throws: KafkaError.self) {

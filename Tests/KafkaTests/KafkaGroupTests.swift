@@ -1,5 +1,6 @@
 import Kafka
 import Synchronization
+import TestSupport
 import Testing
 
 /// Takes what follows what it has, and nothing else: what the replicated state does with offsets.
@@ -83,7 +84,7 @@ private final class OffsetLedger: KafkaConsumerDelegate {
         // The same member again: it gets its partitions back.
         let again = try join("node-1")
         try await sending.value
-        try await eventually(within: 60, "everything is read") { ledger.count == total }
+        try await eventually("everything is read") { ledger.count == total }
         for (partition, numbers) in ledger.numbers {
             #expect(numbers == Array(stride(from: Int(partition.number), to: total, by: 4)))
         }

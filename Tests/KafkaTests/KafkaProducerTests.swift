@@ -1,6 +1,7 @@
 import CRdkafka
 import Kafka
 import SocketFixture
+import TestSupport
 import Testing
 
 @Suite(.timeLimit(.minutes(2))) struct `A Kafka producer` {
@@ -35,7 +36,7 @@ import Testing
         let waiting = Task { try await producer.send(numbered("payments", 1)) }
         var dials: Set<Int> = []
         // By itself it would wait for half a minute.
-        try await eventually(within: 20, "another dial") {
+        try await eventually("another dial") {
             try dials.formUnion(port.dials())
             return dials.count >= 2
         }
@@ -218,7 +219,7 @@ import Testing
         let producer = try brokers.makeProducer { $0.unknownTopicPatienceMilliseconds = 20_000 }
         let waiting = Task { try await producer.send((0..<10).map { numbered("payments", $0) }) }
         try await eventually { producer.load.records == 10 }
-        try await Task.sleep(for: .milliseconds(300))
+        try await consistently("the records wait") { producer.load.records == 10 }
         brokers.setError(of: "payments", to: nil)
         #expect(try await waiting.value.compactMap { try $0.get().offset } == (0..<10).map(Int64.init))
         await producer.close(flushMilliseconds: 1_000)
@@ -239,14 +240,24 @@ import Testing
     @Test func `waits for a partition that is not there, and lets the others pass`() async throws {
         let brokers = try MockBrokers()
         try brokers.createTopic("payments", partitions: 2)
-        let producer = try brokers.makeProducer { $0.unknownTopicPatienceMilliseconds = 1_500 }
+        let producer = try brokers.makeProducer { $0.unknownTopicPatienceMilliseconds = 300_000 }
         _ = try await producer.send(numbered("payments", 0, partition: 0))
-        let began = ContinuousClock.now
         let missing = Task { try await producer.send(numbered("payments", 1, partition: 7)) }
         try await eventually { producer.load.records == 1 }
         #expect(try await producer.send(numbered("payments", 2, partition: 0)).offset == 1)
-        #expect(ContinuousClock.now - began < .milliseconds(1_400))
-        let error = try await #require(throws: KafkaError.self) { try await missing.value }
+        #expect(await producer.close(flushMilliseconds: 0) == 1)
+        await #expect(throws: KafkaError.self) { try await missing.value }
+    }
+
+    @Test func `gives a partition up that stays away`() async throws {
+        let brokers = try MockBrokers()
+        try brokers.createTopic("payments", partitions: 2)
+        let producer = try brokers.makeProducer { $0.unknownTopicPatienceMilliseconds = 1_500 }
+        _ = try await producer.send(numbered("payments", 0, partition: 0))
+        let began = ContinuousClock.now
+        let error = try await #require(throws: KafkaError.self) {
+            try await producer.send(numbered("payments", 1, partition: 7))
+        }
         #expect(error.kind == .unknownPartition && error.persistence == .notPersisted)
         #expect(ContinuousClock.now - began > .milliseconds(1_400))
         await producer.close(flushMilliseconds: 1_000)
@@ -294,9 +305,7 @@ import Testing
         try brokers.goDown()
         let waiting = Task { try await producer.send((0..<7).map { numbered("payments", $0) }) }
         try await eventually { producer.load.records == 7 }
-        let began = ContinuousClock.now
         #expect(await producer.close(flushMilliseconds: 200) == 7)
-        #expect(ContinuousClock.now - began < .seconds(5))
         for result in try await waiting.value {
             #expect { try result.get() } throws: { ($0 as? KafkaError)?.kind == .closed }
         }

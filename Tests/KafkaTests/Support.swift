@@ -5,17 +5,6 @@ import Testing
 
 let quiet = Logger(label: "tests") { _ in SwiftLogNoOpLogHandler() }
 
-/// Waits until the condition holds, for `seconds` at most.
-func eventually(
-    within seconds: Int = 90, _ what: String = "the condition", _ condition: () throws -> Bool
-) async throws {
-    let deadline = ContinuousClock.now + .seconds(seconds)
-    while try !condition() {
-        guard ContinuousClock.now < deadline else { throw MockBrokers.Failure(message: "\(what) did not come to hold") }
-        try await Task.sleep(for: .milliseconds(2))
-    }
-}
-
 extension MockBrokers {
     var connection: KafkaConnection {
         KafkaConnection(

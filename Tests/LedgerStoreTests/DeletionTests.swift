@@ -4,6 +4,7 @@ import LedgerStore
 import Postgres
 import PostgresFixture
 import Raft
+import TestSupport
 import Testing
 
 import struct Security.BlindIndex
@@ -22,7 +23,7 @@ import struct Security.BlindIndex
 
     private func awaitLinks() async throws {
         let connection = try connect(database)
-        try await eventually(within: 60, "the links to be written again") {
+        try await eventually("the links to be written again") {
             try connection.query("SELECT FROM stale_links").rowCount == 0
         }
     }

@@ -4,6 +4,7 @@ import LedgerStore
 import Postgres
 import PostgresFixture
 import Raft
+import TestSupport
 import Testing
 
 @Suite struct `Applying entries` {
@@ -50,17 +51,16 @@ import Testing
 
     @Test func `lets entries gather while somebody waits for nothing but the next alert`() async throws {
         let log = TestLog()
-        let store = try openStore(try SharedPostgres.get().makeDatabase(), log) { $0.gatherMilliseconds = 500 }
+        let store = try openStore(try SharedPostgres.get().makeDatabase(), log) { $0.gatherMilliseconds = 600_000 }
         defer { store.close() }
         try await store.waitUntilReady(deadline: soon)
         let alert = Task { await store.alertsArrived(after: LogIndex(1_000), deadline: soon) }
         defer { alert.cancel() }
         for entry in 0..<5 {
-            try await Task.sleep(for: .milliseconds(20))
-            log.append(TestCommands.command(entry..<entry + 1))
-            store.commitAdvanced(to: log.last)
+            store.commitAdvanced(to: log.append(TestCommands.command(entry..<entry + 1)))
+            try await consistently("they gather", for: .milliseconds(20)) { store.appliedIndex == .zero }
         }
-        while store.appliedIndex < log.last { try await Task.sleep(for: .milliseconds(5)) }
+        try await store.waitUntilApplied(log.last, deadline: soon)
         #expect(store.progress.statistics.databaseTransactions == 1)
     }
 

@@ -4,6 +4,7 @@ import LedgerStore
 import Postgres
 import PostgresFixture
 import Raft
+import TestSupport
 import Testing
 
 @Suite(.serialized) struct `A ledger store whose server dies` {

@@ -5,6 +5,7 @@ import LedgerStore
 import Postgres
 import PostgresFixture
 import Raft
+import TestSupport
 
 import struct Security.BlindIndex
 import class Security.Sealer
@@ -178,7 +179,7 @@ func schemaVersion(_ database: String) throws -> Int32 {
 /// Waits until no background step is left.
 func awaitMigration(_ database: String) async throws {
     let connection = try connect(database)
-    try await eventually(within: 180, "the end of the migration") {
+    try await eventually("the end of the migration", within: .seconds(180)) {
         let left = try connection.query(
             """
             SELECT (SELECT max(version) FROM schema_migrations) = 4

@@ -5,6 +5,7 @@ import LedgerStore
 import Postgres
 import PostgresFixture
 import Raft
+import TestSupport
 import Testing
 
 import enum Basics.ClusterVersion
@@ -68,8 +69,9 @@ import struct Security.SHA256Digest
         let store = try openStore(database, log)
         defer { store.close() }
         try await store.applyAll(log)
-        let rows = try connect(database).query("SELECT get_byte(change, length(change) - 1)::int8 FROM detection_changes ORDER BY log_index")
-        #expect([rows.int8(0, 0), rows.int8(1, 0)] == [1, 0], "the last byte says whether the cluster was new")
+        let rows = try connect(database).query(
+            "SELECT get_byte(change, length(change) - 1)::int8 FROM detection_changes ORDER BY log_index")
+        #expect(try [rows.int8(0, 0), rows.int8(1, 0)] == [1, 0], "the last byte says whether the cluster was new")
     }
 
     @Test func `are never left out in silence while old ones are yet to be linked`() async throws {

@@ -3,6 +3,7 @@ import Ledger
 import LedgerStore
 import Postgres
 import PostgresFixture
+import TestSupport
 import Testing
 
 @Suite struct `Partitions of the payments` {
@@ -150,7 +151,7 @@ import Testing
         let directory = try SnapshotDirectory()
         async let backup = store.exportSnapshot(
             to: directory.file(), checkpoint: TestSnapshots.checkpoint(at: index), id: 7)
-        try await eventually(within: 60, "the backup") {
+        try await eventually("the backup") {
             try admin.query("SELECT FROM pg_locks WHERE relation = 'audit_log'::regclass AND NOT granted").rowCount > 0
         }
         try await expireOldest(store)

@@ -5,6 +5,7 @@ import LedgerStore
 import Postgres
 import PostgresFixture
 import Raft
+import TestSupport
 import Testing
 
 @Suite(.serialized) struct `Making a snapshot` {

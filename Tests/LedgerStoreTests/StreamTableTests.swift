@@ -3,6 +3,7 @@ import LedgerStore
 import Postgres
 import PostgresFixture
 import Raft
+import TestSupport
 import Testing
 
 @Suite(.serialized) struct `Streams in a database` {

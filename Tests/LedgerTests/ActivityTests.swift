@@ -2,6 +2,7 @@ import Basics
 import Detection
 import Ledger
 import Raft
+import TestSupport
 import Testing
 
 @Suite("Payments over time") struct ActivityTests {
@@ -21,13 +22,16 @@ import Testing
         _ taken: [(time: Int64, decision: Decision)], per step: Activity.Step, from start: Int64, through now: Int64
     ) -> [[UInt32]] {
         let last = now / step.microseconds
+        let steps = Dictionary(grouping: taken) { $0.time / step.microseconds }
         return (max(last - Int64(step.kept) + 1, start / step.microseconds)...last).map { number in
-            let payments = taken.filter { $0.time / step.microseconds == number }
+            guard let payments = steps[number] else { return [0, 0, 0] }
             return Decision.allCases.map { decision in UInt32(payments.count { $0.decision == decision }) }
         }
     }
 
-    @Test("They are those of a plain count, whatever elections, restarts and pauses come between", arguments: 0..<8)
+    @Test(
+        "They are those of a plain count, whatever elections, restarts and pauses come between",
+        arguments: seeds(8) as [Int])
     func plainCount(seed: Int) throws {
         var random = SeededRandom(UInt64(seed))
         var leader = LedgerState(configuration: configuration)

@@ -2,6 +2,7 @@ import Basics
 import Detection
 import Ledger
 import Raft
+import TestSupport
 import Testing
 
 /// A leader that runs ahead and followers that fold what is committed must agree to the byte at every index, whatever is
@@ -10,7 +11,7 @@ import Testing
     let ledger = TestLedger()
 
     /// A cluster's history in small: proposals, commits, no-ops, and leaders that lose what was not committed.
-    @Test(arguments: 0..<25)
+    @Test(arguments: seeds(25) as [Int])
     func leaderAndFollowerAreEqualAtEveryIndex(seed: Int) throws {
         var random = SeededRandom(UInt64(seed))
         let configuration = LedgerConfiguration(

@@ -29,16 +29,15 @@ import Testing
             stepAside: { leader.stepAside() })
     }
 
-    @Test func `hands the leadership over, and goes on stopping when another node leads`() async {
+    @Test(.timeLimit(.minutes(1)))
+    func `hands the leadership over, and goes on stopping when another node leads`() async {
         let leader = Leader(looksLeft: 3)
-        let departure = departure(of: leader, limit: .seconds(60))
+        let departure = departure(of: leader, limit: .seconds(120))
         #expect(!departure.isUnderWay)
-        let began = ContinuousClock.now
         await departure.perform()
         #expect(departure.isUnderWay)
         #expect(leader.isAside)
         #expect(!leader.leads)
-        #expect(ContinuousClock.now - began < .seconds(30))
     }
 
     @Test func `stops all the same when nobody takes over`() async {

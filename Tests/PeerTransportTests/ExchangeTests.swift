@@ -5,6 +5,7 @@ import Logging
 import PeerTransport
 import Raft
 import SocketFixture
+import TestSupport
 import Testing
 
 @Suite(.timeLimit(.minutes(2))) struct ExchangeTests {
@@ -31,8 +32,8 @@ import Testing
     @Test func `two nodes exchange frames of all sizes on all channels, complete and in order`() async throws {
         let nodes = try await cluster(2)
         defer { for node in nodes { node.stop() } }
-        #expect(try await nodes[0].isConnected(to: 2))
-        #expect(try await nodes[1].isConnected(to: 1))
+        try await nodes[0].waitForConnection(to: 2)
+        try await nodes[1].waitForConnection(to: 1)
         var random = SeededRandom(seed: 17)
         var sizes = [1, 2, 3, 4, 5, 1023, 1024, 16_379, 16_380, 16_381, 16_384, 32_768, 65_536, 131_072, 5 << 20]
         sizes += (0..<200).map { _ in Int.random(in: 1...40_000, using: &random) }
@@ -44,7 +45,7 @@ import Testing
             sent[channel, default: []].append(TestNode.Frame(from: 1, channel: channel, bytes: bytes))
             #expect(try await nodes[0].send(bytes, to: 2, over: channel))
         }
-        #expect(await eventually { nodes[1].frames.value.count == sizes.count })
+        try await eventually { nodes[1].frames.value.count == sizes.count }
         for channel in Channel.allCases {
             // Compared before the macro, which would print megabytes.
             let isEqual = nodes[1].frames.value.filter { $0.channel == channel } == sent[channel] ?? []
@@ -53,7 +54,7 @@ import Testing
         #expect(nodes[0].frames.value.isEmpty)
         #expect(try await nodes[0].queuedBytes(to: 2, over: .bulk) == 0)
         #expect(try await nodes[1].send([9], to: 1, over: .control))
-        #expect(await eventually { nodes[0].frames.value.map(\.bytes) == [[9]] })
+        try await eventually { nodes[0].frames.value.map(\.bytes) == [[9]] }
     }
 
     @Test func `three nodes all reach each other`() async throws {
@@ -61,7 +62,7 @@ import Testing
         defer { for node in nodes { node.stop() } }
         for node in nodes {
             let others = (1...3).filter { $0 != node.id }.map { UInt64($0) }
-            #expect(try await node.isConnected(to: others[0], others[1]))
+            try await node.waitForConnection(to: others[0], others[1])
             for other in others {
                 for channel in Channel.allCases {
                     let bytes = [UInt8(node.id), UInt8(other), channel.rawValue]
@@ -70,7 +71,7 @@ import Testing
             }
         }
         for node in nodes {
-            #expect(await eventually { node.frames.value.count == 6 })
+            try await eventually { node.frames.value.count == 6 }
             for frame in node.frames.value {
                 #expect(frame.bytes == [UInt8(frame.from), UInt8(node.id), frame.channel.rawValue])
             }
@@ -80,21 +81,22 @@ import Testing
 
     @Test func `a peer's failure is reported at once, and its return reconnects both ways`() async throws {
         let ports = try freePorts(2)
-        let first = try await node(1, ports)
+        // No timeout can report the failure instead.
+        let first = try await node(1, ports) {
+            $0.acknowledgementTimeoutMilliseconds = 600_000
+            $0.handshakeTimeoutMilliseconds = 600_000
+        }
         defer { first.stop() }
         for round in 1...3 {
             let second = try await node(2, ports)
-            #expect(try await first.isConnected(to: 2))
-            #expect(try await second.isConnected(to: 1))
+            try await first.waitForConnection(to: 2)
+            try await second.waitForConnection(to: 1)
             #expect(try await first.send([UInt8(round)], to: 2, over: .bulk))
-            #expect(await eventually { second.frames.value.count == 1 })
+            try await eventually { second.frames.value.count == 1 }
             first.events.update { $0 = [] }
-            let death = ContinuousClock.now
             second.stop()
-            #expect(await eventually { first.events.value.contains("lost n2 control") })
-            // Generous for a busy machine, and still shorter than any timeout.
-            #expect(ContinuousClock.now - death < .seconds(2))
-            #expect(await eventually { first.events.value.count == 6 })
+            try await eventually { first.events.value.contains("lost n2 control") }
+            try await eventually { first.events.value.count == 6 }
             #expect(
                 first.events.value.sorted() == Array(repeating: "lost n2 bulk", count: 2)
                     + Array(repeating: "lost n2 control", count: 2)
@@ -111,11 +113,11 @@ import Testing
             configuration.reconnectMaxMilliseconds = 600_000
         }
         defer { first.stop() }
-        #expect(await first.hasLogged("channel bulk: connecting to"))
-        #expect(await first.hasLogged("channel control: connecting to"))
+        try await first.waitForLog("channel bulk: connecting to")
+        try await first.waitForLog("channel control: connecting to")
         let second = try await node(2, ports)
         defer { second.stop() }
-        #expect(try await first.isConnected(to: 2))
+        try await first.waitForConnection(to: 2)
     }
 
     @Test func `an attempt that hangs ends early once the peer has dialled`() async throws {
@@ -124,7 +126,7 @@ import Testing
         defer { one.stop() }
         let two = try await TestNode(2, peers: [1: one.port])
         defer { two.stop() }
-        #expect(await one.hasLogged("no welcome within 2000 ms"))
+        try await one.waitForLog("no welcome within 2000 ms")
         withExtendedLifetime(silent) {}
     }
 
@@ -139,8 +141,8 @@ import Testing
             thaw.signal()
             for node in [first, second] { node.stop() }
         }
-        #expect(try await first.isConnected(to: 2))
-        #expect(try await second.isConnected(to: 1))
+        try await first.waitForConnection(to: 2)
+        try await second.waitForConnection(to: 1)
         second.loop.execute { thaw.wait() }
         // More than the buffers of its kernel hold.
         let megabyte = [UInt8](repeating: 1, count: 1 << 20)
@@ -151,19 +153,19 @@ import Testing
             }
         }
         #expect(isQueued)
-        #expect(await eventually { first.events.value.contains("lost n2 bulk") })
+        try await eventually { first.events.value.contains("lost n2 bulk") }
         #expect(!first.events.value.prefix { $0 != "lost n2 bulk" }.contains("lost n2 snapshot"))
         thaw.signal()
-        #expect(try await first.isConnected(to: 2))
+        try await first.waitForConnection(to: 2)
         #expect(try await first.send([7], to: 2, over: .bulk))
-        #expect(await eventually { second.frames.value.contains(.init(from: 1, channel: .bulk, bytes: [7])) })
+        try await eventually { second.frames.value.contains(.init(from: 1, channel: .bulk, bytes: [7])) }
     }
 
     @Test func `failed attempts to reach a peer are not losses`() async throws {
         let ports = try freePorts(2)
         let first = try await node(1, ports)
         defer { first.stop() }
-        #expect(await first.hasLogged("no connection to peer n2"))
+        try await first.waitForLog("no connection to peer n2")
         #expect(first.events.value.isEmpty)
         #expect(try await !first.send([1], to: 2, over: .control))
         #expect(try await first.queuedBytes(to: 2, over: .bulk) == 0)
@@ -176,12 +178,12 @@ import Testing
         let old = try BlockingTLS(port: node.port, certificate: "ca-blue-2")
         #expect(try old.greet(hello) == .welcome(NodeID(1)))
         try old.writeFrame([1])
-        #expect(await eventually { node.frames.value.count == 1 })
+        try await eventually { node.frames.value.count == 1 }
         let new = try BlockingTLS(port: node.port, certificate: "ca-blue-2")
         #expect(try new.greet(hello) == .welcome(NodeID(1)))
         #expect(throws: BlockingTLS.Failure.self) { try old.read(1) }
         try new.writeFrame([2])
-        #expect(await eventually { node.frames.value.count == 2 })
+        try await eventually { node.frames.value.count == 2 }
         withExtendedLifetime((old, new)) { #expect(node.events.value.isEmpty) }
     }
 
@@ -191,7 +193,7 @@ import Testing
         let peer = try BlockingTLS(port: node.port, certificate: "ca-blue-2")
         #expect(try peer.greet(Hello(version: 2, clusterID: "blue", from: 2, to: 1, channel: 2)) == .welcome(NodeID(1)))
         try peer.write([255, 255, 255, 127, 0])
-        #expect(await node.hasLogged("a frame of 2147483647 bytes, where 1 to 16777216 are allowed"))
+        try await node.waitForLog("a frame of 2147483647 bytes, where 1 to 16777216 are allowed")
         withExtendedLifetime(peer) { #expect(node.events.value == ["lost n2 bulk"]) }
     }
 
@@ -203,7 +205,7 @@ import Testing
             try peer?.greet(Hello(version: 2, clusterID: "blue", from: 2, to: 1, channel: 2)) == .welcome(NodeID(1)))
         try peer?.write([100, 0, 0, 0, 1, 2, 3])
         peer = nil
-        #expect(await eventually { node.events.value == ["lost n2 bulk"] })
+        try await eventually { node.events.value == ["lost n2 bulk"] }
         #expect(node.frames.value.isEmpty)
     }
 
@@ -227,18 +229,17 @@ import Testing
         }
         let control = try #require(channels[1])
         let bulk = try #require(channels[2])
-        #expect(try await node.isConnected(to: 2))
+        try await node.waitForConnection(to: 2)
 
         var accepted = 0
         let frame = [UInt8](repeating: 3, count: 1 << 20)
-        let isFull = try await eventually {
+        try await eventually("the queue is full") {
             if try await node.send(frame, to: 2, over: .bulk) {
                 accepted += 1
                 return false
             }
             return true
         }
-        #expect(isFull)
         let queued = try await node.queuedBytes(to: 2, over: .bulk)
         #expect(queued > bound - (1 << 20) - 100 && queued <= bound)
         // The kernel's buffers took some megabytes more, but not everything.
@@ -252,7 +253,7 @@ import Testing
             let isWhole = try bulk.readFrame() == frame
             #expect(isWhole)
         }
-        #expect(try await eventually { try await node.queuedBytes(to: 2, over: .bulk) == 0 })
+        try await eventually { try await node.queuedBytes(to: 2, over: .bulk) == 0 }
         #expect(try await node.send(frame, to: 2, over: .bulk))
         let isWhole = try bulk.readFrame() == frame
         #expect(isWhole)
@@ -260,8 +261,8 @@ import Testing
 
     @Test func `stopping closes every connection without further events`() async throws {
         let nodes = try await cluster(2)
-        #expect(try await nodes[0].isConnected(to: 2))
-        #expect(try await nodes[1].isConnected(to: 1))
+        try await nodes[0].waitForConnection(to: 2)
+        try await nodes[1].waitForConnection(to: 1)
         let port = nodes[0].port
         #expect(
             try await nodes[0].loop.run {
@@ -269,7 +270,7 @@ import Testing
                 nodes[0].transport.stop()
                 return !nodes[0].transport.send([1], to: NodeID(2), over: .control)
             })
-        #expect(await eventually { nodes[1].events.value.filter { $0.hasPrefix("lost") }.count == 6 })
+        try await eventually { nodes[1].events.value.filter { $0.hasPrefix("lost") }.count == 6 }
         #expect(throws: BlockingTLS.Failure.self) { try close(BlockingTLS.dial(port)) }
         #expect(!nodes[0].events.value.contains { $0.hasPrefix("lost") })
         for node in nodes { node.stop() }
@@ -296,7 +297,7 @@ import Testing
             }
             try holder.transport?.start()
         }
-        #expect(await eventually { transport.value == 1 })
+        try await eventually { transport.value == 1 }
     }
 
     private final class Holder: @unchecked Sendable {

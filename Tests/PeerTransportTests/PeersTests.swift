@@ -1,5 +1,6 @@
 import PeerTransport
 import Raft
+import TestSupport
 import Testing
 
 @Suite(.timeLimit(.minutes(2))) struct PeersTests {
@@ -11,13 +12,13 @@ import Testing
         let second = try await TestNode(2, listening: ports[1], peers: [1: ports[0]])
         let third = try await TestNode(3, listening: ports[2], peers: [1: ports[0]])
         defer { for node in [first, second, third] { node.stop() } }
-        #expect(try await first.isConnected(to: 2))
-        #expect(await third.hasLogged("refused by the peer: node 3 is not a member"))
+        try await first.waitForConnection(to: 2)
+        try await third.waitForLog("refused by the peer: node 3 is not a member")
         try await first.setPeers([2: ports[1], 3: ports[2]])
-        #expect(try await first.isConnected(to: 2, 3))
-        #expect(try await third.isConnected(to: 1))
+        try await first.waitForConnection(to: 2, 3)
+        try await third.waitForConnection(to: 1)
         #expect(try await third.send([7], to: 1, over: .snapshot))
-        #expect(await eventually { first.frames.value == [.init(from: 3, channel: .snapshot, bytes: [7])] })
+        try await eventually { first.frames.value == [.init(from: 3, channel: .snapshot, bytes: [7])] }
         #expect(first.events.value.filter { $0.contains("n2") }.count == 3)
         #expect(!second.events.value.contains { $0.hasPrefix("lost") })
     }
@@ -27,17 +28,17 @@ import Testing
         let first = try await TestNode(1, listening: ports[0], peers: [2: ports[1]])
         let second = try await TestNode(2, listening: ports[1], peers: [1: ports[0]])
         defer { for node in [first, second] { node.stop() } }
-        #expect(try await first.isConnected(to: 2))
-        #expect(try await second.isConnected(to: 1))
+        try await first.waitForConnection(to: 2)
+        try await second.waitForConnection(to: 1)
         try await first.setPeers([:])
         #expect(try await !first.send([1], to: 2, over: .control))
-        #expect(await eventually { second.events.value.filter { $0.hasPrefix("lost") }.count == 6 })
-        #expect(await second.hasLogged("refused by the peer: node 2 is not a member"))
+        try await eventually { second.events.value.filter { $0.hasPrefix("lost") }.count == 6 }
+        try await second.waitForLog("refused by the peer: node 2 is not a member")
         // What a node closes itself is no event.
         #expect(!first.events.value.contains { $0.hasPrefix("lost") })
         try await first.setPeers([2: ports[1]])
-        #expect(try await first.isConnected(to: 2))
-        #expect(try await second.isConnected(to: 1))
+        try await first.waitForConnection(to: 2)
+        try await second.waitForConnection(to: 1)
     }
 
     @Test func `a peer that moves is dialled at its new address`() async throws {
@@ -45,14 +46,14 @@ import Testing
         let first = try await TestNode(1, listening: ports[0], peers: [2: ports[1]])
         defer { first.stop() }
         let old = try await TestNode(2, listening: ports[1], peers: [1: ports[0]])
-        #expect(try await first.isConnected(to: 2))
+        try await first.waitForConnection(to: 2)
         old.stop()
         let new = try await TestNode(2, listening: ports[2], peers: [1: ports[0]])
         defer { new.stop() }
         try await first.setPeers([2: ports[2]])
-        #expect(try await first.isConnected(to: 2))
+        try await first.waitForConnection(to: 2)
         #expect(try await first.send([1], to: 2, over: .bulk))
-        #expect(await eventually { new.frames.value.count == 1 })
+        try await eventually { new.frames.value.count == 1 }
     }
 
     @Test func `a peer whose new address this node can't reach stays connected at the former one`() async throws {
@@ -60,9 +61,9 @@ import Testing
         let first = try await TestNode(1, listening: ports[0], peers: [2: ports[1]])
         let second = try await TestNode(2, listening: ports[1], peers: [1: ports[0]])
         defer { for node in [first, second] { node.stop() } }
-        #expect(try await first.isConnected(to: 2))
+        try await first.waitForConnection(to: 2)
         try await first.setPeers([2: ports[2]])
-        #expect(try await first.isConnected(to: 2))
+        try await first.waitForConnection(to: 2)
         #expect(try await first.relocated == [2: ports[1]])
     }
 
@@ -75,12 +76,12 @@ import Testing
         defer { for node in [first, moved] { node.stop() } }
         try await first.suggest(ports[3], for: 2)
         try await first.suggest(ports[2], for: 2)
-        #expect(try await first.isConnected(to: 2))
+        try await first.waitForConnection(to: 2)
         #expect(try await first.relocated == [2: ports[2]])
         try await first.setPeers([2: ports[2]])
         #expect(try await first.relocated.isEmpty)
         #expect(try await first.send([1], to: 2, over: .bulk))
-        #expect(await eventually { moved.frames.value.count == 1 })
+        try await eventually { moved.frames.value.count == 1 }
         #expect(first.events.value.count == 3 && !moved.events.value.contains { $0.hasPrefix("lost") })
     }
 
@@ -95,12 +96,12 @@ import Testing
         let third = try await TestNode(3, listening: ports[3], peers: [1: ports[0]])
         defer { for node in [first, stranger, third] { node.stop() } }
         try await first.suggest(ports[2], for: 2)
-        #expect(await first.hasLogged("n2/7e57 is there now"))
-        #expect(await first.hasLogged("the certificate shown is not redoubt://blue/node/2"))
+        try await first.waitForLog("n2/7e57 is there now")
+        try await first.waitForLog("the certificate shown is not redoubt://blue/node/2")
         #expect(first.events.value.isEmpty)
         let own = try await TestNode(2, listening: ports[1], peers: [1: ports[0]])
         defer { own.stop() }
-        #expect(try await first.isConnected(to: 2))
+        try await first.waitForConnection(to: 2)
         #expect(try await first.relocated.isEmpty)
     }
 
@@ -110,13 +111,13 @@ import Testing
         let second = try await TestNode(
             newLife, listening: ports[1], peers: [1: ports[0]], certificate: "ca-blue-2")
         defer { for node in [first, second] { node.stop() } }
-        #expect(try await first.isConnected(to: newLife))
-        #expect(try await second.isConnected(to: 1))
+        try await first.waitForConnection(to: newLife)
+        try await second.waitForConnection(to: 1)
         #expect(try await !first.send([1], to: 2, over: .control))
         #expect(try await first.send([1], to: newLife, over: .control))
-        #expect(await eventually { second.frames.value.map(\.bytes) == [[1]] })
+        try await eventually { second.frames.value.map(\.bytes) == [[1]] }
         #expect(try await second.send([2], to: 1, over: .control))
-        #expect(await eventually { first.frames.value == [.init(from: newLife, channel: .control, bytes: [2])] })
+        try await eventually { first.frames.value == [.init(from: newLife, channel: .control, bytes: [2])] }
         let events = first.events.value
         #expect(events.filter { $0 == "n2/7e57 instead of n2" }.count == 3)
         #expect(events.filter { $0.hasPrefix("connected n2/7e57") }.count == 3)
@@ -131,11 +132,11 @@ import Testing
         let second = try await TestNode(
             newLife, listening: ports[1], peers: [1: ports[0]], certificate: "ca-blue-2")
         defer { for node in [first, second] { node.stop() } }
-        #expect(try await first.isConnected(to: newLife))
+        try await first.waitForConnection(to: newLife)
         // The link for the former life keeps trying.
-        #expect(await eventually { first.log.value.contains { $0.contains("n2/7e57 is there now") } })
+        try await eventually { first.log.value.contains { $0.contains("n2/7e57 is there now") } }
         for number in 0..<200 { #expect(try await first.send([UInt8(number)], to: newLife, over: .bulk)) }
-        #expect(await eventually { second.frames.value.count == 200 })
+        try await eventually { second.frames.value.count == 200 }
         #expect(first.events.value.sorted() == Channel.allCases.map { "connected n2/7e57 \($0)" }.sorted())
     }
 
@@ -144,13 +145,13 @@ import Testing
         let first = try await TestNode(1, listening: ports[0], peers: [2: ports[1]])
         let second = try await TestNode(2, listening: ports[1], peers: [1: ports[0]])
         defer { for node in [first, second] { node.stop() } }
-        #expect(try await first.isConnected(to: 2))
+        try await first.waitForConnection(to: 2)
         await #expect(throws: PeerTransportError.invalid(field: "peers[n3].port", rule: "must be 1...65535")) {
             try await first.setPeers([3: 0])
         }
         await #expect(
             throws: PeerTransportError.invalid(field: "peers", rule: "must not hold the node itself (n1)")
         ) { try await first.setPeers([1: 9]) }
-        #expect(try await first.isConnected(to: 2))
+        try await first.waitForConnection(to: 2)
     }
 }

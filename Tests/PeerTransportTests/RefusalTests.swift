@@ -5,6 +5,7 @@ import Foundation
 import Glibc
 import PeerTransport
 import Raft
+import TestSupport
 import Testing
 
 @Suite(.timeLimit(.minutes(2))) struct RefusalTests {
@@ -37,14 +38,14 @@ import Testing
             #expect(throws: BlockingTLS.Failure.self) {
                 try BlockingTLS(port: node.port, certificate: nil).greet(hello)
             }
-            #expect(await node.hasLogged("peer did not return a certificate"))
+            try await node.waitForLog("peer did not return a certificate")
         }
     }
 
     @Test func `a certificate of another authority is refused`() async throws {
         try await withNode { node in
             #expect(throws: BlockingTLS.Failure.self) { try answer(hello, to: node, certificate: "other-blue-2") }
-            #expect(await node.hasLogged("certificate verify failed"))
+            try await node.waitForLog("certificate verify failed")
         }
     }
 
@@ -53,7 +54,7 @@ import Testing
             #expect(throws: BlockingTLS.Failure.self) {
                 try BlockingTLS(port: node.port, certificate: "ca-blue-2", maxVersion: TLS1_2_VERSION)
             }
-            #expect(await node.hasLogged("unsupported protocol"))
+            try await node.waitForLog("unsupported protocol")
         }
     }
 
@@ -84,11 +85,11 @@ import Testing
             let connection = try BlockingTLS(port: node.port, certificate: "ca-blue-2")
             try connection.writeFrame(Array("GET / HTTP/1.1".utf8))
             #expect(throws: BlockingTLS.Failure.self) { try connection.read(1) }
-            #expect(await node.hasLogged("not a hello"))
+            try await node.waitForLog("not a hello")
             let long = try BlockingTLS(port: node.port, certificate: "ca-blue-2")
             try long.writeFrame([UInt8](repeating: 0, count: 1025))
             #expect(throws: BlockingTLS.Failure.self) { try long.read(1) }
-            #expect(await node.hasLogged("a frame of 1025 bytes, where 1 to 1024 are allowed"))
+            try await node.waitForLog("a frame of 1025 bytes, where 1 to 1024 are allowed")
         }
     }
 
@@ -112,7 +113,7 @@ import Testing
                 while recv(descriptor, &byte, 1, 0) > 0 {}
                 close(descriptor)
             }
-            #expect(await node.hasLogged("refused a connection from 127.0.0.1:"))
+            try await node.waitForLog("refused a connection from 127.0.0.1:")
             // The number of log lines has a limit.
             #expect(node.log.value.filter { $0.hasPrefix("refused") }.count <= 10)
         }
@@ -126,7 +127,7 @@ import Testing
             #expect(recv(silent, &byte, 1, 0) == 0)
             let mute = try BlockingTLS(port: node.port, certificate: "ca-blue-2")
             #expect(throws: BlockingTLS.Failure.self) { try mute.read(1) }
-            #expect(await node.hasLogged("no hello within 200 ms"))
+            try await node.waitForLog("no hello within 200 ms")
         }
     }
 
@@ -147,7 +148,7 @@ import Testing
             let other = try BlockingTLS(port: node.port, certificate: "ca-blue-2")
             #expect(try other.greet(hello) == .welcome(NodeID(1)))
             try peer.writeFrame([1])
-            #expect(await eventually { node.frames.value.count == 1 })
+            try await eventually { node.frames.value.count == 1 }
             node.frames.update { $0 = [] }
             peers = [peer, other]
             #expect(node.events.value.isEmpty)
@@ -168,7 +169,7 @@ import Testing
                 try connection?.writeFrame(answer.encode())
             }
         } catch is BlockingTLS.Failure {}
-        #expect(await node.hasLogged(text))
+        try await node.waitForLog(text)
         #expect(node.events.value.isEmpty)
         connection = nil
     }

@@ -1,5 +1,6 @@
 import Foundation
 import PeerTransport
+import TestSupport
 import Testing
 
 @Suite(.timeLimit(.minutes(2))) struct `New certificates of a peer` {
@@ -16,8 +17,8 @@ import Testing
         let two = try await TestNode(2, peers: [1: one.port])
         defer { two.stop() }
         try await one.setPeers([2: two.port])
-        try #require(try await one.isConnected(to: 2))
-        try #require(try await two.isConnected(to: 1))
+        try await one.waitForConnection(to: 2)
+        try await two.waitForConnection(to: 1)
         try await body(one, two)
     }
 
@@ -31,16 +32,16 @@ import Testing
             #expect(losses(one) + losses(two) == 0)
             try await use("other-blue-1", trusting: "other", at: one)
             #expect(losses(one) == 2 * Channel.allCases.count)
-            #expect(try await one.isConnected(to: 2))
+            try await one.waitForConnection(to: 2)
             #expect(try await one.send([7], to: 2, over: .control))
-            #expect(await eventually { two.frames.value.count == 1 })
+            try await eventually { two.frames.value.count == 1 }
         }
     }
 
     @Test func `shut out a peer that keeps its old one`() async throws {
         try await withPair { one, _ in
             try await use("other-blue-1", trusting: "other", at: one)
-            #expect(await one.hasLogged("certificate verify failed"))
+            try await one.waitForLog("certificate verify failed")
             #expect(try await !one.send([7], to: 2, over: .control))
         }
     }

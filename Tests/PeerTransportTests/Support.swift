@@ -4,6 +4,7 @@ import PeerTransport
 import Raft
 import SocketFixture
 import Synchronization
+import TestSupport
 import Testing
 
 extension EventLoop {
@@ -13,16 +14,6 @@ extension EventLoop {
             execute { continuation.resume(with: Result { try body() }) }
         }
     }
-}
-
-/// Waits until `condition` holds; false if it does not within the deadline.
-func eventually(within seconds: Double = 60, _ condition: () async throws -> Bool) async rethrows -> Bool {
-    let deadline = ContinuousClock.now + .seconds(seconds)
-    while try await !condition() {
-        if ContinuousClock.now > deadline { return false }
-        try? await Task.sleep(for: .milliseconds(1))
-    }
-    return true
 }
 
 /// A value that several threads share.
@@ -153,7 +144,7 @@ final class TestNode: @unchecked Sendable {
     }
 
     /// Waits until frames can be sent to all `peers` on all channels.
-    func isConnected(to peers: UInt64...) async throws -> Bool {
+    func waitForConnection(to peers: UInt64...) async throws {
         try await eventually {
             try await loop.run { [self] in
                 peers.allSatisfy { peer in
@@ -163,8 +154,8 @@ final class TestNode: @unchecked Sendable {
         }
     }
 
-    func hasLogged(_ text: String) async -> Bool {
-        await eventually { log.value.contains { $0.contains(text) } }
+    func waitForLog(_ text: String) async throws {
+        try await eventually("the log has \(text)") { log.value.contains { $0.contains(text) } }
     }
 
     /// Closes all its connections at once, like a crash.

@@ -3,6 +3,7 @@ import Logging
 import Postgres
 import PostgresFixture
 import Synchronization
+import TestSupport
 import Testing
 
 @Suite struct `A PostgreSQL pool` {
@@ -58,7 +59,7 @@ import Testing
             queueTimeoutMilliseconds: 250, logger: logger)
         defer { pool.close() }
         // On a busy machine the first connection alone may take longer than a job may wait.
-        while (try? await pool.run { _ in 0 }) == nil {}
+        try await eventually("a connection") { (try? await pool.run { _ in 0 }) != nil }
         let gate = Gate()
         async let running: Void = pool.run { _ in
             gate.wait()

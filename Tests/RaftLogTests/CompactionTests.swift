@@ -1,5 +1,6 @@
 import Raft
 import RaftLog
+import TestSupport
 import Testing
 
 @Suite("Compaction removes whole segments and nothing else")
@@ -12,13 +13,13 @@ struct CompactionTests {
     private func read(_ bench: TestLog) throws -> [LogEntry] { try bench.entries() }
 
     @Test("Segments up to the index are removed, and the others can still be read, also after reopening")
-    func compactAndReopen() throws {
+    func compactAndReopen() async throws {
         let directory = try TestDirectory()
         let first = try TestLog(directory, cacheBytes: 0)
         first.write(hardState: HardState(term: Term(1), vote: NodeID(3)))
         fill(first, 1...12)
         // Four segments, and the one that the keeper prepares in the background.
-        #expect(eventually { first.log.diskBytes == 5 * 8192 })
+        try await eventually { first.log.diskBytes == 5 * 8192 }
         first.log.compact(through: LogIndex(7))
         #expect(first.log.firstIndex == LogIndex(7))
         #expect(first.log.diskBytes == 3 * 8192)

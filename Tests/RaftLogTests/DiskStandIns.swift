@@ -3,6 +3,7 @@ import Foundation
 import Logging
 import RaftLog
 import Synchronization
+import Testing
 
 extension Logger {
     /// Tests check results, not messages.
@@ -43,7 +44,10 @@ final class GatedDisk: @unchecked Sendable {
     /// Waits until a sync waits for the test.
     func waitForSync() {
         let deadline = Date(timeIntervalSinceNow: 20)
-        condition.withLock { while waiting == 0, condition.wait(until: deadline) {} }
+        condition.withLock {
+            while waiting == 0, condition.wait(until: deadline) {}
+            #expect(waiting > 0, "no sync came")
+        }
     }
 }
 
@@ -140,6 +144,7 @@ final class ForgetfulDisk: Sendable {
     func waitForUnsynced() {
         let deadline = Date(timeIntervalSinceNow: 20)
         gate.withLock { while unsynced.withLock({ $0.isEmpty }), gate.wait(until: deadline) {} }
+        #expect(unsynced.withLock { !$0.isEmpty }, "no write came")
     }
 
     var calls: DiskCalls {

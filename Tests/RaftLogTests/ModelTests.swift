@@ -3,6 +3,7 @@ import Foundation
 import Raft
 import RaftLog
 import Synchronization
+import TestSupport
 import Testing
 
 /// What the log should hold: every record that was ever requested, in order.
@@ -86,7 +87,7 @@ struct ModelTests {
         var crashes = 0
         var replaced = 0
         var resets = 0
-        for seed in UInt64(1)...60 {
+        for seed in seeds(60) as [UInt64] {
             var random = SeededRandom(seed: seed)
             var disk = ForgetfulDisk()
             var directory = try TestDirectory()

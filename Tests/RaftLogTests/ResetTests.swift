@@ -2,6 +2,7 @@ import Basics
 import Foundation
 import Raft
 import RaftLog
+import TestSupport
 import Testing
 
 @Suite("A reset leaves the old log or the new one")
@@ -147,7 +148,7 @@ struct ResetTests {
 
     @Test(
         "A disk that fails at any call of a reset leaves the old log or the new one, and nothing acknowledged is lost")
-    func everyDiskCall() throws {
+    func everyDiskCall() async throws {
         var outcomes: Set<UInt64> = []
         for limit in 0...40 {
             let disk = CountingDisk()
@@ -155,7 +156,7 @@ struct ResetTests {
             // A segment has room for three entries, so there are new segments at the reset and after it.
             let bench = try TestLog(directory, calls: disk.calls)
             fill(bench)
-            #expect(eventually { bench.log.diskBytes == 4 * 8192 })
+            try await eventually { bench.log.diskBytes == 4 * 8192 }
             let before = disk.spent
             disk.fail(after: limit)
             bench.begin([entry(9, bytes: 3000)])

@@ -137,16 +137,6 @@ final class TestLog {
     }
 }
 
-/// Waits until `condition` holds; false if it does not within the deadline.
-func eventually(within seconds: Double = 60, _ condition: () throws -> Bool) rethrows -> Bool {
-    let deadline = Date(timeIntervalSinceNow: seconds)
-    while try !condition() {
-        if Date() > deadline { return false }
-        usleep(500)
-    }
-    return true
-}
-
 /// An entry whose payload contains its index and term.
 func entry(_ index: Int, term: Int = 1, bytes: Int = 16, kind: EntryKind = .command) -> LogEntry {
     LogEntry(

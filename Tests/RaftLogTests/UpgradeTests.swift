@@ -2,6 +2,7 @@ import Basics
 import Foundation
 import Raft
 import RaftLog
+import TestSupport
 import Testing
 
 @Suite("The log's format follows the cluster's version")
@@ -15,13 +16,13 @@ struct UpgradeTests {
     }
 
     @Test("An upgrade goes on in a new segment at once, and keeps every entry")
-    func upgrade() throws {
+    func upgrade() async throws {
         let directory = try TestDirectory()
         let bench = try TestLog(directory)
         bench.write(entries(1...3), hardState: HardState(term: Term(4), vote: NodeID(2)))
         #expect(try formats(directory) == [2])
         bench.log.upgrade(to: .v0_2)
-        #expect(try eventually { try formats(directory) == [2, 3] })
+        try await eventually { try formats(directory) == [2, 3] }
         // Repeated, or to an earlier version, it changes nothing.
         bench.log.upgrade(to: .v0_2)
         bench.log.upgrade(to: .v0_1)
@@ -71,22 +72,22 @@ struct UpgradeTests {
     }
 
     @Test("Without space for another segment, the old format stays until there is some")
-    func fullDisk() throws {
+    func fullDisk() async throws {
         let disk = FailingDisk()
         let directory = try TestDirectory()
         let bench = try TestLog(directory, segmentRetryMilliseconds: 5, calls: disk.calls)
         bench.write([entry(1, bytes: 2000)])
-        #expect(eventually { bench.log.diskBytes == 2 * 8192 })
+        try await eventually { bench.log.diskBytes == 2 * 8192 }
         disk.begin(.noSpace)
         bench.write([entry(2, bytes: 3000)])
-        #expect(eventually { bench.log.health(stallMilliseconds: 60_000) == .full })
+        try await eventually { bench.log.health(stallMilliseconds: 60_000) == .full }
         bench.log.upgrade(to: .v0_2)
         bench.write([entry(3)])
         #expect(try formats(directory) == [2, 2])
         disk.begin(.none)
-        #expect(eventually { bench.log.health(stallMilliseconds: 60_000) == .healthy })
+        try await eventually { bench.log.health(stallMilliseconds: 60_000) == .healthy }
         bench.write([entry(4)])
-        #expect(try eventually { try formats(directory) == [2, 2, 3] })
+        try await eventually { try formats(directory) == [2, 2, 3] }
         #expect(try bench.entries() == [entry(1, bytes: 2000), entry(2, bytes: 3000), entry(3), entry(4)])
     }
 }
