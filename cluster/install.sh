@@ -2,14 +2,18 @@
 # Installs the Debian packages that Redoubt needs, finds the Swift toolchain, and builds. Sourced by cluster/up,
 # cluster/test, cluster/Dockerfile and .ci/run.
 
+# What tests download and build for all clones. Everything in it can be made again.
+# shellcheck disable=SC2034 # for the scripts
+CACHE=${REDOUBT_CACHE:-${XDG_CACHE_HOME:-${HOME:-/nonexistent}/.cache}/redoubt}
+
 # What a build needs, that of the container image too.
 BUILD_PACKAGES=(libpq-dev libuv1-dev libssl-dev librdkafka-dev libjemalloc-dev zlib1g-dev libopenblas-dev pkg-config)
-# What the fault suite needs besides: network namespaces, packet filters, and a compiler for its preloaded library.
-FAULT_PACKAGES=(iproute2 iptables gcc libc6-dev)
 PACKAGES=(postgresql "${BUILD_PACKAGES[@]}" openssl curl ca-certificates util-linux python3)
 
 install_packages() { ensure_packages "${PACKAGES[@]}"; }
-install_fault_packages() { ensure_packages "${PACKAGES[@]}" "${FAULT_PACKAGES[@]}"; }
+
+# as_root COMMAND...: false if this user is not root and may not use sudo without a password.
+as_root() { if ((EUID == 0)); then "$@"; else command -v sudo >/dev/null && sudo -n "$@"; fi; }
 
 # ensure_packages PACKAGE...
 ensure_packages() {
@@ -29,28 +33,12 @@ ensure_packages() {
         mapfile -t missing < <(printf '%s\n' "${missing[@]}" | grep -vx postgresql || true)
     fi
     ((${#missing[@]} == 0)) && return
-    local -a root=()
-    if ((EUID != 0)); then
-        if command -v sudo >/dev/null && sudo -n true 2>/dev/null; then
-            root=(sudo -n)
-        else
-            fail "packages are missing; install them with: sudo apt-get install ${missing[*]}"
-        fi
-    fi
+    as_root true 2>/dev/null || fail "packages are missing; install them with: sudo apt-get install ${missing[*]}"
     say "Installing ${missing[*]}"
-    "${root[@]}" apt-get update -q >/dev/null || say "  apt-get update failed; trying with the package lists of the last one"
-    "${root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -q -y --no-install-recommends "${missing[@]}" ||
+    as_root apt-get update -q >/dev/null || say "  apt-get update failed; trying with the package lists of the last one"
+    as_root env DEBIAN_FRONTEND=noninteractive apt-get install -q -y --no-install-recommends "${missing[@]}" ||
         fail "apt-get could not install: ${missing[*]}"
     postgres_programs >/dev/null || fail "Redoubt needs PostgreSQL 15 or later, and apt-get installed an older one"
-}
-
-# install_from_pypi DIRECTORY OPTION...: packages of Python that only tests need, all or nothing.
-install_from_pypi() {
-    python3 -m pip --version >/dev/null 2>&1 || ensure_packages python3-pip
-    rm -rf -- "$1.new"
-    python3 -m pip install --quiet --disable-pip-version-check --root-user-action=ignore --target "$1.new" "${@:2}"
-    rm -rf -- "$1"
-    mv -- "$1.new" "$1"
 }
 
 # check_programs [PROGRAM...]: what the scripts need to run a program that is built already. Installs nothing.
@@ -97,12 +85,13 @@ BUILT=$REPOSITORY/.build/redoubt.built
 
 hash_sources() { (cd "$REPOSITORY" && find Sources Package.* VERSION -type f -print0 | sort -z | xargs -0 sha256sum | sha256sum); }
 
-# build_program: builds redoubt, and notes what it was built from. An edit during the build counts as a change.
+# build_program [OPTION...]: builds redoubt, or what the options say, and notes what it was built from. An edit during the build counts as a change.
 build_program() {
     local sources
     sources=$(hash_sources)
-    build --product redoubt
-    echo "$sources $(stat -c '%s %y' "$BINARY")" >"$BUILT"
+    (($# > 0)) || set -- --product redoubt
+    build "$@"
+    echo "$sources $(stat -c '%s %y' "$REPOSITORY/.build/release/redoubt")" >"$BUILT"
 }
 
 # Installs what is missing, and builds redoubt if its sources have changed.
@@ -132,13 +121,22 @@ is_built() {
     fi
 }
 
-# build OPTION...: swift build in release mode, with its progress in one line. All that it prints goes to a log.
+# build OPTION...: swift build, in release mode unless an option says otherwise, with its progress in one line. All that it prints goes to a log.
 build() {
     local log=$REPOSITORY/.build/build.log
     mkdir -p "${log%/*}"
-    (cd "$REPOSITORY" && "$SWIFT" build -c release "$@" 2>&1) | tee "$log" | show_progress && return
+    (cd "$REPOSITORY" && speed_up_compilers && "$SWIFT" build -c release --scratch-path "$(realpath .build)" "$@" 2>&1) | tee "$log" | show_progress && return
     grep -E ' error: |^error: ' "$log" | sort -u | head -n 20 >&2 || true
     fail "the build failed; all that it printed is in $log"
+}
+
+# Through the environment, which SwiftPM does not compare, so that a plain `swift build` goes on with the same build. The
+# compilers' output is the same: they only allocate with jemalloc, and do not check their own intermediate code.
+speed_up_compilers() {
+    local allocator
+    allocator=$(pkg-config --variable=libdir jemalloc)/libjemalloc.so
+    if [[ -r $allocator ]]; then export LD_PRELOAD=$allocator MALLOC_CONF=thp:always; fi
+    export ADDITIONAL_SWIFT_DRIVER_FLAGS="-Xfrontend -sil-verify-none -Xfrontend -disable-llvm-verify"
 }
 
 # Shows the last step of a build and the time since its beginning: in place on a terminal, else with a line every 30 s.

@@ -91,6 +91,12 @@ prepare_base() {
     fi
 }
 
+# init_postgres FOLDER. Tests run it once, and copy the result for each of their nodes.
+init_postgres() {
+    as_postgres "$(postgres_programs)/initdb" -D "$1" -U postgres --auth-local=reject --auth-host=reject --encoding=UTF8 \
+        --no-locale --data-checksums --no-sync
+}
+
 # The database cluster of one node: one role, its database and one to test restores in, connections over loopback with a
 # password.
 make_postgres() {
@@ -102,9 +108,12 @@ make_postgres() {
     mkdir -p "$data"
     chmod 700 "$data"
     ((EUID == 0)) && chown postgres:postgres "$data"
-    as_postgres "$programs/initdb" -D "$data" -U postgres --auth-local=reject --auth-host=reject --encoding=UTF8 \
-        --no-locale --data-checksums --no-sync >"$(node_directory "$number")/initdb.log" ||
-        fail "initdb failed for node $number; see $(node_directory "$number")/initdb.log"
+    if [[ -n ${REDOUBT_TEST_POSTGRES_TEMPLATE:-} ]]; then
+        cp -a "$REDOUBT_TEST_POSTGRES_TEMPLATE/." "$data"
+    else
+        init_postgres "$data" >"$(node_directory "$number")/initdb.log" ||
+            fail "initdb failed for node $number; see $(node_directory "$number")/initdb.log"
+    fi
     as_postgres "$programs/postgres" -D "$data" -c wal_compression=lz4 -C wal_compression >/dev/null 2>&1 ||
         compression=on
     printf 'host all all 127.0.0.1/32 scram-sha-256\n' | as_postgres tee "$data/pg_hba.conf" >/dev/null

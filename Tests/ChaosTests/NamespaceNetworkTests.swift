@@ -8,7 +8,7 @@ struct NamespaceNetworkTests {
     private static let isPossible = geteuid() == 0 && ["ip", "iptables", "nsenter"].allSatisfy(SystemCommand.exists)
 
     /// Each fault removes its own rules, whatever other faults add and remove meanwhile.
-    @Test(.enabled(if: isPossible, "needs root, ip, iptables and nsenter"))
+    @Test(.enabled(if: isPossible, "needs root and namespaces"))
     func overlappingCutsKeepApart() async throws {
         let network: any ClusterNetwork = NamespaceNetwork(number: 98, nodes: [1, 2, 3])
         try await network.tearDown()

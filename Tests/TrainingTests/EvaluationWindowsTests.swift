@@ -57,7 +57,9 @@ struct EvaluationWindowsTests {
         #expect(windows.judged(payments) == [3, 5, 6, 7])
     }
 
-    @Test("The handbook's week keeps the 58,264 payments and 385 frauds of the book", .enabled(if: handbook != nil))
+    @Test(
+        "The handbook's week keeps the 58,264 payments and 385 frauds of the book",
+        .enabled(if: handbook != nil, "needs the handbook's data in REDOUBT_HANDBOOK_DATA"))
     func handbookWeek() throws {
         let folder = try #require(handbook)
         let payments = try PaymentFiles(labelDelayDays: 7) { _ in 2 }.read(folder)

@@ -1,0 +1,207 @@
+"""Which steps a run has at each speed, and which of them share the machine."""
+
+from __future__ import annotations
+
+import os
+import re
+import shutil
+import subprocess
+import sys
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Literal
+
+from skips import NEEDS_ROOT, has_namespaces
+from steps import REPOSITORY, Findings, Step, ends_as_late
+from swift_events import read_events
+
+Speed = Literal["quick", "drill", "usual", "full"]
+Chain = Sequence[Step]
+# Chains, and how many of them run at a time.
+Phase = tuple[Sequence[Chain], int]
+
+# The folders of Tests/System, the longest first.
+AREAS = ("security", "backup", "console", "client", "past", "services", "drills", "released", "kubernetes", "packaging")
+DRILL_AREAS = ("console", "drills", "released")
+LINTS = ("format", "scripts", "python", "warnings", "deployment")
+NAMES = (*AREAS, "unit", "simulator", "faults", "runner", "lint", "upgrades", "mutants", "pictures")
+# An area runs up to three clusters, whose ports are ten apart.
+PORTS_OF_AN_AREA = 30
+
+# The test targets that mostly calculate, those that keep a database busy, and those that wait for brokers. Each
+# group has a process, and so do the others.
+CALCULATING = "Raft|RaftSimulator|RaftLog|Identity|Ledger|Detection|Training|Generator|Security|Basics|Backup|Tables"
+STORING = "LedgerStore|Postgres"
+STREAMING = "Kafka|KafkaIngest|Deliveries"
+# Those that take minutes without optimisation, or wait for brokers.
+NOT_QUICK = "Training|Detection|Generator|RaftSimulator|Kafka|KafkaIngest|Chaos|Released"
+
+
+@dataclass(frozen=True)
+class Plan:
+    speed: Speed
+    seed: int
+    lints: bool
+    # The first words of the steps' names; empty for all that the speed has.
+    only: Sequence[str]
+    # A part of the names of the tests.
+    word: str
+    scratch: Path
+    port_offset: int
+
+    @property
+    def _configuration(self) -> str:
+        """A debug build compiles only the files that a change concerns."""
+        return "debug" if self.speed == "quick" else "release"
+
+    @property
+    def _built(self) -> Path:
+        return REPOSITORY / ".build" / self._configuration
+
+    @property
+    def _template(self) -> Path:
+        return self.scratch / "postgres"
+
+    def _wants(self, name: str) -> bool:
+        if self.only:
+            return name in self.only
+        if self.speed == "quick":
+            return name in ("unit", "drills") or (name == "lint" and self.lints)
+        if self.speed == "drill":
+            return name in DRILL_AREAS
+        if name in ("upgrades", "mutants"):
+            return self.speed == "full"
+        return self.lints if name == "lint" else name != "pictures"
+
+    def phases(self) -> Iterator[Phase]:
+        """A phase is planned when the one before has ended, because it may ask what that one has built."""
+        cores = os.cpu_count() or 2
+        areas = [self._area(name) for name in (*AREAS, "pictures") if self._wants(name)]
+        lints = {name: self._lint(name) for name in LINTS if self._wants("lint") and self.word in name}
+        tools = ["system"] * (bool(areas) and self.speed != "quick") + ["lint"] * bool(lints)
+        yield [[self._shell("packages", "install_test_packages", *tools, self.speed)]], 1
+
+        # A build leaves a core idle while modules wait for each other. What needs no program takes that time.
+        builds_all = any(map(self._wants, ("unit", "simulator", "faults", "upgrades")))
+        build = self._shell("build", "build_for_tests", self._configuration, *["--all"] * builds_all)
+        beside = [self._shell(f"tools {name}", f"install_{name}_tools") for name in tools]
+        beside += [self._shell("tools postgres", "make_postgres_template", str(self._template))] * bool(areas)
+        beside += [lints.pop(name) for name in ("format", "scripts", "python") if name in lints]
+        beside += [self._area("runner", "Tests/Runner")] * self._wants("runner")
+        yield [[] if self.speed == "drill" else [build], beside], 2
+
+        # A copy, so that a build does not replace the program while nodes start.
+        shutil.copy(os.environ.get("REDOUBT_BINARY", self._built / "redoubt"), self.scratch / "redoubt")
+        steps = areas + list(self._units()) * self._wants("unit") + [self._simulator()] * self._wants("simulator")
+        yield [[step] for step in (*steps, *lints.values())], min(2 * cores, 8)
+
+        if self._wants("faults"):
+            # The longest ones come last in the list, and should begin first.
+            yield [[step] for step in reversed(list(self._faults()))], 1 if self.speed == "full" else cores
+        if self._wants("upgrades"):
+            yield list(self._upgrades()), 1
+        if self._wants("mutants"):
+            words = ["--only", self.word] if self.word else []
+            yield [[Step("mutants", ["evidence/mutants/run", *words], limit_minutes=90)]], 1
+
+    def _shell(self, name: str, *words: str) -> Step:
+        """Runs a function of tools.sh."""
+        command = ["bash", "-euo", "pipefail", "-c", 'source Tests/Runner/tools.sh; "$@"', "bash", *words]
+        return Step(name, command, limit_minutes=60)
+
+    def _lint(self, name: str) -> Step:
+        return Step(f"lint {name}", [".ci/lint", name], self._environment(), is_background=True)
+
+    def _environment(self) -> dict[str, str]:
+        found = {"REDOUBT_BINARY": str(self.scratch / "redoubt"), "REDOUBT_TEST_SEED": str(self.seed)}
+        return found | {"TMPDIR": str(self.scratch)} | ({"REDOUBT_TEST_FULL": "1"} if self.speed == "full" else {})
+
+    def _area(self, name: str, folder: str | None = None) -> Step:
+        folder = folder or f"Tests/System/{'console' if name == 'pictures' else name}"
+        word = self.word or ("FirstPayment.test_directly" if self.speed == "quick" and not self.only else "")
+        command = [sys.executable, "Tests/Runner/area.py", folder, "-k", word]
+        command += ["--files", "pictures.py"] * (name == "pictures")
+        paths = [REPOSITORY / "Tests/System/harness", REPOSITORY / "clients/python/src"]
+        environment = self._environment() | {
+            "PYTHONPATH": ":".join([*map(str, paths), os.environ["REDOUBT_TEST_PACKAGES"]]),
+            "REDOUBT_TEST_POSTGRES_TEMPLATE": str(self._template),
+            "REDOUBT_TEST_PORT_OFFSET": str(self.port_offset + PORTS_OF_AN_AREA * [*AREAS, name].index(name)),
+        }
+        lack = None
+        if name == "kubernetes":
+            # Its network, mounts and processes end with it.
+            command[:0] = ["unshare", "--net", "--mount", "--pid", "--mount-proc", "--kill-child"]
+            if not shutil.which("kustomize") and not shutil.which("micromamba"):
+                lack = "needs micromamba, which installs from conda-forge"
+            lack = lack if has_namespaces() else NEEDS_ROOT
+        limit = 120 if self.speed == "full" else 30
+        return Step(name, command, environment, selector="--test", is_late=ends_as_late, lack=lack, limit_minutes=limit)
+
+    def _units(self) -> Iterator[Step]:
+        def targets(names: str) -> str:
+            return rf"^({names})Tests\."
+
+        groups = {
+            "unit storing": ["--filter", targets(STORING)],
+            "unit streaming": ["--filter", targets(STREAMING)],
+            "unit others": ["--skip", targets(f"{CALCULATING}|{STORING}|{STREAMING}")],
+            "unit calculating": ["--filter", targets(CALCULATING)],
+        }
+        if self.word:
+            groups = {"unit": ["--filter", re.escape(self.word).replace(r"\ ", " ")]}
+        for name, words in groups.items():
+            events = self.scratch / f"{name}.events"
+            command = [self._built / "redoubtPackageTests.xctest", "--testing-library", "swift-testing", *words]
+            command += ["--skip", targets(NOT_QUICK)] * (self.speed == "quick" and not self.word)
+            command += ["--event-stream-output-path", events, "--event-stream-version", "0"]
+            # A test's deadline also runs while it waits for its turn, so only a few run at a time.
+            environment = {"REDOUBT_TEST_SEED": str(self.seed), "SWT_EXPERIMENTAL_MAXIMUM_PARALLELIZATION_WIDTH": "8"}
+
+            def read(_: Path, events: Path = events) -> Findings:
+                return read_events(events)
+
+            yield Step(name, command, environment, read, "--filter", is_background=name == "unit calculating")
+
+    def _simulator(self) -> Step:
+        count = 10_000 if self.speed == "full" else 1_000
+        seeds = f"{self.seed}..{self.seed + count - 1}"
+        return Step("simulator", [self._built / "redoubt-sim", "--seeds", seeds], is_background=True)
+
+    def _chaos(self, name: str, number: int, words: list[object], lack: str | None = None) -> Step:
+        """Runs with different numbers have different networks and ports."""
+        program = self._built / "redoubt-chaos"
+        place = ["--world", (self.port_offset // 10 + number) % 100, "--home", self.scratch / f"faults-{number}"]
+        place += ["--loopback"] * ("--loopback" in words)
+        command = [program, *(word for word in words if word != "--loopback"), *place]
+        clean_up = [program, "clean", *place]
+        return Step(name, command, self._environment(), is_late=chaos_is_late, clean_up=clean_up, lack=lack)
+
+    def _faults(self) -> Iterator[Step]:
+        listing = subprocess.check_output([self._built / "redoubt-chaos", "list"], text=True)
+        for number, (name, mark, *_) in enumerate(map(str.split, listing.splitlines())):
+            # It needs no root, so that every user's run has a scenario.
+            is_volume = name == "kafka-volume"
+            if self.word in name and (mark == "quick" or is_volume or self.speed == "full"):
+                words = ["run", name, "--seed", self.seed, "--output", REPOSITORY / ".build/test-logs/faults"]
+                words += ["--loopback"] * is_volume + ["--minutes", 0.5] * (is_volume and self.speed != "full")
+                yield self._chaos(
+                    f"faults {name}", number, words, None if is_volume or has_namespaces() else NEEDS_ROOT
+                )
+
+    def _upgrades(self) -> Iterator[Chain]:
+        for store in sorted(REPOSITORY.glob(f"Tests/ReleasedTests/*{self.word}*/store.tar.xz")):
+            version = store.parent.name
+            released = self.scratch / f"redoubt-{version}"
+            build = ["bash", "-ec", 'program=$(chaos/released "$1"); cp "$program" "$2"', "bash", version, released]
+            words = ["upgrade", "--from", released, "--loopback", "--rounds" if self.speed == "full" else "--short"]
+            yield [
+                Step(f"upgrades {version} build", build, limit_minutes=60),
+                self._chaos(f"upgrades {version}", 0, words + [2] * (self.speed == "full")),
+            ]
+
+
+def chaos_is_late(status: int, log: Path) -> bool:
+    """`redoubt-chaos upgrade` ends with 1 for every failure, and lists them in one line."""
+    only_slow = re.search(r"(?m)^FAIL: no payment took more than \d+ ms longer than the disk$", log.read_text())
+    return ends_as_late(status, log) or bool(only_slow)

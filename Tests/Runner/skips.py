@@ -1,0 +1,35 @@
+"""The reasons for which a test may be left out. Any other reason fails the run, and so does one that is not true."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import subprocess
+from functools import cache
+from pathlib import Path
+
+NEEDS_ROOT = "needs root and namespaces"
+
+
+@cache
+def has_namespaces() -> bool:
+    """Containers often give root none."""
+    command = ["unshare", "--net", "--mount", "--pid", "--mount-proc", "--kill-child", "true"]
+    return os.geteuid() == 0 and subprocess.call(command, stderr=subprocess.DEVNULL) == 0
+
+
+def declared(is_full: bool) -> set[str]:
+    """The reasons that are true of this run."""
+    release = Path("/etc/os-release")
+    reasons = {
+        "only with --full": not is_full,
+        NEEDS_ROOT: not has_namespaces(),
+        "needs Debian": not release.exists() or "ID=debian" not in release.read_text().splitlines(),
+        "needs PgBouncer, which root installs": os.geteuid() != 0,
+        "needs micromamba, which installs from conda-forge": not shutil.which("micromamba"),
+        # Neither Debian nor conda-forge has these three.
+        "needs Apache Kafka in KAFKA_HOME": "KAFKA_HOME" not in os.environ,
+        "needs the handbook's data in REDOUBT_HANDBOOK_DATA": "REDOUBT_HANDBOOK_DATA" not in os.environ,
+        "needs hadolint": not shutil.which("hadolint"),
+    }
+    return {reason for reason, is_true in reasons.items() if is_true}

@@ -1,0 +1,120 @@
+"""A step is one program that the runner starts, and what became of it."""
+
+from __future__ import annotations
+
+import os
+import re
+import signal
+import subprocess
+import time
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Literal
+
+REPOSITORY = Path(__file__).resolve().parents[2]
+# The exit code of a step in which nothing went wrong but a deadline. `redoubt-chaos run` has it too.
+LATE = 3
+Verdict = Literal["passed", "failed", "late"]
+
+
+@dataclass
+class Findings:
+    """What a step says about its tests."""
+
+    passed: int = 0
+    failed: list[str] = field(default_factory=list)
+    late: list[str] = field(default_factory=list)
+    # Each with its reason.
+    skipped: list[tuple[str, str]] = field(default_factory=list)
+
+
+def read_lines(log: Path) -> Findings:
+    """For programs that print `passed: TEST`, `failed: TEST`, `late: TEST` and `left out: TEST: REASON`."""
+    found = Findings()
+    for kind, test in re.findall(r"(?m)^ *(passed|failed|late|left out): (.*)$", log.read_text(errors="replace")):
+        if kind == "passed":
+            found.passed += 1
+        elif kind == "left out":
+            name, _, reason = test.rpartition(": ")
+            found.skipped.append((name, reason))
+        else:
+            (found.failed if kind == "failed" else found.late).append(test)
+    return found
+
+
+def ends_as_late(status: int, _: Path) -> bool:
+    return status == LATE
+
+
+@dataclass(frozen=True)
+class Step:
+    # The first word is what `--only` takes.
+    name: str
+    command: Sequence[object]
+    environment: dict[str, str] = field(default_factory=dict)
+    read: Callable[[Path], Findings] = read_lines
+    # The option of its command that selects one test by the name in its findings; None if it has no tests of its own.
+    selector: str | None = None
+    # Whether nothing went wrong but deadlines, by its exit code and its log.
+    is_late: Callable[[int, Path], bool] = lambda _, __: False
+    # Removes what it leaves when it is stopped.
+    clean_up: Sequence[object] = ()
+    # It only calculates, and takes the processor time that the others leave.
+    is_background: bool = False
+    # Why this machine can't run it.
+    lack: str | None = None
+    limit_minutes: int = 30
+
+
+@dataclass
+class Outcome:
+    step: Step
+    verdict: Verdict
+    seconds: float
+    findings: Findings
+    log: Path
+
+
+def execute(step: Step, log: Path, is_interrupted: Callable[[], bool]) -> Outcome:
+    """Runs the step to its end, its time limit or an interruption. Nothing of its process group outlives it."""
+    if step.lack:
+        return Outcome(step, "passed", 0, Findings(skipped=[(step.name, step.lack)]), log)
+    began = time.monotonic()
+    command = ["nice", "-n", "19" if step.is_background else "0", *map(str, step.command)]
+    with log.open("w") as output:
+        process = subprocess.Popen(
+            command,
+            cwd=REPOSITORY,
+            env=os.environ | step.environment,
+            stdin=subprocess.DEVNULL,
+            stdout=output,
+            stderr=output,
+            process_group=0,
+        )
+        while process.poll() is None and not is_interrupted() and time.monotonic() < began + 60 * step.limit_minutes:
+            with suppress(subprocess.TimeoutExpired):
+                process.wait(0.5)
+        if process.poll() is None:
+            print(f"\nstopped after {time.monotonic() - began:.0f} s", file=output)
+            os.killpg(process.pid, signal.SIGINT)
+            with suppress(subprocess.TimeoutExpired):
+                process.wait(20)
+            process.kill()
+            status = 1
+        else:
+            status = process.returncode
+        with suppress(ProcessLookupError):
+            os.killpg(process.pid, signal.SIGKILL)
+        process.wait()
+        if status != 0 and step.clean_up:
+            subprocess.run(list(map(str, step.clean_up)), stdout=output, stderr=output, cwd=REPOSITORY, check=False)
+    findings = step.read(log)
+    verdict: Verdict = "failed"
+    if not findings.failed:
+        if status == 0 and not findings.late:
+            verdict = "passed"
+        elif step.is_late(status, log):
+            verdict = "late"
+    return Outcome(step, verdict, time.monotonic() - began, findings, log)

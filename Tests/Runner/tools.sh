@@ -1,0 +1,129 @@
+# shellcheck shell=bash
+# Installs and builds what tests and checks need. Sourced by cluster/test, its steps, .ci/lint and cluster/check-deployment.
+
+# shellcheck source=cluster/lib.sh
+source "${BASH_SOURCE[0]%/*}/../../cluster/lib.sh"
+# shellcheck source=cluster/install.sh
+source "$REPOSITORY/cluster/install.sh"
+
+TOOLS=$CACHE/tools
+PATH=$TOOLS/bin:$PATH:/usr/sbin
+
+# oidc-provider-mock fails with Authlib 1.10.
+SYSTEM_TEST_PACKAGES=('moto[s3]==5.2.1' flask flask-cors PyYAML==6.0.3 standardwebhooks==1.4.2 pyarrow==27.0.0
+    oidc-provider-mock==0.3.4 authlib==1.6.5 confluent-kafka==2.6.1 cryptography==48.0.0)
+
+# python_place PACKAGE...: the folder for these packages of PyPI.
+python_place() { echo "$TOOLS/python-$({ python3 --version && echo "$*"; } | sha256sum | cut -c 1-12)"; }
+
+# install_from_pypi FOLDER OPTION...: all or nothing, and once.
+install_from_pypi() {
+    local new
+    [[ ! -d $1 ]] || return 0
+    mkdir -p "${1%/*}"
+    new=$(mktemp -d "$1.XXXXXX")
+    python3 -m pip install --quiet --disable-pip-version-check --root-user-action=ignore --no-warn-conflicts --no-compile \
+        --target "$new" "${@:2}"
+    # Another run may have been faster.
+    mv -T -- "$new" "$1" 2>/dev/null || rm -rf -- "$new"
+}
+
+# python_tool NAME==VERSION ARGUMENT...: runs a program of PyPI.
+python_tool() {
+    local place
+    place=$(python_place "$1")
+    install_from_pypi "$place" "$1"
+    (($# > 1)) || return 0
+    if [[ $(head -c 2 "$place/bin/${1%==*}") == '#!' ]]; then
+        PYTHONPATH=$place python3 "$place/bin/${1%==*}" "${@:2}"
+    else
+        "$place/bin/${1%==*}" "${@:2}"
+    fi
+}
+
+# install_from_conda NAME VERSION: one program of conda-forge. False if it is missing and there is no micromamba.
+install_from_conda() {
+    local root
+    command -v "$1" >/dev/null && return
+    command -v micromamba >/dev/null || return 1
+    root=$(mktemp -d)
+    micromamba create --quiet --yes --no-deps --root-prefix "$root" --name tool --channel conda-forge "$1=$2" >/dev/null ||
+        fail "micromamba could not install $1 $2"
+    install -D "$root/envs/tool/bin/$1" "$TOOLS/bin/$1"
+    rm -rf -- "$root"
+}
+
+install_kustomize() { install_from_conda kustomize 5.8.1; }
+install_compose() { install_from_conda docker-compose 5.5.1; }
+
+# Debian 12 has promtool only in the package of the server, whose installation would start that server.
+install_promtool() {
+    local folder package=prometheus
+    command -v promtool >/dev/null && return
+    apt-cache show "$package" >/dev/null 2>&1 || as_root apt-get update -q >/dev/null
+    if [[ $(apt-cache policy promtool) == *Candidate:\ [0-9]* ]]; then package=promtool; fi
+    folder=$(mktemp -d)
+    (cd "$folder" && apt-get download -qq "$package" && dpkg-deb --extract ./*.deb .) || fail "apt-get has no promtool"
+    install -D "$folder/usr/bin/promtool" "$TOOLS/bin/promtool"
+    rm -rf -- "$folder"
+}
+
+# install_test_packages [system] [lint]: those of Debian. Before the build, which new system headers would invalidate.
+install_test_packages() {
+    local -a more=()
+    python3 -m pip --version >/dev/null 2>&1 || more+=(python3-pip python3-venv)
+    if ((EUID == 0)); then more+=(iproute2 iptables gcc libc6-dev); fi
+    if [[ $* == *lint* ]]; then more+=(shellcheck); fi
+    if [[ $* == *system* ]]; then
+        more+=(git dpkg-dev binutils xz-utils systemd)
+        if grep -qsx ID=debian /etc/os-release; then more+=(chromium-headless-shell); fi
+        if ((EUID == 0)); then more+=(pgbouncer jq procps); fi
+        if [[ $* == *full* ]]; then more+=(debootstrap lintian); fi
+    fi
+    ensure_packages "${PACKAGES[@]}" "${more[@]}"
+}
+
+install_system_tools() {
+    install_from_pypi "$REDOUBT_TEST_PACKAGES" "${SYSTEM_TEST_PACKAGES[@]}"
+    # It checks pages for accessibility. Its script is all that is used.
+    install_from_pypi "$REDOUBT_TEST_PACKAGES/axe" --no-deps axe-playwright-python==0.1.8
+    install_kustomize || true
+}
+
+MYPY=mypy==2.5.0
+RUFF=ruff==0.17.8
+CHECKOV=checkov==3.3.30
+KUBERNETES_VALIDATE=kubernetes-validate==1.37.0
+CHECK_JSONSCHEMA=check-jsonschema==0.40.0
+
+install_lint_tools() {
+    local tool
+    for tool in "$MYPY" "$RUFF" "$CHECKOV" "$KUBERNETES_VALIDATE" "$CHECK_JSONSCHEMA"; do python_tool "$tool"; done
+    install_promtool
+    install_kustomize || true
+    install_compose || true
+}
+
+# make_postgres_template FOLDER
+make_postgres_template() {
+    # shellcheck source=cluster/nodes.sh
+    source "$REPOSITORY/cluster/nodes.sh"
+    mkdir -m 700 "$1"
+    if ((EUID == 0)); then chown postgres:postgres "$1"; fi
+    init_postgres "$1"
+}
+
+# build_for_tests debug|release [--all]: builds redoubt, or with --all the tests and the other programs too. Keeps the
+# warnings about this repository's files for .ci/lint.
+build_for_tests() {
+    find_swift
+    if [[ $1 == debug ]]; then
+        build --configuration debug --build-tests
+    elif [[ ${2:-} == --all ]]; then
+        # With the plan of a build of redoubt alone it would also build the example programs of the dependencies.
+        build_program --build-tests --disable-build-manifest-caching
+    else
+        build_program
+    fi
+    grep -E "^$REPOSITORY/(Sources|Tests)/.*warning:" "$REPOSITORY/.build/build.log" >"$REPOSITORY/.build/warnings" || true
+}

@@ -1,0 +1,138 @@
+"""New clusters from backups."""
+
+import random
+import shutil
+import subprocess
+import time
+
+from clusters import Cluster, ClusterTest
+from programs import IS_SHORT, PROGRAM, only_full
+from waiting import eventually, in_time
+
+
+class Restores(ClusterTest):
+    def test_the_loss_of_all_nodes_costs_ten_seconds_at_most(self) -> None:
+        cluster, losses = self.start(), []
+        for _ in range(1 if IS_SHORT else 20):
+            cluster.wait_for("full")
+            with cluster.load() as acknowledged:
+                time.sleep(random.uniform(10.5, 15))
+                cluster.ask("POST", "/cluster/backup")
+                time.sleep(random.uniform(0, 1.5))
+                cluster.kill_all()
+                end = time.time()
+            # The old cluster can't add to its backup from here on.
+            self.target = self.target.rename(self.folder / f"after-{cluster.name}")
+            source = ["--from", self.target, "--cluster", cluster.name]
+            index = cluster.redoubt("backup", "list", *source)["restorable"][-1]["through"]["index"]
+            if int(cluster.query("SELECT applied_index FROM ledger")) < index:
+                cluster.script("up", "--no-sample")
+            expected = cluster.digest_of_tables(index)
+            keys = shutil.copytree(cluster.keys, self.folder / "keys", dirs_exist_ok=True)
+            cluster.script("down", "--wipe")
+
+            cluster = self.cluster()
+            self.assertIn(f"Digest: {expected}-", cluster.script("restore", *source, "--keys", keys))
+            self.assertGreater(cluster.digest()[0], index + 1_000_000)
+            newest = f"SELECT txn(id) FROM transactions ORDER BY log_index DESC LIMIT {len(acknowledged) + 100}"
+            kept = set(cluster.query(newest).decode().split())
+            losses.append(end - min([end] + [at for payment, at in acknowledged.items() if payment not in kept]))
+            in_time("shipping a payment", losses[-1], 10)
+        print("seconds lost:", " ".join(f"{loss:.1f}" for loss in sorted(losses)))
+        cluster.pay(5)
+        # The history is read across the entries that the restore has skipped.
+        stored = cluster.redoubt("verify")["transactions"]
+        self.assertEqual(cluster.redoubt("rules", "backtest", "--version", "as-they-were")["processed"], stored)
+
+    @only_full
+    def test_a_restore_that_is_killed_is_done_again(self) -> None:
+        old = self.start()
+        for node in (1, 2):
+            old.pay(3_000)
+            old.redoubt("cluster", "maintenance", node, "on")
+        old.pay(3_000)
+        index, digest = old.digest()
+        old.wait_for("log", index)
+        self.assertIn("another cluster_id", old.refusal("restore"))
+
+        new = self.cluster()
+        source = ["--from", self.target, "--keys", old.keys]
+        self.assertIn("does not reach", new.script("restore", *source, "--to", index + 1_000, fails=True))
+        config, data = new.home / "node-1/node.yaml", new.home / "node-1/data"
+        (data / "maintenance").touch()
+        command = [PROGRAM, "restore", "--config", str(config), "--to", str(index)]
+        # Later and later, until one comes to its end.
+        delay, interrupted = 0.0, 0
+        while not (data / "identity").exists() or (data / "restoring").exists():
+            with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
+                time.sleep(delay)
+                process.kill()
+            self.assertLessEqual(process.returncode, 0)
+            if (data / "restoring").exists():
+                interrupted += 1
+                self.assertIn("a restore is unfinished", new.refusal("node", "--config", config))
+            delay = delay + 0.005
+        print(f"{interrupted} restores were killed half-way")
+        self.assertGreater(interrupted, 0)
+        self.assertIn("holds a node", new.refusal(*command[1:]))
+        self.assertIn("restored already", new.script("restore", *source, fails=True))
+        new.script("restore", *source, "--to", index + 1_000)
+        # The new cluster's audit log goes on with its first request.
+        new.digest()
+        self.assertEqual(new.digest_of_tables(index), digest.split("-")[0])
+
+    def test_a_node_in_maintenance_leads_after_recover(self) -> None:
+        cluster = self.cluster()
+        cluster.script("up", "--no-sample")
+        cluster.redoubt("cluster", "maintenance", 1, "on")
+        cluster.script("down")
+        config = cluster.home / "node-1/node.yaml"
+        cluster.run(PROGRAM, "recover", "--config", config, "--accept-data-loss", "--cluster-id", cluster.name)
+        (cluster.home / "nodes").write_text("1\n")
+        cluster.script("up", "--no-sample")
+        self.assertEqual(cluster.leader(), 1)
+
+    @only_full
+    def test_beside_the_old_cluster_webhooks_and_kafka_wait(self) -> None:
+        deliveries = {"allow_plain_http": True, "allowed_ranges": ["127.0.0.0/8"]}
+        old = self.start("--kafka", "mock", deliveries=deliveries)
+        received = self.receive_alerts(old)
+        old.redoubt("kafka", "produce", "--records", 300)
+        eventually("the first records", lambda: old.stored() == 300)
+        index = old.digest()[0]
+        old.redoubt("kafka", "produce", "--records", 200)
+        old.wait_for("log", index)
+
+        new = self.cluster(deliveries=deliveries)
+        new.script("restore", "--from", self.target, "--keys", old.keys, "--to", index)
+        # Not by --kafka, which would ask the mock brokers to create topics.
+        section = "kafka:" + (old.home / "node-1/node.yaml").read_text().split("\nkafka:")[1]
+        for node in (1, 2, 3):
+            with (new.home / f"node-{node}/node.yaml").open("a") as file:
+                file.write(section)
+            new.script("restart", node)
+        (waiting,) = new.pay(1, "kiosk")
+        (delivered,) = old.pay(1, "kiosk")
+        eventually("the old cluster's alert", lambda: delivered in received and old.stored() == 501)
+        self.assertEqual(new.redoubt("verify")["transactions"], 301)
+        self.assertNotIn(waiting, received)
+        self.assertIn("redoubt cluster resume", new.run(PROGRAM, "cluster", "status"))
+
+        old.kill_all()
+        highest = max(received.values())
+        self.assertTrue(new.redoubt("cluster", "resume")["changed"])
+        eventually("the later records", lambda: waiting in received and new.stored() >= 502)
+        ids = "SELECT txn(id) FROM transactions"
+        self.assertEqual(set(new.query(ids).split()) - set(old.query(ids).split()), {waiting.encode()})
+        self.assertGreater(received[waiting], highest + 1_000_000)
+
+    def receive_alerts(self, cluster: Cluster) -> dict[str, int]:
+        """Payments at the kiosk are alerts. Gives those that a webhook gets, with their entries."""
+        received: dict[str, int] = {}
+
+        def note(alert: dict) -> None:
+            received[alert["id"]] = int(alert["position"].split(".")[0])
+
+        self.receive(cluster, note)
+        cluster.redoubt("lists", "put", "watched_merchants", "--kind", "merchant", "kiosk")
+        return received

@@ -1,0 +1,167 @@
+"""Analysts at work on the queue, alone and together, while a node dies."""
+
+from __future__ import annotations
+
+import math
+import re
+import subprocess
+import time
+from collections.abc import Callable
+from decimal import Decimal
+from urllib.parse import urlencode
+
+from back_office import Payment
+from desk import RUN, ConsoleTest, Desk
+from programs import IS_SHORT, PROGRAM
+from waiting import in_time
+
+
+class QueueTests(ConsoleTest):
+    def queue(self, merchant: str, alerts: int, analyst: str = "ada") -> Desk:
+        desk = self.log_in(analyst)
+        desk.show("queue", merchant=merchant)
+        desk.page.see(f"{alerts} alerts" if alerts != 1 else "1 alert")
+        return desk
+
+    def test_the_alert_that_matters_most_comes_first(self) -> None:
+        customer, shop = f"Ada {RUN}", f"Vouchers {RUN}"
+        self.office.list_merchant("blocked_merchants", shop)
+        usual: list[Payment] = [{"merchant": name} for name in ("Bakery", "Grocer", "Books", "Pharmacy")]
+        payments = [{"user_id": customer, **payment} for payment in [*usual, {"merchant": shop, "amount": 1950}]]
+        self.office.pay(payments)
+        alerts = self.office.ask("GET", "/alerts?state=open&limit=1000")["alerts"]
+        first = min(alerts, key=lambda alert: (-alert["transaction"]["score"], alert["created_at"]))
+        payment = first["transaction"]
+        own = {"user_id": payment["user_id"], "to": payment["occurred_at"], "limit": 4}
+        before = self.office.ask("GET", "/transactions?" + urlencode(own))["transactions"]
+
+        desk = self.log_in("ada")
+        self.assertEqual(desk.current(set()), first["id"])
+        desk.page.see(payment["user_id"], payment["merchant"], *(reason["text"] for reason in payment["reasons"]))
+        for paid in [payment, *before]:
+            desk.page.see(paid["merchant"], f"{Decimal(paid['amount']):,} {paid['currency']}")
+
+    def decide(self, desk: Desk, count: int, third: Callable[[], None] = lambda: None) -> dict[str, str]:
+        """Decides alerts by keyboard as fast as the page follows, and runs `third` after a third of them."""
+        actions: dict[str, str] = {}
+        for number in range(count):
+            action = "dismiss" if number % 3 else "confirm"
+            actions[desk.current(set(actions))] = action
+            desk.page.press(action[0])
+            if number == count // 3:
+                third()
+        return actions
+
+    def check_verdicts(self, desk: Desk, alerts: set[str], actions: dict[str, str], author: str) -> None:
+        desk.page.see("No alerts here")
+        self.assertEqual(set(actions), alerts)
+        for alert, action in actions.items():
+            self.assertEqual(self.office.verdicts(alert), [(author, action)])
+
+    def test_alerts_are_decided_by_keyboard_alone(self) -> None:
+        merchant = f"Keys {RUN}"
+        alerts = self.raise_alerts(10 if IS_SHORT else 50, merchant)
+        desk = self.queue(merchant, len(alerts))
+        self.check_verdicts(desk, alerts, self.decide(desk, len(alerts)), "ada")
+
+    def kill_first_node(self) -> None:
+        self.addCleanup(self.nodes.script, "start", 1)
+        self.nodes.script("kill", 1)
+
+    def test_verdicts_wait_for_a_node_that_dies(self) -> None:
+        merchant = f"Crash {RUN}"
+        alerts = self.raise_alerts(9 if IS_SHORT else 30, merchant)
+        desk = self.queue(merchant, len(alerts))
+        actions = self.decide(desk, len(alerts), self.kill_first_node)
+        self.nodes.script("start", 1)
+        self.check_verdicts(desk, alerts, actions, "ada")
+        desk.page.forgive("^network: Failed to load resource: ")
+
+    def test_the_local_console_goes_on_with_another_node(self) -> None:
+        merchant = f"Failover {RUN}"
+        alerts = self.raise_alerts(9 if IS_SHORT else 30, merchant)
+        environment = self.nodes.environment | {"REDOUBT_TOKEN": self.nodes.token("eve", "analyst")}
+        command = [PROGRAM, "console", "--port", "0"]
+        with subprocess.Popen(command, env=environment, stdout=subprocess.PIPE, text=True) as console:
+            try:
+                assert console.stdout
+                address = re.search(r"http://localhost:\d+", console.stdout.readline())
+                assert address
+                desk = self.watched(Desk(self.browser, address[0], token=None))
+                desk.show("queue", merchant=merchant)
+                desk.page.see(f"{len(alerts)} alerts")
+                actions = self.decide(desk, len(alerts), self.kill_first_node)
+                self.check_verdicts(desk, alerts, actions, "eve")
+                desk.page.forgive("^network: Failed to load resource: ")
+            finally:
+                console.terminate()
+
+    def test_the_verdict_of_somebody_else_stays(self) -> None:
+        merchant = f"Conflict {RUN}"
+        [alert] = self.raise_alerts(1, merchant)
+        desk = self.queue(merchant, 1)
+        self.assertEqual(desk.current(set()), alert)
+        self.office.ask("POST", f"/alerts/{alert}/review", '{"action":"dismiss"}')
+        desk.page.press("c")
+        desk.page.see("Changed by somebody else")
+        self.assertEqual(self.office.verdicts(alert), [("local-operator", "dismiss")])
+        desk.page.forgive("^network: .* 409 ")
+
+    def test_a_verdict_for_several_alerts_leaves_those_of_others(self) -> None:
+        merchant = f"Several {RUN}"
+        alerts = self.raise_alerts(5, merchant)
+        desk = self.queue(merchant, len(alerts))
+        theirs = desk.current(set())
+        self.office.ask("POST", f"/alerts/{theirs}/review", '{"action":"confirm"}')
+        desk.page.click("button", "^select all$")
+        desk.page.press("d")
+        desk.page.see("Dismiss 5 alerts?")
+        desk.page.press("Enter")
+        desk.page.see("Dismissed: 4 alerts", "Changed by somebody else")
+        for alert in alerts:
+            expected = ("local-operator", "confirm") if alert == theirs else ("ada", "dismiss")
+            self.assertEqual(self.office.verdicts(alert), [expected])
+        desk.page.forgive("^network: .* 409 ")
+
+    def test_a_view_is_kept(self) -> None:
+        merchant = f"View {RUN}"
+        self.raise_alerts(3, merchant)
+        desk = self.queue(merchant, 3)
+        desk.page.click("button", "^keep as a view$")
+        desk.page.write("<b>Mes alertes</b>")
+        desk.page.press("Enter")
+        desk.show("queue")
+        desk.page.click("link", "^<b>Mes alertes</b>$")
+        desk.page.see("3 alerts")
+
+    def test_a_new_alert_shows_within_a_second(self) -> None:
+        merchant = f"Live {RUN}"
+        self.office.list_merchant("watched_merchants", merchant)
+        desk = self.queue(merchant, 0)
+        seconds = []
+        for number in range(5 if IS_SHORT else 40):
+            customer = f"{merchant} customer {number}."
+            start = time.monotonic()
+            self.office.pay([{"user_id": customer, "merchant": merchant}])
+            desk.page.see(customer)
+            seconds.append(time.monotonic() - start)
+        late = sorted(seconds)[math.ceil(0.95 * len(seconds)) - 1]
+        print(f"  a new alert shows within {late:.3f} s (p95 of {len(seconds)})")
+        in_time("showing an alert", late, 1)
+
+    def test_two_analysts_never_get_the_same_alert(self) -> None:
+        alerts = self.raise_alerts(20 if IS_SHORT else 200, f"Next {RUN}")
+        desks = [self.log_in("ada"), self.log_in("ben")]
+        taken: list[set[str]] = [set(), set()]
+        while len(taken[0]) < len(alerts) // 2:
+            # Both before either has an answer.
+            for desk in desks:
+                desk.page.press("g")
+            for desk, own in zip(desks, taken, strict=True):
+                own.add(desk.current(own, whose="you"))
+        self.assertEqual(taken[0] & taken[1], set())
+        assigned = self.office.ask("GET", "/alerts?state=assigned&limit=1000")["alerts"]
+        assignees = {alert["id"]: alert["assignee"] for alert in assigned}
+        for name, own in zip(("ada", "ben"), taken, strict=True):
+            for alert in own:
+                self.assertEqual(assignees[alert], name)

@@ -1,0 +1,66 @@
+"""All nodes decide alike, and learn from the same labels."""
+
+import json
+
+from clusters import SharedClusterTest
+from programs import PROGRAM, REPOSITORY
+
+
+class Detection(SharedClusterTest):
+    """Twins are two customers at two merchants that differ only in their names."""
+
+    def setUp(self):
+        super().setUp()
+        self.nodes.redoubt("model", "push", REPOSITORY / "cluster/models/default.model", "--activate")
+
+    def pay(self, node, user, merchant, minute, amount=30):
+        """Returns the id, and the rest of the answer."""
+        payment = {"user_id": user, "amount": amount, "currency": "EUR", "merchant": merchant, "merchant_id": merchant}
+        payment |= {"location": "Berlin, DE", "occurred_at": f"2026-03-10T10:{minute:02}:00Z"}
+        status, text = self.nodes.request("POST", "/transactions", json.dumps(payment), {"Prefer": "wait=20"}, node)
+        self.assertEqual(status, 200, text)
+        answer = json.loads(text)
+        return answer.pop("transaction_id"), answer
+
+    def test_a_label_at_one_node_changes_the_next_score_at_another(self):
+        frauds = []
+        for minute in range(8):
+            frauds.append(self.pay(1, f"user-a{minute}", "kiosk-a", minute)[0])
+            self.pay(2, f"user-b{minute}", "kiosk-b", minute)
+        self.assertEqual(self.pay(3, "user-a", "kiosk-a", 10)[1], self.pay(3, "user-b", "kiosk-b", 10)[1])
+        labels = self.folder / "labels.ndjson"
+        labels.write_text("".join(json.dumps({"transaction_id": one, "label": "fraud"}) + "\n" for one in frauds))
+        self.nodes.run(PROGRAM, "label", "--file", labels, "--url", f"https://127.0.0.1:{self.nodes.port(1)}")
+        labelled, twin = (self.pay(2, f"user-{name}", f"kiosk-{name}", 20)[1] for name in "ab")
+        self.assertGreater(labelled["score"], twin["score"])
+        self.assertEqual(self.nodes.ask("GET", "/merchants/kiosk-a/profile", node=3)["known_frauds"], len(frauds))
+        self.check_backtests()
+
+    def test_a_new_leader_scores_as_the_old_one_would_have(self):
+        for minute in range(30, 36):
+            for name in "cd":
+                self.pay(1, f"user-{name}", f"kiosk-{name}", minute)
+        leader = self.nodes.leader()
+        before = self.pay(leader, "user-c", "kiosk-c", 40, amount=90)[1]
+        self.nodes.script("kill", leader)
+        self.assertEqual(self.pay(leader % 3 + 1, "user-d", "kiosk-d", 40, amount=90)[1], before)
+        self.nodes.script("up", "--no-sample")
+        self.check_backtests()
+
+    def check_backtests(self):
+        self.nodes.digest()
+        for options in (["--version", "as-they-were"], []):
+            self.assertEqual(self.nodes.redoubt("rules", "backtest", *options)["report"]["changed"], 0)
+
+    def test_one_database_teaches_all_nodes_a_model(self):
+        posted = self.nodes.redoubt("simulate", "--days", 60, "--users", 150, "--cluster")
+        self.assertEqual(posted["transactions"]["acknowledged"], posted["transactions"]["sent"])
+        self.assertGreater(posted["labels"]["acknowledged"], 0)
+        # Training reads a PostgreSQL, which applies entries a moment after they are acknowledged.
+        self.nodes.digest()
+        model = self.folder / "trained.model"
+        trained = self.nodes.redoubt("train", "--node", self.nodes.home / "node-2/node.yaml", "--output", model)
+        self.assertGreater(trained["rows"], 0)
+        self.nodes.redoubt("model", "push", model, "--shadow")
+        self.pay(3, "user-e", "kiosk-e", 50)
+        self.assertRegex(self.nodes.redoubt("model", "list")["shadow"], "^[0-9a-f]{16}$")

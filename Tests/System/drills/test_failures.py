@@ -1,0 +1,84 @@
+"""What operators practise with the scripts of the local cluster: nodes die, disks are lost, members come and go."""
+
+import gzip
+import json
+import random
+from concurrent.futures import ThreadPoolExecutor
+
+from clusters import NODES, SharedClusterTest
+from waiting import eventually
+
+ROWS = 20_000
+
+
+class Failures(SharedClusterTest):
+    def check_stored(self, count):
+        self.assertEqual(self.nodes.redoubt("verify")["transactions"], count)
+        wrong = "position('terminal'::bytea IN body) > 0 OR decision IS NULL OR score IS NULL OR reasons IS NULL"
+        for node in NODES:
+            counts = self.nodes.query(f"SELECT count(*), count(*) FILTER (WHERE {wrong}) FROM transactions", node)
+            self.assertEqual(counts.decode(), f"{count}|0\n", f"rows, and those unsealed or undecided, of node {node}")
+
+    def test_a_replay_goes_on_while_the_leader_is_killed_and_counts_once(self):
+        file, before = self.folder / "rows.csv.gz", self.nodes.redoubt("verify")["transactions"]
+        lines = ["tx_id,timestamp,customer_id,terminal_id,amount"]
+        for row in range(ROWS):
+            time = f"2026-03-0{1 + row % 3}T{row * 4 // 3600:02}:{row * 4 % 3600 // 60:02}:{row * 4 % 60:02}Z"
+            lines.append(f"{row},{time},{random.randrange(900)},{random.randrange(1700)},{random.uniform(1, 120):.2f}")
+        file.write_bytes(gzip.compress("\n".join(lines).encode()))
+
+        with ThreadPoolExecutor() as threads:
+            options = ["--rate", 2_500, "--batch", 50, "--connections", 8]
+            replay = threads.submit(self.nodes.redoubt, "replay", file, *options)
+            eventually("a fifth of the rows", lambda: self.nodes.stored() > before + ROWS // 5)
+            leader = self.nodes.leader()
+            self.nodes.script("kill", leader)
+            survivor = leader % 3 + 1
+            self.assertLess(self.nodes.stored(survivor), before + ROWS, "the kill came after the replay")
+            eventually("half of the rows", lambda: self.nodes.stored(survivor) > before + ROWS // 2)
+            self.nodes.script("start", leader)
+        self.assertEqual((replay.result()["errors"], replay.result()["acknowledged"]), (0, ROWS))
+        self.check_stored(before + ROWS)
+        self.assertEqual(self.nodes.redoubt("replay", file, "--batch", 170)["errors"], 0)
+        self.check_stored(before + ROWS)
+
+    def test_the_leader_hands_over_and_loses_its_disk(self):
+        self.nodes.pay(100)
+        leader, before = self.nodes.leader(), self.nodes.redoubt("verify")["transactions"]
+        self.nodes.redoubt("cluster", "transfer")
+        self.assertNotEqual(self.nodes.leader(), leader)
+        self.nodes.script("replace", leader)
+        self.check_stored(before)
+
+    def test_a_fourth_node_comes_and_goes(self):
+        for script, count in (("add", 4), ("remove", 3)):
+            self.nodes.script(script, 4)
+            self.assertEqual(len(self.nodes.redoubt("verify")["nodes"]), count)
+
+    def test_the_last_payment_survives_a_crash_of_everything(self):
+        before = self.nodes.redoubt("verify")["transactions"]
+        [payment] = self.nodes.pay(1, node=2)
+        with ThreadPoolExecutor(6) as threads:
+            list(threads.map(self.nodes.script, ["kill", "kill-postgres"] * 3, sorted(NODES * 2)))
+        self.nodes.script("up", "--no-sample")
+        for node in NODES:
+            stored = self.nodes.ask("GET", f"/transactions/{payment}?consistency=linearizable", node=node)
+            self.assertEqual(stored["transaction_id"], payment)
+        self.check_stored(before + 1)
+
+    def test_twelve_analysts_at_three_nodes_take_each_alert_once(self):
+        self.nodes.redoubt("lists", "put", "watched_merchants", "--kind", "merchant", "kiosk")
+        alerts = self.nodes.pay(60, "kiosk")
+        waiting = self.nodes.ask("GET", "/alerts/counts", node=2)["open"]
+
+        def take(node):
+            taken = []
+            while (answer := self.nodes.request("POST", "/alerts/next", node=node))[0] == 200:
+                taken.append(json.loads(answer[1])["id"])
+            self.assertEqual(answer[0], 204)
+            return taken
+
+        with ThreadPoolExecutor(12) as threads:
+            taken = [alert for own in threads.map(take, NODES * 4) for alert in own]
+        self.assertEqual((len(taken), len(set(taken))), (waiting, waiting))
+        self.assertLessEqual(set(alerts), set(taken))

@@ -1,0 +1,284 @@
+"""Local clusters that a test makes with the scripts of operators, and payments for them."""
+
+from __future__ import annotations
+
+import atexit
+import hashlib
+import http.client
+import json
+import os
+import random
+import shlex
+import signal
+import ssl
+import subprocess
+import tempfile
+import threading
+import time
+import unittest
+from collections.abc import Callable, Iterator
+from contextlib import closing, contextmanager
+from functools import cache
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+from typing import Any
+
+from programs import PROGRAM, REPOSITORY, run, runs
+from waiting import eventually
+
+NODES = (1, 2, 3)
+# With the order in which a digest reads their rows.
+TABLES = {
+    "transactions": "id",
+    "idempotency_keys": "key",
+    "labels": "log_index, position",
+    "detection_changes": "log_index",
+    "stream_offsets": "topic, partition",
+    "dead_letters": "log_index, position",
+    "alerts": "log_index, position",
+    "alert_reviews": "log_index, position",
+    "audit_log": "log_index",
+}
+
+
+class Cluster:
+    def __init__(self, home: Path, ports: int, settings: dict[str, Any]) -> None:
+        self.home = home
+        self.keys = home / "keys"
+        self._offset = int(os.environ["REDOUBT_TEST_PORT_OFFSET"]) + 10 * ports
+        self.variables = {"REDOUBT_KAFKA_SESSION_TIMEOUT_MILLISECONDS": "6000"}
+        self.variables["REDOUBT_TEST_POSTGRES_TEMPLATE"] = os.environ.get("REDOUBT_TEST_POSTGRES_TEMPLATE", "")
+        home.mkdir()
+        if "REDOUBT_TEST_CHECKOUT" not in os.environ:
+            settings = {"learning": {"enabled": False}} | settings
+        lines = [f"{key}: {json.dumps(value)}" for key, value in settings.items()]
+        (home / "extra.yaml").write_text("".join(f"{line}\n" for line in lines))
+
+    @property
+    def name(self) -> str:
+        return (self.home / "cluster-id").read_text().strip()
+
+    @property
+    def environment(self) -> dict[str, str]:
+        found = {name: value for name, value in os.environ.items() if not name.startswith(("REDOUBT_", "AWS_"))}
+        if (self.home / "env").exists():
+            words = shlex.split((self.home / "env").read_text(), comments=True)
+            found |= dict(word.split("=", 1) for word in words if "=" in word)
+        own = {"REDOUBT_HOME": self.home, "REDOUBT_PORT_OFFSET": self._offset, "REDOUBT_BINARY": PROGRAM}
+        own["REDOUBT_POSTGRES_PROGRAMS"] = os.environ.get("REDOUBT_POSTGRES_PROGRAMS", "")
+        return found | {name: str(value) for name, value in own.items()} | self.variables
+
+    def run(self, *words: object, fails: bool = False) -> str:
+        return run(*words, fails=fails, environment=self.environment)
+
+    def shell(self, commands: str) -> str:
+        """Runs commands with the functions that the scripts in cluster/ share."""
+        scripts = "".join(f"source {REPOSITORY}/cluster/{name}.sh; " for name in ("lib", "keys", "nodes"))
+        return self.run("bash", "-euc", scripts + commands)
+
+    def script(self, name: str, *words: object, fails: bool = False) -> str:
+        return self.run(REPOSITORY / "cluster" / name, *words, fails=fails)
+
+    def redoubt(self, *words: object) -> Any:
+        return json.loads(self.run(PROGRAM, *words, "--json"))
+
+    def refusal(self, *words: object) -> str:
+        return self.run(PROGRAM, *words, fails=True)
+
+    def port(self, node: int) -> int:
+        return 8440 + int((self.home / "port-offset").read_text()) + node
+
+    def connect(self, node: int, authority: Path | None = None) -> http.client.HTTPSConnection:
+        trust = ssl.create_default_context(cafile=authority or self.keys / "ca.crt")
+        return http.client.HTTPSConnection("127.0.0.1", self.port(node), context=trust, timeout=60)
+
+    def token(self, subject: str, role: str, lifetime: str = "1h") -> str:
+        words = ["--subject", subject, "--role", role, "--lifetime", lifetime, "--key", self.keys / "token.secret"]
+        return self.run(PROGRAM, "token", "mint", *words).strip()
+
+    def request(
+        self, method: str, path: str, body: str | None = None, headers: dict[str, str] | None = None, node: int = 1
+    ) -> tuple[int, str]:
+        """The status and the body. The request is the operator's unless the headers have another token."""
+        token = (self.keys / "operator.token").read_text().strip()
+        with closing(self.connect(node)) as connection:
+            connection.request(method, path, body, {"Authorization": f"Bearer {token}"} | (headers or {}))
+            response = connection.getresponse()
+            return response.status, response.read().decode()
+
+    def ask(self, method: str, path: str, body: str | None = None, node: int = 1) -> Any:
+        kind = "application/x-ndjson" if path.endswith("/batch") else "application/json"
+        status, text = self.request(method, path, body, {"Content-Type": kind}, node)
+        if status >= 300:
+            raise OSError(f"{method} {path}: {status} {text}")
+        return text if path == "/metrics" else json.loads(text)
+
+    def metric(self, name: str, node: int = 1) -> float:
+        lines = self.ask("GET", "/metrics", node=node).splitlines()
+        return next(float(line.split()[1]) for line in lines if line.startswith(name + " "))
+
+    def pay(self, count: int, merchant: str | None = None, node: int = 1) -> list[str]:
+        usual = {"currency": "EUR", "location": "Berlin, DE", "merchant": merchant or f"shop {random.randrange(50)}"}
+        lines = (
+            json.dumps(usual | {"user_id": f"user-{random.randrange(20_000)}", "amount": random.randrange(1, 200)})
+            for _ in range(count)
+        )
+        answer = self.ask("POST", "/transactions/batch", "\n".join(lines), node)
+        return list(answer["transaction_ids"])
+
+    @contextmanager
+    def load(self) -> Iterator[dict[str, float]]:
+        """Some hundred payments a second, at any node that runs. Gives when each was acknowledged."""
+        acknowledged: dict[str, float] = {}
+        stop = threading.Event()
+
+        def post() -> None:
+            while not stop.wait(0.05):
+                try:
+                    acknowledged.update(dict.fromkeys(self.pay(20, node=random.choice(NODES)), time.time()))
+                except (OSError, http.client.HTTPException):
+                    continue
+
+        thread = threading.Thread(target=post)
+        thread.start()
+        try:
+            yield acknowledged
+        finally:
+            stop.set()
+            thread.join()
+
+    def pid(self, node: int) -> int:
+        return int((self.home / f"node-{node}/pid").read_text())
+
+    def log(self, node: int) -> str:
+        return (self.home / f"node-{node}/log").read_text()
+
+    def terminate(self) -> float:
+        """Sends SIGTERM to all nodes. Returns the seconds until the last has ended."""
+        began, pids = time.monotonic(), [self.pid(node) for node in NODES]
+        for pid in pids:
+            os.kill(pid, signal.SIGTERM)
+        eventually("the end of all nodes", lambda: not any(map(runs, pids)), 20)
+        return time.monotonic() - began
+
+    def kill_all(self) -> None:
+        pids = [int(file.read_text()) for file in self.home.glob("node-*/pid")]
+        for pid in filter(runs, pids):
+            os.kill(pid, signal.SIGKILL)
+        eventually("the end of all nodes", lambda: not any(map(runs, pids)))
+
+    def leader(self) -> int:
+        return int(eventually("a leader", lambda: self.ask("GET", "/cluster").get("leader")))
+
+    def wait_for(self, job: str, index: int = 1) -> None:
+        eventually(f"{job} at entry {index}", lambda: (self.redoubt("backup", "status")[job]["index"] or 0) >= index)
+
+    def digest(self) -> tuple[int, str]:
+        """A new entry, and the digest that all nodes have there."""
+        answer = self.redoubt("verify")
+        return answer["index"], answer["nodes"][0]["digest"]
+
+    def restored_digest(self, goal: object) -> str:
+        return str(self.redoubt("backup", "verify", "--level", "restore", "--to", goal)["digest"])
+
+    def query(self, sql: str, node: int = 1) -> bytes:
+        database = self.environment["REDOUBT_DATABASES"].split()[node - 1]
+        return subprocess.run(["psql", database, "-XAtqc", sql], capture_output=True, check=True).stdout
+
+    def stored(self, node: int = 1) -> int:
+        return int(self.query("SELECT count(*) FROM transactions", node))
+
+    def check_equal(self) -> None:
+        """Fails if the nodes that run differ. Without a majority there is nothing to compare."""
+        files = {int(file.parent.name[5:]): file for file in self.home.glob("node-*/pid")}
+        urls = [f"--url=https://127.0.0.1:{self.port(node)}" for node in files if runs(self.pid(node))]
+        if 2 * len(urls) <= len(files) or len(urls) < 2:
+            return
+        # The exit code is also 1 for faults of the audit log, which a test may have planted.
+        command = [PROGRAM, "verify", "--json", *urls]
+        done = subprocess.run(command, env=self.environment, capture_output=True, text=True, check=False)
+        result = json.loads(done.stdout or "null")
+        if not result or not result["equal"] or not all(node.get("digest") for node in result["nodes"]):
+            raise AssertionError(f"the nodes differ, or one has no digest: {done.stdout}{done.stderr}")
+
+    def digest_of_tables(self, index: int) -> str:
+        """As it was at an earlier entry, without the product's help. For clusters that have only added rows."""
+        digest = hashlib.sha256()
+        for table, order in TABLES.items():
+            condition = "true" if table == "idempotency_keys" else f"log_index <= {index}"
+            rows = f"SELECT * FROM {table} WHERE {condition} ORDER BY {order}"
+            digest.update(self.query(f"COPY ({rows}) TO STDOUT (FORMAT binary)"))
+        return digest.hexdigest()
+
+
+def new_folder() -> tempfile.TemporaryDirectory[str]:
+    folder = tempfile.TemporaryDirectory(prefix="redoubt-test.")
+    # PostgreSQL's own user has to pass through.
+    Path(folder.name).chmod(0o711)
+    return folder
+
+
+@cache
+def shared_cluster(*options: str) -> Cluster:
+    """One running cluster for all tests of this process that can live with each other's payments."""
+    folder = new_folder()
+    atexit.register(folder.cleanup)
+    cluster = Cluster(Path(folder.name, "shared"), 2, {})
+    atexit.register(cluster.script, "down", "--wipe")
+    cluster.script("up", "--no-sample", *options)
+    return cluster
+
+
+class ClusterTest(unittest.TestCase):
+    """Whatever a test does, the nodes of its clusters must be equal at its end."""
+
+    def setUp(self) -> None:
+        self.folder = Path(self.enterContext(new_folder()))
+        self.target = self.folder / "backups"
+        self._clusters: list[Cluster] = []
+
+    def tearDown(self) -> None:
+        for cluster in self._clusters:
+            cluster.check_equal()
+
+    def cluster(self, **settings: Any) -> Cluster:
+        """Not started yet. It can run beside the one before."""
+        number = len(self._clusters) + 1
+        cluster = Cluster(self.folder / f"cluster-{number}", number % 2, settings)
+        self._clusters.append(cluster)
+        self.addCleanup(cluster.script, "down", "--wipe")
+        return cluster
+
+    def start(self, *options: str, target: object = None, **settings: Any) -> Cluster:
+        """Returns when the cluster has made its first backup and has proved it, both by itself."""
+        cluster = self.cluster(**settings)
+        cluster.script("up", "--no-sample", "--backup", target or self.target, *options)
+        cluster.wait_for("test")
+        return cluster
+
+    def receive(self, cluster: Cluster, take: Callable[[Any], object]) -> None:
+        """Gives the cluster a webhook, whose alerts go to `take`."""
+
+        class Receiver(BaseHTTPRequestHandler):
+            def do_POST(self) -> None:
+                take(json.loads(self.rfile.read(int(self.headers["Content-Length"]))))
+                self.send_response_only(204)
+                self.end_headers()
+
+        server = self.enterContext(ThreadingHTTPServer(("127.0.0.1", 0), Receiver))
+        threading.Thread(target=server.serve_forever).start()
+        self.addCleanup(server.shutdown)
+        webhook = {"url": f"http://127.0.0.1:{server.server_port}/", "secret": "s" * 32}
+        cluster.ask("PUT", "/webhooks/desk", json.dumps(webhook))
+
+
+class SharedClusterTest(ClusterTest):
+    # For cluster/up. All tests of an area have the same.
+    OPTIONS: tuple[str, ...] = ()
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.nodes = shared_cluster(*self.OPTIONS)
+        self._clusters.append(self.nodes)
+        if not all(runs(self.nodes.pid(node)) for node in NODES):
+            self.nodes.script("up", "--no-sample")

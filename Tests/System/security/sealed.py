@@ -1,0 +1,66 @@
+"""Reads what a cluster stores as somebody would who has its disks and every key, without the product's help."""
+
+import hashlib
+import hmac
+import re
+import subprocess
+from collections.abc import Iterator
+from functools import cache
+
+from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
+
+from clusters import Cluster
+from programs import PROGRAM
+
+
+def keys_of(cluster: Cluster) -> list[bytes]:
+    return [bytes.fromhex(digits) for digits in re.findall("[0-9a-f]{64}", (cluster.keys / "sealing.key").read_text())]
+
+
+@cache
+def _session_key(key: bytes, session: bytes) -> bytes:
+    return hmac.digest(hmac.digest(session, key, "sha256"), b"redoubt body v1\x01", "sha256")
+
+
+def _opened(content: bytes, key: bytes) -> Iterator[bytes]:
+    """The first bytes of each record with this key. GCM is a stream cipher, so neither length nor tag is needed."""
+    header = b"\x01" + hashlib.sha256(b"redoubt key id" + key).digest()[:4]
+    for match in re.finditer(re.escape(header), content):
+        record = content[match.end() : match.end() + 324]
+        counter = bytes(4) + record[16:24] + (2).to_bytes(4)
+        yield Cipher(algorithms.AES(_session_key(key, record[:16])), modes.CTR(counter)).decryptor().update(record[24:])
+
+
+def _stored(cluster: Cluster) -> Iterator[tuple[str, bytes]]:
+    for file in [*cluster.home.glob("node-*/data/**/*"), *cluster.home.glob("node-*/log")]:
+        try:
+            yield re.sub(r"/\d.*|/ledger-.*", "", "/".join(file.relative_to(cluster.home).parts[1:])), file.read_bytes()
+        except (IsADirectoryError, FileNotFoundError):
+            continue
+    whole = "relkind IN ('r', 'p') AND NOT relispartition AND relnamespace = current_schema()::regnamespace"
+    tables = cluster.query(f"SELECT relname FROM pg_class WHERE {whole}").decode().split()
+    for database in cluster.environment["REDOUBT_DATABASES"].split():
+        for table in tables:
+            yield (
+                table,
+                subprocess.check_output(["psql", database, "-Xqc", f"COPY (TABLE {table}) TO STDOUT (FORMAT binary)"]),
+            )
+
+
+def places_with(text: str, cluster: Cluster, keys: list[bytes]) -> set[str]:
+    """The tables and the kinds of files, on any node, that have the text in the clear or under one of the keys."""
+    wanted = text.encode()
+    return {
+        place
+        for place, content in _stored(cluster)
+        if wanted in content or any(wanted in plain for key in keys for plain in _opened(content, key))
+    }
+
+
+def rotate_sealing_key(cluster: Cluster) -> None:
+    """The procedure of docs/security.md."""
+    file = cluster.keys / "sealing.key"
+    old = cluster.redoubt("keys", "status")["active_key"]
+    cluster.redoubt("keys", "activate", cluster.run(PROGRAM, "keys", "add", file).strip())
+    cluster.redoubt("keys", "check", old, "--wait", 300)
+    cluster.redoubt("keys", "remove", old, file)
