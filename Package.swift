@@ -186,8 +186,8 @@ let package = Package(
             [
                 "ClientCommands", "API", "HTTPSClient", "Coordinator", "Ledger", "Training", "Generator", "Detection",
                 "Tables", "Postgres", "Security", "Basics", arguments, signals,
-                .product(name: "NIOHTTP1", package: "swift-nio"),
                 .product(name: "NIOCore", package: "swift-nio"),
+                .product(name: "NIOHTTP1", package: "swift-nio"),
             ]),
         .module(
             "KafkaCommands",
@@ -330,8 +330,7 @@ let package = Package(
             "LedgerStore",
             [
                 "API", "Ledger", "Detection", "Postgres", "PostgresFixture", "ModelFixture", "Raft", "Backup",
-                "RaftLog",
-                "Security", "Basics", logging,
+                "RaftLog", "Security", "Basics", logging,
             ]),
         // Waiting for conditions, and seeds.
         .target(name: "TestSupport", path: "Tests/TestSupport", swiftSettings: strict),

@@ -85,7 +85,8 @@ BUILT=$REPOSITORY/.build/redoubt.built
 
 hash_sources() { (cd "$REPOSITORY" && find Sources Package.* VERSION -type f -print0 | sort -z | xargs -0 sha256sum | sha256sum); }
 
-# build_program [OPTION...]: builds redoubt, or what the options say, and notes what it was built from. An edit during the build counts as a change.
+# build_program [OPTION...]: builds redoubt, or what the options say, and notes what it was built from. An edit during
+# the build counts as a change.
 build_program() {
     local sources
     sources=$(hash_sources)
@@ -104,7 +105,7 @@ prepare_program() {
     install_packages
     if [[ -z ${REDOUBT_BINARY:-} ]] && ! is_built; then
         find_swift
-        say "Building redoubt (release); the first time takes about eight minutes on two cores"
+        say "Building redoubt (release); the first time takes about ten minutes on two cores"
         build_program
     fi
     [[ -x $BINARY ]] || fail "there is no $BINARY"
@@ -121,7 +122,8 @@ is_built() {
     fi
 }
 
-# build OPTION...: swift build, in release mode unless an option says otherwise, with its progress in one line. All that it prints goes to a log.
+# build OPTION...: swift build, in release mode unless an option says otherwise, with its progress in one line. All that it
+# prints goes to a log.
 build() {
     local log=$REPOSITORY/.build/build.log
     mkdir -p "${log%/*}"

@@ -111,7 +111,7 @@ class Plan:
         return Step(name, command, limit_minutes=60)
 
     def _lint(self, name: str) -> Step:
-        return Step(f"lint {name}", [".ci/lint", name], self._environment(), is_background=True)
+        return Step(f"lint {name}", [".ci/lint", name], self._environment())
 
     def _environment(self) -> dict[str, str]:
         found = {"REDOUBT_BINARY": str(self.scratch / "redoubt"), "REDOUBT_TEST_SEED": str(self.seed)}
@@ -161,12 +161,12 @@ class Plan:
             def read(_: Path, events: Path = events) -> Findings:
                 return read_events(events)
 
-            yield Step(name, command, environment, read, "--filter", is_background=name == "unit calculating")
+            yield Step(name, command, environment, read, "--filter")
 
     def _simulator(self) -> Step:
         count = 10_000 if self.speed == "full" else 1_000
         seeds = f"{self.seed}..{self.seed + count - 1}"
-        return Step("simulator", [self._built / "redoubt-sim", "--seeds", seeds], is_background=True)
+        return Step("simulator", [self._built / "redoubt-sim", "--seeds", seeds])
 
     def _chaos(self, name: str, number: int, words: list[object], lack: str | None = None) -> Step:
         """Runs with different numbers have different networks and ports."""

@@ -61,8 +61,6 @@ class Step:
     is_late: Callable[[int, Path], bool] = lambda _, __: False
     # Removes what it leaves when it is stopped.
     clean_up: Sequence[object] = ()
-    # It only calculates, and takes the processor time that the others leave.
-    is_background: bool = False
     # Why this machine can't run it.
     lack: str | None = None
     limit_minutes: int = 30
@@ -82,10 +80,9 @@ def execute(step: Step, log: Path, is_interrupted: Callable[[], bool]) -> Outcom
     if step.lack:
         return Outcome(step, "passed", 0, Findings(skipped=[(step.name, step.lack)]), log)
     began = time.monotonic()
-    command = ["nice", "-n", "19" if step.is_background else "0", *map(str, step.command)]
     with log.open("w") as output:
         process = subprocess.Popen(
-            command,
+            list(map(str, step.command)),
             cwd=REPOSITORY,
             env=os.environ | step.environment,
             stdin=subprocess.DEVNULL,
