@@ -8,10 +8,11 @@ extension SimulatedCluster {
 
     /// Every set of voters that is in force or may still be, according to the logs of intact nodes.
     func ruling() -> Set<[NodeID]> {
-        let memberships = oracle.records.flatMap(\.memberships)
+        // A snapshot repeats a membership at a later index. On a lost disk, it must not hide the other copies.
+        let memberships = nodes.filter(\.isIntact).flatMap(\.record.memberships)
         let committed = memberships.map(\.index).filter { $0 <= oracle.committedIndex }.max() ?? .zero
-        let intact = nodes.filter(\.isIntact).flatMap(\.record.memberships).filter { $0.index >= committed }
-        return Set(intact.flatMap { [$0.membership.voters, $0.membership.outgoing] }).filter { !$0.isEmpty }
+        let current = memberships.filter { $0.index >= committed }
+        return Set(current.flatMap { [$0.membership.voters, $0.membership.outgoing] }).filter { !$0.isEmpty }
     }
 
     /// Whether the present lives of a majority are as `condition` says.

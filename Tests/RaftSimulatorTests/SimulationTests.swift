@@ -14,6 +14,11 @@ struct SimulationTests {
         #expect(summary.undecided == 0)
     }
 
+    @Test("keep a majority of disks after the loss of the only one with the latest snapshot")
+    func loseLatestSnapshot() {
+        #expect(Batch(seeds: 763_020_489...763_020_489, jobs: 1).run().failures.map(\.what) == [])
+    }
+
     @Test("are the same to the byte for the same seed", arguments: [UInt64(3), 66, 70, 98, 143])
     func replay(seed: UInt64) throws {
         let plan = PlanGenerator.plan(seed: seed)
