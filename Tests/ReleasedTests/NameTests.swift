@@ -10,9 +10,10 @@ import Yams
     }
 
     private static func words(in place: String) -> Set<String> {
-        Set(
-            Repository.files(in: place).compactMap { try? Repository.text($0) }
-                .flatMap { $0.matches(of: /[\w.-]*\w/).map { String($0.output) } })
+        // The regular expression is slow, so it sees each distinct piece of text only once.
+        let texts = Repository.files(in: place).compactMap { try? Repository.text($0) }
+        let pieces = Set(texts.flatMap { $0.utf8.split { $0 <= 0x20 }.map { String(decoding: $0, as: UTF8.self) } })
+        return Set(pieces.flatMap { $0.matches(of: /[\w.-]*\w/).map { String($0.output) } })
     }
 
     @Test(arguments: Release.all) func `occur where they did`(release: Release) throws {

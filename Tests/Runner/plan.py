@@ -31,7 +31,9 @@ PORTS_OF_AN_AREA = 30
 
 # The test targets that mostly calculate, those that keep a database busy, and those that wait for brokers. Each
 # group has a process, and so do the others.
-CALCULATING = "Raft|RaftSimulator|RaftLog|Identity|Ledger|Detection|Training|Generator|Security|Basics|Backup|Tables"
+CALCULATING = (
+    "Raft|RaftSimulator|RaftLog|Identity|Ledger|Detection|Training|Generator|Security|Basics|Backup|Tables|Released"
+)
 STORING = "LedgerStore|Postgres"
 STREAMING = "Kafka|KafkaIngest|Deliveries"
 # Those that take minutes without optimisation, or wait for brokers.
