@@ -66,6 +66,9 @@ final class Connections: Sendable {
 
     var count: Int { open.withLock { $0.count } }
 
+    /// More than the limit, for those that still close to make room. While so many are open, new ones wait in the kernel.
+    var maxSockets: Int { limit + 256 }
+
     func add(_ channel: any Channel) -> Connection {
         let (connection, idle) = open.withLock { open in
             let idle = open.count < limit ? [] : Self.longestIdle(of: open.values, max(1, limit / 128))

@@ -6,9 +6,6 @@ public import ServiceLifecycle
 
 /// Serves the API to clients: HTTP/1.1 over TLS 1.2 or 1.3.
 public final class Gateway: Service {
-    /// How many more connections than the limit there are at most, while idle ones make room.
-    private static let connectionsAboveLimit = 256
-
     private let configuration: GatewayConfiguration
     private let responder: Responder
     private let certificate: GatewayCertificate
@@ -36,22 +33,19 @@ public final class Gateway: Service {
     public func run() async throws {
         try await withThrowingTaskGroup(of: Void.self) { ports in
             ports.addTask { [self] in
-                // New connections wait only while those that make room for them close.
                 let listener = Listener(
                     responder: responder, connections: responder.connections, certificate: certificate,
-                    maxSockets: configuration.maxConnections + Self.connectionsAboveLimit,
                     eventLoops: configuration.eventLoops, logger: logger)
                 try await listener.run(host: configuration.host, port: configuration.port, onListening: onListening)
             }
             if let health = configuration.healthAddress {
                 ports.addTask { [self] in
                     // Probes and scrapes are few. They have a thread of their own, so that they never wait for clients.
-                    let limit = 256
                     let refusal = Problem(
                         .notFound, "this port has only health, metrics and the description of the API")
                     let listener = Listener(
-                        responder: responder, connections: Connections(limit: limit, refusal: refusal),
-                        certificate: nil, maxSockets: limit + Self.connectionsAboveLimit, eventLoops: 1, logger: logger)
+                        responder: responder, connections: Connections(limit: 256, refusal: refusal),
+                        certificate: nil, eventLoops: 1, logger: logger)
                     try await listener.run(host: health.host, port: health.port)
                 }
             }

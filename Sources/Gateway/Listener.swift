@@ -11,8 +11,6 @@ struct Listener {
     let connections: Connections
     /// Nil for plain HTTP.
     let certificate: GatewayCertificate?
-    /// While so many connections are open, new ones wait in the kernel.
-    let maxSockets: Int
     let eventLoops: Int
     let logger: Logger
 
@@ -39,7 +37,7 @@ struct Listener {
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
             .serverChannelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
-                    try channel.pipeline.syncOperations.addHandler(SocketLimit(maxSockets))
+                    try channel.pipeline.syncOperations.addHandler(SocketLimit(connections.maxSockets))
                 }
             }
             .childChannelOption(.allowRemoteHalfClosure, value: true)
