@@ -9,6 +9,9 @@ import Yams
             .map { $0.split(separator: " ").map(String.init) }
     }
 
+    /// The largest place, which every release asks about twice.
+    private static let sources = words(in: "Sources")
+
     private static func words(in place: String) -> Set<String> {
         // The regular expression is slow, so it sees each distinct piece of text only once.
         let texts = Repository.files(in: place).compactMap { try? Repository.text($0) }
@@ -23,14 +26,14 @@ import Yams
         for (place, names) in places {
             // A single file is a script that people run.
             #expect(Repository.isExecutable(place), "\(place) is gone")
-            let missing = Set(names).subtracting(Self.words(in: place))
+            let missing = Set(names).subtracting(place == "Sources" ? Self.sources : Self.words(in: place))
             #expect(missing.isEmpty, "\(place)")
         }
     }
 
     @Test(arguments: Release.all) func `include metrics`(release: Release) throws {
         let names = try Self.lines("metrics.txt", of: release).map { $0[1] }
-        let missing = Set(names).subtracting(Self.words(in: "Sources"))
+        let missing = Set(names).subtracting(Self.sources)
         #expect(missing.isEmpty)
     }
 
