@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Literal
 
-from skips import NEEDS_ROOT, has_namespaces
+from skips import NEEDS_MICROMAMBA, NEEDS_ROOT, UNSHARE, has_namespaces
 from steps import REPOSITORY, Findings, Step, ends_as_late
 from swift_events import read_events
 
@@ -132,10 +132,9 @@ class Plan:
         }
         lack = None
         if name == "kubernetes":
-            # Its network, mounts and processes end with it.
-            command[:0] = ["unshare", "--net", "--mount", "--pid", "--mount-proc", "--kill-child"]
+            command[:0] = UNSHARE
             if not shutil.which("kustomize") and not shutil.which("micromamba"):
-                lack = "needs micromamba, which installs from conda-forge"
+                lack = NEEDS_MICROMAMBA
             lack = lack if has_namespaces() else NEEDS_ROOT
         limit = 120 if self.speed == "full" else 30
         return Step(name, command, environment, selector="--test", is_late=ends_as_late, lack=lack, limit_minutes=limit)
@@ -170,13 +169,13 @@ class Plan:
         seeds = f"{self.seed}..{self.seed + count - 1}"
         return Step("simulator", [self._built / "redoubt-sim", "--seeds", seeds])
 
-    def _chaos(self, name: str, number: int, words: list[object], lack: str | None = None) -> Step:
+    def _chaos(self, name: str, number: int, words: list[object], is_loopback: bool) -> Step:
         """Runs with different numbers have different networks and ports."""
         program = self._built / "redoubt-chaos"
         place = ["--world", (self.port_offset // 10 + number) % 100, "--home", self.scratch / f"faults-{number}"]
-        place += ["--loopback"] * ("--loopback" in words)
-        command = [program, *(word for word in words if word != "--loopback"), *place]
-        clean_up = [program, "clean", *place]
+        place += ["--loopback"] * is_loopback
+        command, clean_up = [program, *words, *place], [program, "clean", *place]
+        lack = None if is_loopback or has_namespaces() else NEEDS_ROOT
         return Step(name, command, self._environment(), is_late=chaos_is_late, clean_up=clean_up, lack=lack)
 
     def _faults(self) -> Iterator[Step]:
@@ -186,20 +185,18 @@ class Plan:
             is_volume = name == "kafka-volume"
             if self.word in name and (mark == "quick" or is_volume or self.speed == "full"):
                 words = ["run", name, "--seed", self.seed, "--output", REPOSITORY / ".build/test-logs/faults"]
-                words += ["--loopback"] * is_volume + ["--minutes", 0.5] * (is_volume and self.speed != "full")
-                yield self._chaos(
-                    f"faults {name}", number, words, None if is_volume or has_namespaces() else NEEDS_ROOT
-                )
+                words += ["--minutes", 0.5] * (is_volume and self.speed != "full")
+                yield self._chaos(f"faults {name}", number, words, is_loopback=is_volume)
 
     def _upgrades(self) -> Iterator[Chain]:
         for store in sorted(REPOSITORY.glob(f"Tests/ReleasedTests/*{self.word}*/store.tar.xz")):
             version = store.parent.name
             released = self.scratch / f"redoubt-{version}"
             build = ["bash", "-ec", 'program=$(chaos/released "$1"); cp "$program" "$2"', "bash", version, released]
-            words = ["upgrade", "--from", released, "--loopback", "--rounds" if self.speed == "full" else "--short"]
+            length: list[object] = ["--rounds", 2] if self.speed == "full" else ["--short"]
             yield [
                 Step(f"upgrades {version} build", build, limit_minutes=60),
-                self._chaos(f"upgrades {version}", 0, words + [2] * (self.speed == "full")),
+                self._chaos(f"upgrades {version}", 0, ["upgrade", "--from", released, *length], is_loopback=True),
             ]
 
 

@@ -9,13 +9,15 @@ from functools import cache
 from pathlib import Path
 
 NEEDS_ROOT = "needs root and namespaces"
+NEEDS_MICROMAMBA = "needs micromamba, which installs from conda-forge"
+# Before a command, whose network, mounts and processes then end with it.
+UNSHARE = ("unshare", "--net", "--mount", "--pid", "--mount-proc", "--kill-child")
 
 
 @cache
 def has_namespaces() -> bool:
     """Containers often give root none."""
-    command = ["unshare", "--net", "--mount", "--pid", "--mount-proc", "--kill-child", "true"]
-    return os.geteuid() == 0 and subprocess.call(command, stderr=subprocess.DEVNULL) == 0
+    return os.geteuid() == 0 and subprocess.call([*UNSHARE, "true"], stderr=subprocess.DEVNULL) == 0
 
 
 def declared(is_full: bool) -> set[str]:
@@ -26,7 +28,7 @@ def declared(is_full: bool) -> set[str]:
         NEEDS_ROOT: not has_namespaces(),
         "needs Debian": not release.exists() or "ID=debian" not in release.read_text().splitlines(),
         "needs PgBouncer, which root installs": os.geteuid() != 0,
-        "needs micromamba, which installs from conda-forge": not shutil.which("micromamba"),
+        NEEDS_MICROMAMBA: not shutil.which("micromamba"),
         # Neither Debian nor conda-forge has these three.
         "needs Apache Kafka in KAFKA_HOME": "KAFKA_HOME" not in os.environ,
         "needs the handbook's data in REDOUBT_HANDBOOK_DATA": "REDOUBT_HANDBOOK_DATA" not in os.environ,
