@@ -39,8 +39,12 @@ struct KafkaMockCommand: AsyncParsableCommand {
     @Option(name: .long, help: ArgumentHelp("Where to write the addresses too.", valueName: "file"))
     var addressFile: String?
 
+    @Option(name: .long, help: ArgumentHelp("Delays each answer, by 0 to 1000.", valueName: "milliseconds"))
+    var roundTrip = 0
+
     func validate() throws {
         try check("--brokers", brokers, in: 1...9)
+        try check("--round-trip", roundTrip, in: 0...1_000)
         for topic in topic { _ = try Self.parse(topic) }
     }
 
@@ -48,6 +52,7 @@ struct KafkaMockCommand: AsyncParsableCommand {
         // First, so that no early signal is lost.
         let signals = await UnixSignalsSequence(trapping: .sigterm, .sigint)
         let cluster = try MockBrokers(brokers)
+        try cluster.setRoundTrip(milliseconds: roundTrip)
         for topic in topic {
             let (name, partitions) = try Self.parse(topic)
             try cluster.createTopic(name, partitions: partitions)

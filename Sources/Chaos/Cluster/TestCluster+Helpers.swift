@@ -75,8 +75,10 @@ extension TestCluster {
             environment["LD_PRELOAD"] = layout.library(.address)
             environment["REDOUBT_SHIM_ADDRESS"] = network.address(.client)
         }
+        // Mock brokers refuse a member that asks for its partitions after the group's leader has, and the rebalance
+        // begins again. The leader needs one more round trip than the others, so a delay lets them come first.
         try await startBesideClients(
-            [settings.binary, "kafka", "mock", "--address-file", layout.mockBrokers]
+            [settings.binary, "kafka", "mock", "--round-trip", "20", "--address-file", layout.mockBrokers]
                 + topics.all.flatMap { ["--topic", "\($0.name):\($0.partitions)"] },
             environment: environment, until: layout.mockBrokers)
     }
