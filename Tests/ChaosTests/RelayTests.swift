@@ -21,7 +21,11 @@ struct RelayTests {
 
     private static func content(_ count: Int, seed: UInt64) -> [UInt8] {
         var random = SeededRandom(seed: seed)
-        return (0..<count).map { _ in UInt8(truncatingIfNeeded: random.next()) }
+        // Its length is prime, so no lost or repeated buffer leaves the content as it was.
+        let block = (0..<min(count, 1_000_003)).map { _ in UInt8(truncatingIfNeeded: random.next()) }
+        var content = block
+        while content.count < count { content += block.prefix(count - content.count) }
+        return content
     }
 
     @Test(

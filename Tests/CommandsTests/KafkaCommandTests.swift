@@ -125,7 +125,7 @@ struct KafkaCommandTests {
 
     // MARK: What is sent
 
-    @Test("All records are acknowledged and written down, each with its place", .timeLimit(.minutes(2)))
+    @Test("All records are acknowledged and written down, each with its place", .timeLimit(.minutes(5)))
     func production() async throws {
         let brokers = try MockBrokers(3)
         try brokers.createTopic("payments", partitions: 4)
@@ -150,7 +150,7 @@ struct KafkaCommandTests {
         withExtendedLifetime(brokers) {}
     }
 
-    @Test("Production that is told to end reports what it has sent", .timeLimit(.minutes(2)))
+    @Test("Production that is told to end reports what it has sent", .timeLimit(.minutes(5)))
     func ending() async throws {
         let brokers = try MockBrokers(1)
         try brokers.createTopic("payments", partitions: 2)

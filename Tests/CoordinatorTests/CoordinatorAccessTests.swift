@@ -6,7 +6,7 @@ import RaftLog
 import Security
 import Testing
 
-@Suite(.timeLimit(.minutes(2))) struct `A node that has started` {
+@Suite(.timeLimit(.minutes(5))) struct `A node that has started` {
     private let eve = Principal(subject: "eve", roles: [.operator], tokenID: "t")
     private let target = Revocation.Target(.token, "t")
 

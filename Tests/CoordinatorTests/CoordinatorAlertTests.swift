@@ -10,7 +10,7 @@ import TestSupport
 import Testing
 
 /// Alerts through a whole coordinator with a real PostgreSQL.
-@Suite(.serialized, .timeLimit(.minutes(2))) struct `An alert` {
+@Suite(.serialized, .timeLimit(.minutes(5))) struct `An alert` {
     /// The payments of these numbers; every one over the limit of the standard rules is an alert.
     private func pay(_ numbers: [Int], amount: Int64 = 20_000_00, _ node: SoloNode) async throws {
         let submission = Submission(

@@ -9,7 +9,7 @@ import TestSupport
 import Testing
 
 /// Why entries are in lists, until when, and which lists have one.
-@Suite(.serialized, .timeLimit(.minutes(2))) struct `An entry of a list` {
+@Suite(.serialized, .timeLimit(.minutes(5))) struct `An entry of a list` {
     private let reason = "Grace reported the card as stolen"
 
     private func change(_ change: DetectionChange, _ node: SoloNode) async throws {

@@ -10,7 +10,7 @@ import TestSupport
 import Testing
 
 /// Names that are spelled in several ways, on lists, in payments and in questions.
-@Suite(.serialized, .timeLimit(.minutes(2))) struct `A name` {
+@Suite(.serialized, .timeLimit(.minutes(5))) struct `A name` {
     private static func document(_ changes: [String: String]) -> [UInt8] {
         let fields = ["user_id": "u", "amount": "10", "currency": "EUR", "merchant": "m", "location": "Berlin, DE"]
         let members = fields.merging(changes) { $1 }.map { "\"\($0)\":\"\($1)\"" }

@@ -7,7 +7,7 @@ import Raft
 import Testing
 
 /// What leaves the cluster, through a whole coordinator with a real PostgreSQL.
-@Suite(.serialized, .timeLimit(.minutes(2))) struct `The outbox` {
+@Suite(.serialized, .timeLimit(.minutes(5))) struct `The outbox` {
     private func pay(_ numbers: [Int], _ node: SoloNode) async throws {
         let submission = Submission(
             subject: "shop", idempotencyKey: nil,

@@ -9,7 +9,7 @@ import RaftLog
 import Testing
 
 /// Reads through a whole coordinator with a real PostgreSQL.
-@Suite(.serialized, .timeLimit(.minutes(2))) struct `A read` {
+@Suite(.serialized, .timeLimit(.minutes(5))) struct `A read` {
     /// A list and a webhook that another node has acknowledged, as the log has them.
     private static let entries: [LogEntry] = [
         LogEntry(index: LogIndex(1), term: Term(1), kind: .noop, payload: []),

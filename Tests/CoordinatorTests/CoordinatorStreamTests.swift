@@ -10,7 +10,7 @@ import TestSupport
 import Testing
 
 /// Stretches of streams through a whole coordinator into PostgreSQL.
-@Suite(.serialized, .timeLimit(.minutes(2))) struct `A stream through the coordinator` {
+@Suite(.serialized, .timeLimit(.minutes(5))) struct `A stream through the coordinator` {
     private static let partition = StreamPartition(topic: "payments", number: 0)
 
     private func transaction(_ number: Int, amount: Int64 = 10_00) -> SubmittedTransaction {

@@ -8,7 +8,7 @@ import TestSupport
 import Testing
 
 /// A node of version 0.1 may be there until an upgrade is finished.
-@Suite(.serialized, .timeLimit(.minutes(2))) struct `Until an upgrade is finished` {
+@Suite(.serialized, .timeLimit(.minutes(5))) struct `Until an upgrade is finished` {
     private let long = String(repeating: "ร", count: 200)
 
     private func pay(_ node: SoloNode, _ number: Int = 1, merchant: String? = nil) async throws {

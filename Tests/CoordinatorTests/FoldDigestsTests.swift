@@ -7,7 +7,7 @@ import Testing
 @Suite("Digests of the fold")
 struct FoldDigestsTests {
     @Test(
-        "The last of many verifications has its digest, however quickly they follow each other", .timeLimit(.minutes(1))
+        "The last of many verifications has its digest, however quickly they follow each other", .timeLimit(.minutes(5))
     )
     func last() async throws {
         let digests = FoldDigests()

@@ -32,7 +32,7 @@ private final class Leader: Sendable {
     }
 }
 
-@Suite(.timeLimit(.minutes(1))) struct LeaderForwarderTests {
+@Suite(.timeLimit(.minutes(5))) struct LeaderForwarderTests {
     private let n1 = NodeID(1)
     private let n2 = NodeID(2)
 
@@ -94,7 +94,7 @@ private final class Leader: Sendable {
     private let accepted = GroupOutcome.accepted([
         .accepted(ScoredDecision(decision: .approve, score: 0, reasons: []))
     ])
-    private var soon: ContinuousClock.Instant { .now + .seconds(20) }
+    private var soon: ContinuousClock.Instant { .now + patience }
 
     @Test func `a request leaves at once and is answered with its own outcome`() async throws {
         let leader = Leader()

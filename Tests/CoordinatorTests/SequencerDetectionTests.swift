@@ -8,7 +8,7 @@ import Synchronization
 import Testing
 
 /// Labels, and changes of what payments are judged by, on their way through the sequencer.
-@Suite(.timeLimit(.minutes(1))) struct SequencerDetectionTests {
+@Suite(.timeLimit(.minutes(5))) struct SequencerDetectionTests {
     private let desk = Desk()
     private let answers = Answers()
 

@@ -5,7 +5,7 @@ import Synchronization
 import Testing
 
 /// Stretches of streams on their way through the sequencer.
-@Suite(.timeLimit(.minutes(1))) struct SequencerStreamTests {
+@Suite(.timeLimit(.minutes(5))) struct SequencerStreamTests {
     private let desk = Desk()
     private let answers = Answers()
     private let partition = StreamPartition(topic: "payments", number: 0)

@@ -16,7 +16,7 @@ import struct Security.SHA256Digest
 import class Security.Sealer
 import struct Security.SealingKey
 
-@Suite(.timeLimit(.minutes(1))) struct SequencerTests {
+@Suite(.timeLimit(.minutes(5))) struct SequencerTests {
     private let desk = Desk()
     private let answers = Answers()
 

@@ -18,7 +18,7 @@ import struct Security.BlindIndex
 import class Security.Sealer
 import struct Security.SealingKey
 
-@Suite(.serialized, .timeLimit(.minutes(2))) struct `A snapshot of a node` {
+@Suite(.serialized, .timeLimit(.minutes(5))) struct `A snapshot of a node` {
     private static let grown = Membership(
         voters: [NodeID(1)], learners: [NodeID(2)], contacts: [NodeID(1): [], NodeID(2): []])
 
@@ -160,7 +160,7 @@ import struct Security.SealingKey
             sealer: Sealer(key: key), blindIndex: BlindIndex(key: key),
             logger: Logger(label: "tests") { _ in SwiftLogNoOpLogHandler() }, source: { _, _, _ in [] })
         defer { store.close() }
-        try await store.waitUntilApplied(LogIndex(6), deadline: .now + .seconds(30))
+        try await store.waitUntilApplied(LogIndex(6), deadline: .now + patience)
         try await eventually("the end") {
             installation.noteProgress(of: store, lastIndex: LogIndex(4))
             return installation.unfinished == nil

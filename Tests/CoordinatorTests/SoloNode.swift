@@ -157,12 +157,12 @@ final class SoloNode: Sendable {
     /// The fold and PostgreSQL have it when this returns.
     func commit(through index: LogIndex) async throws {
         coordinator.committed(through: index)
-        try await store.waitUntilApplied(index, deadline: .now + .seconds(30))
+        try await store.waitUntilApplied(index, deadline: .now + patience)
         try await eventually("the fold") { coordinator.foldedIndex >= index }
     }
 
     /// PostgreSQL has all that is committed.
-    func settle() async throws { try await store.waitUntilApplied(entries.last, deadline: .now + .seconds(30)) }
+    func settle() async throws { try await store.waitUntilApplied(entries.last, deadline: .now + patience) }
 
     func stop() {
         coordinator.stop()

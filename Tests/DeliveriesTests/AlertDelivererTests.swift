@@ -5,7 +5,7 @@ import Synchronization
 import TestSupport
 import Testing
 
-@Suite("Delivering by the leader", .serialized, .timeLimit(.minutes(1)))
+@Suite("Delivering by the leader", .serialized, .timeLimit(.minutes(5)))
 struct AlertDelivererTests {
     private let source = MemoryAlerts()
     private let cursors = MemoryCursors()

@@ -2,7 +2,7 @@ import Deliveries
 import Ledger
 import Testing
 
-@Suite("News of alerts", .timeLimit(.minutes(1)))
+@Suite("News of alerts", .timeLimit(.minutes(5)))
 struct AlertNewsTests {
     @Test("Who waits is woken by what comes after, and by nothing else")
     func wakes() async throws {

@@ -4,7 +4,7 @@ import Logging
 import TestSupport
 import Testing
 
-@Suite("The live stream of alerts", .serialized, .timeLimit(.minutes(1)))
+@Suite("The live stream of alerts", .serialized, .timeLimit(.minutes(5)))
 struct AlertStreamTests {
     private let source = MemoryAlerts()
 

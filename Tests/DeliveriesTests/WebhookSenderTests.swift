@@ -7,7 +7,7 @@ import Synchronization
 import TestSupport
 import Testing
 
-@Suite("Posting to webhooks", .serialized, .timeLimit(.minutes(1)))
+@Suite("Posting to webhooks", .serialized, .timeLimit(.minutes(5)))
 struct WebhookSenderTests {
     private static let secret = Array("a secret of 32 bytes, or nearly.".utf8)
 

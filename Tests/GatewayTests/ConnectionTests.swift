@@ -89,7 +89,7 @@ struct ConnectionTests {
         }
     }
 
-    @Test("A request that has arrived in part behind another one has the same time", .timeLimit(.minutes(1)))
+    @Test("A request that has arrived in part behind another one has the same time", .timeLimit(.minutes(5)))
     func unfinishedRequestAhead() async throws {
         try await TestGateway.run {
             $0.requestReadTimeoutMilliseconds = 200

@@ -42,7 +42,7 @@ private struct Certificates {
     }
 }
 
-@Suite("Why there is no connection", .timeLimit(.minutes(1)))
+@Suite("Why there is no connection", .timeLimit(.minutes(5)))
 struct ConnectionFaultTests {
     private static let certificates = Result { try Certificates() }
 

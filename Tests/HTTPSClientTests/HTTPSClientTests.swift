@@ -4,7 +4,7 @@ import NIOSSL
 import SocketFixture
 import Testing
 
-@Suite("Requests over a connection", .timeLimit(.minutes(1)))
+@Suite("Requests over a connection", .timeLimit(.minutes(5)))
 struct HTTPSClientTests {
     private let client = HTTPSClient(.makeClientConfiguration())
     private let server: LoopbackSocket

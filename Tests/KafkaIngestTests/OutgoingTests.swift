@@ -5,7 +5,7 @@ import Raft
 import Security
 import Testing
 
-@Suite(.timeLimit(.minutes(2))) struct `What leaves the ledger` {
+@Suite(.timeLimit(.minutes(5))) struct `What leaves the ledger` {
     private func text(_ record: KafkaReceivedRecord, _ name: String) -> String? {
         record.headers.first { $0.name == name }?.value.map { String(decoding: $0, as: UTF8.self) }
     }

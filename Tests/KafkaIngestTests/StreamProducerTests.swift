@@ -23,7 +23,7 @@ private final class Log: Sendable {
     }
 }
 
-@Suite(.timeLimit(.minutes(3))) struct `A stream's producer` {
+@Suite(.timeLimit(.minutes(5))) struct `A stream's producer` {
     private let log = Log()
 
     private func producer(

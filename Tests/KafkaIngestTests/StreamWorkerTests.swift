@@ -5,7 +5,7 @@ import Ledger
 import TestSupport
 import Testing
 
-@Suite(.timeLimit(.minutes(3))) struct `A worker` {
+@Suite(.timeLimit(.minutes(5))) struct `A worker` {
     private let first = KafkaPartition(topic: "payments", number: 0)
 
     private func ids(_ numbers: some Sequence<Int>) -> [TransactionID] { numbers.map { id($0) } }

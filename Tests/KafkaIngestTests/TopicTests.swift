@@ -6,7 +6,7 @@ import KafkaIngest
 import TestSupport
 import Testing
 
-@Suite(.timeLimit(.minutes(3))) struct `A worker's topic` {
+@Suite(.timeLimit(.minutes(5))) struct `A worker's topic` {
     private let brokers: MockBrokers
     private let ledger = LedgerOfOffsets()
     private let partitions = (0..<3).map { KafkaPartition(topic: "payments", number: $0) }

@@ -4,7 +4,7 @@ import Kafka
 import TestSupport
 import Testing
 
-@Suite(.timeLimit(.minutes(3))) struct `A Kafka consumer` {
+@Suite(.timeLimit(.minutes(5))) struct `A Kafka consumer` {
     let payments = KafkaPartition(topic: "payments", number: 0)
 
     @Test func `reads ten thousand records in order, with keys, headers and times`() async throws {

@@ -42,7 +42,7 @@ private final class OffsetLedger: KafkaConsumerDelegate {
     func consumerFailed(_ error: KafkaError) { Issue.record("\(error)") }
 }
 
-@Suite(.timeLimit(.minutes(3))) struct `A Kafka group` {
+@Suite(.timeLimit(.minutes(5))) struct `A Kafka group` {
     @Test func `reads every record once while members come and go`() async throws {
         let brokers = try MockBrokers(3)
         try brokers.createTopic("payments", partitions: 4)

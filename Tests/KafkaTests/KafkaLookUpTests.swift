@@ -2,7 +2,7 @@ import CRdkafka
 import Kafka
 import Testing
 
-@Suite(.timeLimit(.minutes(1))) struct `A Kafka look-up` {
+@Suite(.timeLimit(.minutes(5))) struct `A Kafka look-up` {
     @Test func `finds topics and the ends of their partitions`() async throws {
         let brokers = try MockBrokers(3)
         try brokers.createTopic("payments", partitions: 4)

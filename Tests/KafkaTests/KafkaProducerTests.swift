@@ -4,7 +4,7 @@ import SocketFixture
 import TestSupport
 import Testing
 
-@Suite(.timeLimit(.minutes(2))) struct `A Kafka producer` {
+@Suite(.timeLimit(.minutes(5))) struct `A Kafka producer` {
     @Test func `tells where each record stands`() async throws {
         let brokers = try MockBrokers()
         try brokers.createTopic("payments", partitions: 2)

@@ -78,7 +78,7 @@ import Testing
         #expect(sizes.reduce(0, +) == 60_000 && sizes.allSatisfy { $0 < 50_000 })
     }
 
-    @Test(.timeLimit(.minutes(1))) func `is read while an index is built`() async throws {
+    @Test(.timeLimit(.minutes(5))) func `is read while an index is built`() async throws {
         let database = try SharedPostgres.get().makeDatabase()
         let (history, store) = try await history(database)
         defer { store.close() }

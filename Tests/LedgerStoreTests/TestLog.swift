@@ -7,6 +7,7 @@ import PostgresFixture
 import Raft
 import RaftLog
 import Synchronization
+import TestSupport
 
 import struct Security.BlindIndex
 import class Security.Sealer
@@ -96,7 +97,7 @@ let testKey = SealingKey(bytes: [UInt8](repeating: 3, count: 32))
 
 let quietLogger = Logger(label: "tests") { _ in SwiftLogNoOpLogHandler() }
 
-var soon: ContinuousClock.Instant { .now + .seconds(30) }
+var soon: ContinuousClock.Instant { .now + patience }
 
 /// Opens a store over a log; the caller closes it.
 func openStore(

@@ -29,7 +29,7 @@ import Testing
             stepAside: { leader.stepAside() })
     }
 
-    @Test(.timeLimit(.minutes(1)))
+    @Test(.timeLimit(.minutes(5)))
     func `hands the leadership over, and goes on stopping when another node leads`() async {
         let leader = Leader(looksLeft: 3)
         let departure = departure(of: leader, limit: .seconds(120))

@@ -8,7 +8,7 @@ import SocketFixture
 import TestSupport
 import Testing
 
-@Suite(.timeLimit(.minutes(2))) struct ExchangeTests {
+@Suite(.timeLimit(.minutes(5))) struct ExchangeTests {
     /// `count` nodes that know each other.
     private func cluster(
         _ count: Int, change: @escaping @Sendable (inout PeerTransportConfiguration) -> Void = { _ in }

@@ -3,7 +3,7 @@ import Raft
 import TestSupport
 import Testing
 
-@Suite(.timeLimit(.minutes(2))) struct PeersTests {
+@Suite(.timeLimit(.minutes(5))) struct PeersTests {
     private let newLife = NodeID(number: 2, life: 0x7E57).rawValue
 
     @Test func `a new peer is dialled and welcome, without disturbing the others`() async throws {

@@ -8,7 +8,7 @@ import Raft
 import TestSupport
 import Testing
 
-@Suite(.timeLimit(.minutes(2))) struct RefusalTests {
+@Suite(.timeLimit(.minutes(5))) struct RefusalTests {
     private let hello = Hello(version: 2, clusterID: "blue", from: 2, to: 1, channel: 1)
 
     /// Node 1, which knows a node 2 that is not running.

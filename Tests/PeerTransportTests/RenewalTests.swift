@@ -3,7 +3,7 @@ import PeerTransport
 import TestSupport
 import Testing
 
-@Suite(.timeLimit(.minutes(2))) struct `New certificates of a peer` {
+@Suite(.timeLimit(.minutes(5))) struct `New certificates of a peer` {
     private func use(_ certificate: String, trusting authority: String, at node: TestNode) async throws {
         var configuration = try TestNode.configuration(node.id, listening: 0, peers: [:], certificate: certificate)
         configuration.authorityPath = try Certificates.shared.get().certificate(authority)

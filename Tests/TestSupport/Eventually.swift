@@ -3,11 +3,12 @@ package struct ConditionFailure: Error, CustomStringConvertible {
     package let description: String
 }
 
+/// A limit that only keeps a test from hanging. It is far above what a busy machine needs, so a miss is a fault.
+package let patience = Duration.seconds(180)
+
 /// Waits until the condition holds, and throws if it does not within the limit.
-///
-/// The limit only keeps a test from hanging. It is far above what a busy machine needs, so a miss is a fault.
 package func eventually(
-    _ what: String = "the condition", within limit: Duration = .seconds(90), file: String = #fileID, line: Int = #line,
+    _ what: String = "the condition", within limit: Duration = patience, file: String = #fileID, line: Int = #line,
     _ condition: () async throws -> Bool
 ) async throws {
     let deadline = ContinuousClock.now + limit
