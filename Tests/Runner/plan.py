@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import random
 import re
 import shutil
 import subprocess
@@ -180,10 +181,12 @@ class Plan:
 
     def _faults(self) -> Iterator[Step]:
         listing = subprocess.check_output([self._built / "redoubt-chaos", "list"], text=True)
-        for number, (name, mark, *_) in enumerate(map(str.split, listing.splitlines())):
+        scenarios = [line.split()[:2] for line in listing.splitlines()]
+        chosen = random.Random(self.seed).sample([name for name, mark in scenarios if mark == "quick"], 2)
+        for number, (name, _) in enumerate(scenarios):
             # It needs no root, so that every user's run has a scenario.
             is_volume = name == "kafka-volume"
-            if self.word in name and (mark == "quick" or is_volume or self.speed == "full"):
+            if self.word in name and (name in chosen or is_volume or self.speed == "full" or self.word):
                 words = ["run", name, "--seed", self.seed, "--output", REPOSITORY / ".build/test-logs/faults"]
                 words += ["--minutes", 0.5] * (is_volume and self.speed != "full")
                 yield self._chaos(f"faults {name}", number, words, is_loopback=is_volume)

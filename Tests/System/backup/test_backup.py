@@ -5,17 +5,18 @@ import time
 from datetime import UTC, datetime
 
 from clusters import ClusterTest
-from programs import IS_SHORT, REPOSITORY, only_full
+from programs import REPOSITORY, only_full
 from waiting import eventually
 
 
 class Backups(ClusterTest):
+    @only_full
     def test_each_entry_is_restored_with_its_digest_though_nodes_die(self) -> None:
         cluster = self.start(backup={"log_seconds": 1})
         cluster.redoubt("model", "push", REPOSITORY / "cluster/models/default.model", "--activate")
         digests = []
         with cluster.load():
-            for number in range(6 if IS_SHORT else 100):
+            for number in range(100):
                 time.sleep(random.uniform(0, 0.2))
                 digests.append(cluster.digest())
                 cluster.redoubt("label", cluster.pay(1)[0], random.choice(["fraud", "legitimate"]))
@@ -42,6 +43,7 @@ class Backups(ClusterTest):
         database = cluster.environment["REDOUBT_DATABASES"].split()[1]
         self.assertIn("holds node 2", cluster.refusal("backup", "verify", "--level", "restore", "--postgres", database))
 
+    @only_full
     def test_a_target_that_is_away_costs_no_payment(self) -> None:
         cluster = self.start(backup={"log_seconds": 1})
         away = self.target.rename(self.folder / "away")

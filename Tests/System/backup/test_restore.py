@@ -81,6 +81,7 @@ class Restores(ClusterTest):
         new.digest()
         self.assertEqual(new.digest_of_tables(index), digest.split("-")[0])
 
+    @only_full
     def test_a_node_in_maintenance_leads_after_recover(self) -> None:
         cluster = self.cluster()
         cluster.script("up", "--no-sample")

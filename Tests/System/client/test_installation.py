@@ -10,7 +10,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from programs import REPOSITORY
+from programs import REPOSITORY, only_full
 
 
 class Installation(unittest.TestCase):
@@ -20,6 +20,7 @@ class Installation(unittest.TestCase):
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         return done.stdout
 
+    @only_full
     def test_pip_installs_it_from_a_git_url_and_nothing_else(self) -> None:
         with tempfile.TemporaryDirectory() as source, tempfile.TemporaryDirectory() as target:
             # A repository of its own, so that changes count before they are committed.

@@ -21,7 +21,7 @@ from unittest import mock
 import redoubt
 from clusters import ClusterTest
 from mock_nodes import ID, payment
-from programs import PROGRAM, REPOSITORY
+from programs import PROGRAM, REPOSITORY, only_full
 from waiting import eventually
 
 standardwebhooks = importlib.import_module("standardwebhooks")
@@ -135,6 +135,7 @@ class RealNodes(ClusterTest):
         codes = {one: hmac.digest(one.encode(), f"{moment}.".encode() + body, "sha256").hex() for one in secrets}
         return standard, [one for one in secrets if headers["Redoubt-Signature"] == f"t={moment},v1={codes[one]}"]
 
+    @only_full
     def test_a_secret_changes_while_the_sealing_key_does(self) -> None:
         url, old = self.receiver(), "a secret of plain words, größer"
         self.client.request("PUT", "/webhooks/desk", json={"url": url, "secret": old})

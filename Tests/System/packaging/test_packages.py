@@ -32,7 +32,7 @@ class Shared:
     def __init__(self, stack: ExitStack) -> None:
         self.folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="redoubt-test.", dir="/var/tmp")))
         self._stack = stack
-        maintainer = {"DEBFULLNAME": "Ada Tester", "DEBEMAIL": "ada@example.org"}
+        maintainer = {"DEBFULLNAME": "Redoubt maintainers", "DEBEMAIL": "maintainers@example.org"}
         run(REPOSITORY / "packaging/build", self.folder, environment=os.environ | maintainer)
         (self.package,) = self.folder.glob("*.deb")
         (self.archive,) = self.folder.glob("*.tar.gz")

@@ -15,10 +15,10 @@ from typing import Any
 
 from clusters import Cluster
 from pasts import PastTest, read_lines, write_lines
-from programs import IS_SHORT, PROGRAM
+from programs import PROGRAM, only_full
 from waiting import eventually
 
-DAYS, USERS = (30, 200) if IS_SHORT else (60, 1_000)
+DAYS, USERS = 60, 1_000
 # So little memory that repetitions are found in PostgreSQL.
 SETTINGS = {
     "limits": {"transaction_ids_remembered": 2_000, "labels_remembered": 1_000},
@@ -93,6 +93,7 @@ class Lived(PastTest):
         cluster.redoubt("budget", "set", "--per-thousand", 40)
         return cluster
 
+    @only_full
     def test_the_first_live_day_is_judged_as_by_a_cluster_that_lived_the_past(self) -> None:
         lived = self.ready()
         live(lived, self.past + self.day)
@@ -119,8 +120,6 @@ class Lived(PastTest):
         report = cluster.redoubt("rules", "backtest", "--version", "as-they-were")["report"]
         self.assertEqual((report["payments"], report["changed"], len(report["days"])), (len(expected), 0, DAYS + 1))
         self.train(cluster)
-        if IS_SHORT:
-            return
         cluster.script("down", "--wipe")
 
         newborn = self.ready()

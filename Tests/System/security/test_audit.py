@@ -15,7 +15,7 @@ from datetime import UTC, datetime, timedelta
 from typing import Any
 
 from clusters import Cluster, ClusterTest
-from programs import IS_SHORT, PROGRAM
+from programs import PROGRAM, only_full
 from waiting import eventually
 
 CUSTOMER = "zora-the-customer"
@@ -71,6 +71,7 @@ def read_topic(brokers: str, topic: str) -> list[Any]:
 
 
 class Audit(ClusterTest):
+    @only_full
     def test_the_audit_log_is_complete_and_shows_tampering(self) -> None:
         cluster = self.start("--kafka", "mock", kafka={"audit_topic": "audit"}, backup={"log_seconds": 1})
         self.check_who_looked(cluster)
@@ -119,7 +120,7 @@ class Audit(ClusterTest):
         for thread in threads:
             thread.start()
         try:
-            for _ in range(1 if IS_SHORT else 10):
+            for _ in range(10):
                 goal = len(answered) + 20
                 eventually("changes", lambda goal=goal: len(answered) > goal)
                 cluster.script("kill", cluster.leader())

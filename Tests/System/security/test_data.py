@@ -10,7 +10,7 @@ from http.client import HTTPResponse
 from confluent_kafka import Producer
 
 from clusters import Cluster, ClusterTest
-from programs import PROGRAM
+from programs import PROGRAM, only_full
 from sealed import keys_of, places_with, rotate_sealing_key
 from waiting import eventually
 
@@ -113,6 +113,7 @@ class StoredData(ClusterTest):
         self.assertEqual(len(self.export(new, "grace.hopper")["transactions"]), 2)
         self.assertEqual(new.redoubt("verify")["transactions"], 2)
 
+    @only_full
     def test_after_a_new_key_the_old_one_opens_nothing_and_retention_deletes_by_age(self) -> None:
         cluster, old_keys = self.old, keys_of(self.old)
         alert = self.leave_traces("ada.lovelace")

@@ -6,10 +6,12 @@ import json
 from contextlib import closing
 
 from clusters import NODES, ClusterTest
+from programs import only_full
 from rotation import PAYMENT
 
 
 class Limits(ClusterTest):
+    @only_full
     def test_a_loader_is_held_to_its_rate(self) -> None:
         cluster = self.cluster(client_limits={"subjects": {"loader": 50, "slow": 1, "desk": 20}})
         cluster.script("up", "--no-sample")

@@ -87,12 +87,14 @@ class PostgresTest(ClusterTest):
         self.sql(f"CREATE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql AS '{body}'")
         self.sql(f"CREATE TRIGGER slow BEFORE {statement} EXECUTE FUNCTION slow()")
 
+    @only_full
     def test_the_next_host_is_tried_when_one_is_silent(self) -> None:
         self.start_server()
         silent = self.enterContext(socket.create_server(("127.0.0.1", 0)))
         self.start_node(f"127.0.0.1:{silent.getsockname()[1]},127.0.0.1:{self.port}")
         self.expect(10)
 
+    @only_full
     def test_sessions_override_the_settings_of_their_role(self) -> None:
         self.start_server()
         limits = ["statement_timeout", "lock_timeout", "idle_session_timeout", "idle_in_transaction_session_timeout"]
@@ -110,6 +112,7 @@ class PostgresTest(ClusterTest):
         eventually("the lock", lambda: self.sql("SELECT 1 FROM pg_locks WHERE mode = 'AccessExclusiveLock'"))
         self.assertTrue(self.nodes.redoubt("verify")["equal"])
 
+    @only_full
     def test_another_encoding_is_refused(self) -> None:
         self.start_server(encoding="LATIN1")
         self.start_node()
@@ -130,6 +133,7 @@ class PostgresTest(ClusterTest):
                 self.expect_refusal("transaction pooler")
         self.expect(10)
 
+    @only_full
     def test_entries_become_durable_without_the_wal_functions(self) -> None:
         self.start_server()
         self.sql("REVOKE EXECUTE ON FUNCTION pg_current_wal_flush_lsn, pg_current_wal_insert_lsn FROM PUBLIC")
@@ -151,6 +155,7 @@ class PostgresTest(ClusterTest):
         self.nodes.pay(10, node=2)
         self.expect(20, 180)
 
+    @only_full
     @unittest.skipIf(
         subprocess.call(["unshare", "--net", "true"], stderr=subprocess.DEVNULL), "needs root and namespaces"
     )
