@@ -105,7 +105,8 @@ import struct Security.BlindIndex
         for (number, verdicts) in zip(december, verdicts) {
             for verdict in verdicts { log.append(payments.label(number, verdict)) }
         }
-        let store = try openStore(database, log)
+        // For few rows the store would give way to autovacuum, and delete them one by one.
+        let store = try openStore(database, log) { $0.rowsDeletedBesideReaders = 0 }
         defer { store.close() }
         try await store.applyAll(log)
         let policy = try #require(RetentionPolicy(days: 10, fraudDays: 1_000, legitimateDays: 11))
