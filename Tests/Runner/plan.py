@@ -38,7 +38,7 @@ CALCULATING = (
 STORING = "LedgerStore|Postgres"
 STREAMING = "Kafka|KafkaIngest|Deliveries"
 # Those that take minutes without optimisation, or wait for brokers.
-NOT_QUICK = "Training|Detection|Generator|RaftSimulator|Kafka|KafkaIngest|Chaos|Released"
+NOT_QUICK = "Training|Detection|Generator|RaftSimulator|Identity|LedgerStore|Kafka|KafkaIngest|Chaos|Released"
 
 
 @dataclass(frozen=True)
