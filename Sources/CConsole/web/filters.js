@@ -4,8 +4,11 @@ import { h, name } from './dom.js'
 import { ask } from './messages.js'
 import { decisions } from './payments.js'
 
-const by = key => (a, b) => (key(a) < key(b) ? -1 : key(a) > key(b) ? 1 : 0)
-const oldest = by(alert => alert.created_at)
+/** In the order of the log, as the server has them. The alerts of one entry have the same time. */
+function oldest(a, b) {
+  const [one, other] = [a, b].map(alert => alert.position.split('.').map(Number))
+  return one[0] - other[0] || one[1] - other[1]
+}
 /** By name in the API; the first one is the usual one. */
 export const orders = {
   score: ['Highest score first', (a, b) => b.transaction.score - a.transaction.score || oldest(a, b)],

@@ -149,6 +149,21 @@ class QueueTests(ConsoleTest):
         print(f"  a new alert shows within {late:.3f} s (p95 of {len(seconds)})")
         in_time("showing an alert", late, 1)
 
+    def test_a_taken_alert_keeps_its_place_when_the_list_is_read_again(self) -> None:
+        merchant = f"Place {RUN}"
+        self.raise_alerts(3, merchant)
+        desk = self.log_in("ada")
+        desk.show("queue", merchant=merchant, sort="oldest")
+        rows = "[...document.querySelectorAll('[role=option]')].map(row => row.dataset.id)"
+        before = desk.page.until(lambda: len(found := desk.page.evaluate(rows)) == 3 and found, "three alerts")
+        desk.page.press("a")
+        self.assertEqual(desk.current(set(), whose="you"), before[0])
+        # Only a new reading shows that somebody else has decided the last one.
+        self.office.ask("POST", f"/alerts/{before[2]}/review", '{"action": "dismiss"}')
+        desk.page.evaluate("document.dispatchEvent(new Event('visibilitychange'))")
+        after = desk.page.until(lambda: len(found := desk.page.evaluate(rows)) == 2 and found, "two alerts")
+        self.assertEqual(after, before[:2])
+
     def test_two_analysts_never_get_the_same_alert(self) -> None:
         alerts = self.raise_alerts(20 if IS_SHORT else 200, f"Next {RUN}")
         desks = [self.log_in("ada"), self.log_in("ben")]
