@@ -77,10 +77,13 @@ class Certificates(ClusterTest):
             cluster.shell(sign)
             self.give_postgres(cluster, server)
 
+        def serials() -> set[str]:
+            return set(brokers.clients.copy().values())
+
+        old = eventually("clients of Kafka", serials)
         with strict_load(cluster) as load:
-            old = set(brokers.clients.values())
             rotate_certificates(cluster, load, between=renew_servers)
-            eventually("new clients of Kafka", lambda: not old & set(brokers.clients.copy().values()))
+            eventually("only new clients of Kafka", lambda: (now := serials()) and not old & now)
             self.give_postgres(cluster, server)
         self.assertEqual(len(old), 1)
         self.assertEqual([days_left(cluster, use) for use in ("kafka", "postgres")], [800, 800])

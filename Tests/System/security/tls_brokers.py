@@ -7,11 +7,20 @@ import ssl
 import subprocess
 import threading
 from contextlib import suppress
-from functools import partial
+from functools import cache, partial
 from pathlib import Path
 
 from programs import PROGRAM, free_port
 from waiting import eventually
+
+
+@cache
+def _context(certificate: tuple[Path, int], key: tuple[Path, int], authority: tuple[Path, int]) -> ssl.SSLContext:
+    """For these files at these times of change. Nodes give a handshake two seconds, and make some thirty at once."""
+    context = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH, cafile=authority[0])
+    context.verify_mode = ssl.CERT_REQUIRED
+    context.load_cert_chain(certificate[0], key[0])
+    return context
 
 
 class TLSBrokers:
@@ -47,12 +56,8 @@ class TLSBrokers:
         self._loop.close()
 
     async def _serve(self, port: int, requests: asyncio.StreamReader, client: asyncio.StreamWriter) -> None:
-        certificate, key, authority = self._files
         with suppress(OSError):
-            context = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH, cafile=authority)
-            context.verify_mode = ssl.CERT_REQUIRED
-            context.load_cert_chain(certificate, key)
-            await client.start_tls(context)
+            await client.start_tls(_context(*((file, file.stat().st_mtime_ns) for file in self._files)))
             answers, broker = await asyncio.open_connection("127.0.0.1", port)
             self.clients[client] = client.get_extra_info("peercert")["serialNumber"]
             await asyncio.gather(self._copy(requests, broker), self._copy(answers, client))
