@@ -101,7 +101,7 @@ class Plan:
 
         if self._wants("faults"):
             # The longest ones come last in the list, and should begin first.
-            yield [[step] for step in reversed(list(self._faults()))], 1 if self.speed == "full" else cores
+            yield [[step] for step in reversed(list(self._faults()))], cores
         if self._wants("upgrades"):
             yield list(self._upgrades()), 1
         if self._wants("mutants"):

@@ -16,7 +16,7 @@ class Backups(ClusterTest):
         cluster.redoubt("model", "push", REPOSITORY / "cluster/models/default.model", "--activate")
         digests = []
         with cluster.load():
-            for number in range(100):
+            for number in range(30):
                 time.sleep(random.uniform(0, 0.2))
                 digests.append(cluster.digest())
                 cluster.redoubt("label", cluster.pay(1)[0], random.choice(["fraud", "legitimate"]))

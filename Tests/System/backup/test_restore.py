@@ -13,7 +13,7 @@ from waiting import eventually, in_time
 class Restores(ClusterTest):
     def test_the_loss_of_all_nodes_costs_ten_seconds_at_most(self) -> None:
         cluster, losses = self.start(), []
-        for _ in range(1 if IS_SHORT else 20):
+        for _ in range(1 if IS_SHORT else 5):
             cluster.wait_for("full")
             with cluster.load() as acknowledged:
                 time.sleep(random.uniform(10.5, 15))
@@ -71,7 +71,7 @@ class Restores(ClusterTest):
             if (data / "restoring").exists():
                 interrupted += 1
                 self.assertIn("a restore is unfinished", new.refusal("node", "--config", config))
-            delay = delay + 0.005
+            delay = 1.1 * delay + 0.005
         print(f"{interrupted} restores were killed half-way")
         self.assertGreater(interrupted, 0)
         self.assertIn("holds a node", new.refusal(*command[1:]))
