@@ -6,6 +6,7 @@ internal import Synchronization
 package struct Batch: Sendable {
     package var seeds: ClosedRange<UInt64>
     package var jobs: Int
+    package var subject = Subject.consensus
     package var defect = DriverDefect.none
     /// The batch stops after this many failures.
     package var maxFailures = 10
@@ -15,16 +16,22 @@ package struct Batch: Sendable {
         self.jobs = jobs
     }
 
+    package func plan(of seed: UInt64) -> Plan {
+        var plan = subject.plan(seed)
+        plan.defect = defect
+        return plan
+    }
+
     package func run() -> BatchSummary {
         let start = ContinuousClock.now
-        let state = Monitor((next: Optional(seeds.lowerBound), summary: BatchSummary()))
-        GuardedThread.runAll(jobs: jobs, tracing: false) {
+        let state = Monitor((next: Optional(seeds.lowerBound), summary: BatchSummary(counted: subject.counted)))
+        GuardedThread.runAll(subject, jobs: jobs, tracing: false) {
             let seed = state.withLock { state -> UInt64? in
                 guard let seed = state.next, state.summary.failures.count < maxFailures else { return nil }
                 state.next = seed < seeds.upperBound ? seed + 1 : nil
                 return seed
             }
-            return seed.map { PlanGenerator.plan(seed: $0, defect: defect) }
+            return seed.map(plan)
         } done: { result in
             state.withLock { $0.summary.add(result) }
         }
@@ -44,6 +51,8 @@ package struct BatchSummary: Sendable {
     /// With fewer seeds a fault may be missing by chance.
     private static let seedsForCoverage = 200
 
+    /// See `Subject`.
+    package let counted: [String]?
     package private(set) var seeds = 0
     package private(set) var steps = 0
     package private(set) var simulatedSeconds = 0.0
@@ -54,6 +63,8 @@ package struct BatchSummary: Sendable {
     package private(set) var coverage = Coverage()
     package private(set) var failures: [Failure] = []
     package fileprivate(set) var wallSeconds = 0.0
+
+    fileprivate init(counted: [String]?) { self.counted = counted }
 
     fileprivate mutating func add(_ result: SimulationResult) {
         seeds += 1
@@ -72,6 +83,7 @@ package struct BatchSummary: Sendable {
     /// Faults and events that any large batch should contain, and this one does not: it proves less than it seems to.
     package var unexercised: [String] {
         guard seeds >= Self.seedsForCoverage else { return [] }
+        if let counted { return counted.filter { coverage.counts[$0] == nil } }
         return FaultKind.allCases.filter { coverage.exercised($0) == 0 }.map { "fault \($0)" }
             + CoverageEvent.allCases.filter { coverage[$0] == 0 }.map { "event \($0)" }
     }
@@ -95,35 +107,26 @@ package struct SimulationResult: Sendable {
 
 package enum Simulation {
     /// Runs a plan on the calling thread.
-    package static func run(_ plan: Plan, tracing: Bool = false) -> SimulationResult {
-        run(SimulatedCluster(plan, tracing: tracing))
+    package static func run(_ plan: Plan, of subject: Subject = .consensus, tracing: Bool = false) -> SimulationResult {
+        run(SimulatedCluster(plan, of: subject, tracing: tracing))
     }
 
     fileprivate static func run(_ cluster: SimulatedCluster) -> SimulationResult {
         cluster.run()
         var result = SimulationResult(seed: cluster.plan.seed, failure: cluster.complaint)
-        if result.failure == nil {
-            switch RegisterHistory.check(cluster.history) {
-            case .linearizable: break
-            case .undecided: result.undecided = 1
-            case .violated(let key, let calls):
-                result.failure = "linearizability: the calls on register \(key) have no order"
-                for call in calls { cluster.note("\(call)") }
-            }
-        }
+        cluster.workload.judge(&result)
         result.steps = cluster.steps
         result.simulated = cluster.now
         result.peace = cluster.now - cluster.peaceBegan
-        result.calls = cluster.history.count
         result.coverage = cluster.coverage
         result.trace = cluster.trace
         return result
     }
 
     /// Runs a plan on a thread that survives traps and has a time limit.
-    package static func runGuarded(_ plan: Plan, tracing: Bool) -> SimulationResult {
+    package static func runGuarded(_ plan: Plan, of subject: Subject = .consensus, tracing: Bool) -> SimulationResult {
         let work = Monitor((plan: Optional(plan), result: SimulationResult?.none))
-        GuardedThread.runAll(jobs: 1, tracing: tracing) {
+        GuardedThread.runAll(subject, jobs: 1, tracing: tracing) {
             work.withLock { work in
                 defer { work.plan = nil }
                 return work.plan
@@ -152,13 +155,13 @@ private final class GuardedThread: @unchecked Sendable {
 
     /// Runs plans on several threads until `next` has none. Returns when all are done; a lost thread is replaced.
     static func runAll(
-        jobs: Int, tracing: Bool, next: @escaping @Sendable () -> Plan?,
+        _ subject: Subject, jobs: Int, tracing: Bool, next: @escaping @Sendable () -> Plan?,
         done: @escaping @Sendable (SimulationResult) -> Void
     ) {
         let finished = Monitor(0)
         func start() -> GuardedThread {
             GuardedThread { thread in
-                while let plan = next() { done(thread.run(plan, tracing: tracing)) }
+                while let plan = next() { done(thread.run(plan, of: subject, tracing: tracing)) }
                 finished.update { $0 += 1 }
             }
         }
@@ -186,8 +189,8 @@ private final class GuardedThread: @unchecked Sendable {
         }
     }
 
-    private func run(_ plan: Plan, tracing: Bool) -> SimulationResult {
-        let cluster = SimulatedCluster(plan, tracing: tracing)
+    private func run(_ plan: Plan, of subject: Subject, tracing: Bool) -> SimulationResult {
+        let cluster = SimulatedCluster(plan, of: subject, tracing: tracing)
         self.cluster = cluster
         seed.store(plan.seed, ordering: .relaxed)
         began.store(monotonicNanoseconds(), ordering: .releasing)
@@ -210,7 +213,7 @@ private final class GuardedThread: @unchecked Sendable {
         }
         let name = String(cString: strsignal(signal))
         let place = cluster?.present.flatMap { position in cluster.map { "the core of \($0.nodes[position].id)" } }
-        result.failure = "trap (\(name)) in \(place ?? "the harness")"
+        result.failure = "trap (\(name)) in \(place ?? "a state machine or the harness")"
         result.simulated = cluster?.now ?? 0
         result.trace = cluster?.trace
         result.trace?.add("VIOLATION: \(result.failure!)", at: result.simulated)

@@ -25,7 +25,7 @@ final class Client {
     private static let attemptsPerRequest = 12
 
     private let position: Int
-    fileprivate unowned(unsafe) let cluster: SimulatedCluster
+    private unowned(unsafe) let workload: RegisterWorkload
     private var session: UInt32
     private var lastNumber: UInt32 = 0
     /// The one that the client takes for the leader.
@@ -39,14 +39,16 @@ final class Client {
     /// The last value that the client saw in each register, for its compare-and-sets.
     private var seen: [UInt64]
 
-    init(position: Int, cluster: SimulatedCluster) {
+    init(position: Int, workload: RegisterWorkload) {
         self.position = position
-        self.cluster = cluster
-        session = cluster.nextSession()
+        self.workload = workload
+        let cluster = workload.cluster
+        session = workload.nextSession()
         node = position % cluster.nodes.count
         seen = Array(repeating: 0, count: cluster.plan.shape.keys)
     }
 
+    fileprivate var cluster: SimulatedCluster { workload.cluster }
     var isServed: Bool { current == nil && waiting.isEmpty }
 
     func wake() {
@@ -56,22 +58,22 @@ final class Client {
 
     func begin() {
         guard current == nil, let planned = waiting.popFirst() else { return }
-        cluster.lastValue += 1
+        workload.lastValue += 1
         let operation: Operation =
             switch planned.kind {
-            case .put: .put(cluster.lastValue)
-            case .compareAndSet: .compareAndSet(expected: seen[Int(planned.key)], new: cluster.lastValue)
+            case .put: .put(workload.lastValue)
+            case .compareAndSet: .compareAndSet(expected: seen[Int(planned.key)], new: workload.lastValue)
             case .read: .read
             }
         lastNumber += 1
         let command = RegisterCommand(
             request: RequestID(client: session, number: lastNumber), key: planned.key, operation: operation)
-        current = (ClientCall(client: self, command: command, padding: planned.padding), 0, cluster.history.count)
-        cluster.history.append(
+        current = (ClientCall(client: self, command: command, padding: planned.padding), 0, workload.history.count)
+        workload.history.append(
             HistoryEntry(
                 client: session, key: planned.key, operation: operation, invoked: cluster.now, returned: nil,
                 outcome: nil))
-        cluster.note("c\(position) asks \(cluster.history.last!)")
+        cluster.note("c\(position) asks \(workload.history.last!)")
         ask()
     }
 
@@ -83,7 +85,7 @@ final class Client {
         attempt += 1
         let node = cluster.nodes[node]
         cluster.at(cluster.now + cluster.clientRandom.within(100...2_000), in: node) {
-            if node.isRunning { node.request(call) }
+            if node.isRunning { self.workload.machines[node.position]?.request(call) }
         }
         let timeout = cluster.plan.shape.electionTimeout
         askAgain(after: timeout + cluster.clientRandom.next(below: 2 * timeout), elsewhere: true)
@@ -110,7 +112,7 @@ final class Client {
         cluster.saw(.outcomeUnknown)
         cluster.note("c\(position) gives up")
         current = nil
-        session = cluster.nextSession()
+        session = workload.nextSession()
         lastNumber = 0
         node = anyNode()
         wake()
@@ -127,9 +129,9 @@ final class Client {
             if cluster.clientRandom.chance(percent: 20) { node = anyNode() }
             askAgain(after: pause, elsewhere: false)
         case .done(let outcome):
-            cluster.history[current.place].returned = cluster.now
-            cluster.history[current.place].outcome = outcome
-            cluster.note("c\(position) hears \(cluster.history[current.place])")
+            workload.history[current.place].returned = cluster.now
+            workload.history[current.place].outcome = outcome
+            cluster.note("c\(position) hears \(workload.history[current.place])")
             switch (call.command.operation, outcome) {
             case (.put(let value), _), (.compareAndSet(_, let value), .swapped(true)), (.read, .value(let value)):
                 seen[Int(call.command.key)] = value

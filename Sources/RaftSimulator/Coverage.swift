@@ -18,6 +18,9 @@ package struct Coverage: Sendable {
     private var planned: [FaultKind: Int] = [:]
     private var exercised: [FaultKind: Int] = [:]
 
+    /// What a workload has counted, by name.
+    package internal(set) var counts: [String: Int] = [:]
+
     package subscript(event: CoverageEvent) -> Int { events[event, default: 0] }
     package func planned(_ kind: FaultKind) -> Int { planned[kind, default: 0] }
     /// Faults that have had an effect.
@@ -28,6 +31,7 @@ package struct Coverage: Sendable {
     mutating func exercise(_ kind: FaultKind) { exercised[kind, default: 0] += 1 }
 
     mutating func add(_ other: Coverage) {
+        counts.merge(other.counts, uniquingKeysWith: +)
         events.merge(other.events, uniquingKeysWith: +)
         planned.merge(other.planned, uniquingKeysWith: +)
         exercised.merge(other.exercised, uniquingKeysWith: +)

@@ -1,10 +1,10 @@
 internal import Basics
-internal import Raft
+package import Raft
 internal import RaftLog
 
 /// Gives events to the core, and carries out the effects in their order.
 extension Node {
-    func step(_ event: Event, payloads: [[UInt8]] = [], calls: [ClientCall] = []) {
+    package func step(_ event: Event, payloads: [[UInt8]] = []) {
         guard core != nil else { return }
         if event != .tick { cluster.note("\(id) \(TraceText.of(event))") }
         cluster.steps += 1
@@ -15,7 +15,7 @@ extension Node {
         core!.step(event, into: &effects)
         cluster.present = nil
         for effect in effects {
-            perform(effect, event: event, payloads: payloads, calls: calls)
+            perform(effect, event: event, payloads: payloads)
             // The effect may have ended the process.
             guard cluster.isSound, core != nil else { return }
         }
@@ -23,7 +23,7 @@ extension Node {
         cluster.oracle.check(record, core: core!)
     }
 
-    private func perform(_ effect: Effect, event: Event, payloads: [[UInt8]], calls: [ClientCall]) {
+    private func perform(_ effect: Effect, event: Event, payloads: [[UInt8]]) {
         switch effect {
         case .persist(let ticket, let hardState, let appended):
             persist(ticket, hardState, appended, event: event, payloads: payloads)
@@ -38,35 +38,21 @@ extension Node {
             }
         case .commit(let index):
             reportedCommit = index
-            scheduleApply()
-        case .proposalAccepted(let first, let count, let term):
-            for (offset, call) in calls.prefix(count).enumerated() {
-                cluster.saw(.proposal)
-                pendingWrites[first.advanced(by: offset)] = (term, call)
-                if cluster.plan.defect == .answersUncommitted { call.answer(.done(.written)) }
-            }
+            machine.hear(effect)
+        case .proposalAccepted, .readReady, .readRefused: machine.hear(effect)
         case .proposalRefused(let refusal):
             switch refusal {
             case .notLeader: cluster.saw(.proposalRefused)
             case .tooMuchUncommitted: cluster.saw(.proposalOverBound)
             case .transferring: cluster.saw(.proposalWhileTransferring)
             }
-            for call in calls { call.answer(.refused(leader: core?.status.leader)) }
-        case .readReady(let tag, let index):
-            guard let call = readEnds(tag) else { return }
-            cluster.saw(.read)
-            if core!.status.role != .leader { cluster.saw(.forwardedRead) }
-            waitingReads.append((index, call))
-            answerReads()
-        case .readRefused(let tag):
-            guard let call = readEnds(tag) else { return }
-            cluster.saw(.readRefused)
-            call.answer(.refused(leader: core?.status.leader))
+            machine.hear(effect)
         case .statusChanged(let status):
             cluster.note("\(id) \(TraceText.of(status))")
             if status.role == .leader, !wasLeader { cluster.saw(.election) }
             if status.role != .leader, wasLeader { cluster.saw(.leaderSteppedDown) }
             wasLeader = status.role == .leader
+            machine.hear(effect)
         case .compactionFloor(let index):
             compactionFloor = index
             compact()
@@ -81,12 +67,6 @@ extension Node {
         case .installSnapshot(let outline):
             cluster.after(random.skewed(typical: 50 * millisecond), on: self) { self.install(outline) }
         }
-    }
-
-    private func readEnds(_ tag: UInt64) -> ClientCall? {
-        let call = openReads.removeValue(forKey: tag)
-        if call == nil { cluster.fail("\(id) answers read \(tag) twice, or after a restart") }
-        return call
     }
 
     private func membershipEffect(_ effect: Effect) {
@@ -134,7 +114,7 @@ extension Node {
         cluster.saw(.logReset)
         cluster.note("\(id) resets its log to \(index)")
         cluster.oracle.wroteReset(record, ticket: ticket, hardState: hardState, index: index, term: term)
-        cluster.oracle.learned(record, application.membership.membership, at: index)
+        cluster.oracle.learned(record, machine.saved.membership.membership, at: index)
         guard cluster.isSound else { return }
         log!.reset(ticket: ticket, hardState: hardState, baseIndex: index, baseTerm: term)
         beginCommit()
@@ -278,7 +258,8 @@ extension Node {
     /// use.
     func compact() {
         guard let log, cluster.plan.defect != .skipsEntries else { return }
-        var bound = cluster.plan.shape.sparesLaggards ? min(compactionFloor, saved.folded) : saved.folded
+        var bound =
+            cluster.plan.shape.sparesLaggards ? min(compactionFloor, machine.durableIndex) : machine.durableIndex
         for snapshot in core!.snapshotsInUse { bound = min(bound, snapshot.index) }
         guard bound <= reportedCommit, bound > log.firstIndex,
             bound.distance(from: log.firstIndex) >= cluster.plan.shape.compactionEntries

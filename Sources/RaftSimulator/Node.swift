@@ -1,10 +1,10 @@
-internal import Basics
+package import Basics
 internal import Logging
-internal import Raft
-internal import RaftLog
+package import Raft
+package import RaftLog
 
 /// One node: the core, its log on a simulated disk, the state machine, and a driver that does what `Replica` does.
-final class Node {
+package final class Node {
     enum State: Equatable {
         /// Never started.
         case absent
@@ -23,19 +23,10 @@ final class Node {
         case failedSync, noSpace, read
     }
 
-    /// The state machine, and the last entry that is folded into it. Registers from a snapshot may be ahead of that.
-    struct Application {
-        var folded = LogIndex.zero
-        var foldedTerm = Term.zero
-        var registers: Registers
-        /// The newest one of the folded entries, of a snapshot, or of the founding.
-        var membership: (index: LogIndex, membership: Membership)
-    }
-
-    let position: Int
-    private(set) var id: NodeID
-    unowned(unsafe) let cluster: SimulatedCluster
-    var random: SeededRandom
+    package let position: Int
+    package private(set) var id: NodeID
+    package unowned(unsafe) let cluster: SimulatedCluster
+    package var random: SeededRandom
     var state = State.absent
     /// The number of starts. Events for an earlier run do not reach a later one.
     var run = 0
@@ -49,14 +40,8 @@ final class Node {
     var writingSince: Microseconds = 0
     var health = DiskHealth.healthy
     var held: [(message: Message, after: PersistTicket)] = []
-    var application: Application
-    var reportedCommit = LogIndex.zero
+    package internal(set) var reportedCommit = LogIndex.zero
     var compactionFloor = LogIndex.zero
-    var isApplyScheduled = false
-    var batch: [ClientCall] = []
-    var pendingWrites: [LogIndex: (term: Term, call: ClientCall)] = [:]
-    var openReads: [UInt64: ClientCall] = [:]
-    var waitingReads: [(index: LogIndex, call: ClientCall)] = []
     /// Transfers that the core has not answered yet.
     var openTransfers: Set<UInt64> = []
     var isEnding = false
@@ -65,12 +50,12 @@ final class Node {
     var effects: [Effect] = []
 
     // Durable beside the log.
-    var saved: Application
+    private(set) var machine: (any StateMachine)!
     var outgoing: [SimulatedSnapshot] = []
     var incoming: SimulatedSnapshot?
     var incomingDurable = 0
 
-    var lastTag: UInt64 = 0
+    private var lastTag: UInt64 = 0
     var isUnderMaintenance = false
     var stalledUntil: Microseconds = 0
     var stallFault: Int?
@@ -89,9 +74,7 @@ final class Node {
         self.cluster = cluster
         random = SeededRandom(seed: cluster.plan.seed, stream: 100 + UInt64(position))
         disk = SimulatedDisk(random: SeededRandom(seed: cluster.plan.seed, stream: 200 + UInt64(position)))
-        application = Application(
-            registers: Registers(keys: cluster.plan.shape.keys), membership: (.zero, founding ?? .none))
-        saved = application
+        machine = cluster.workload.machine(of: self, founding: founding ?? .none)
     }
 
     deinit {
@@ -101,7 +84,7 @@ final class Node {
 
     /// What the oracle knows of it.
     var record: Oracle.Record { cluster.oracle.records[position] }
-    var isRunning: Bool { core != nil }
+    package var isRunning: Bool { core != nil }
     /// Its disk has everything that the node has promised.
     var isIntact: Bool { [.up, .paused, .down].contains(state) && !cluster.lostMembers.contains(id) }
 
@@ -114,6 +97,48 @@ final class Node {
             logger: Self.logger)
     }
 
+    // MARK: For its state machine
+
+    /// See `SimulatedCluster.after`.
+    package func after(_ delay: Microseconds, _ action: @escaping () -> Void) { cluster.after(delay, on: self, action) }
+
+    /// By the newest membership that the core has.
+    package var voters: [NodeID] { core?.membership.voters ?? [] }
+
+    /// For a read.
+    package func nextTag() -> UInt64 {
+        lastTag += 1
+        return lastTag
+    }
+
+    /// How long committed entries wait until they are applied.
+    package func drawApplyDelay() -> Microseconds {
+        let delay = 1 + random.next(below: cluster.plan.shape.applyDelay)
+        guard slowApplyUntil > cluster.now else { return delay }
+        if let fault = slowApplyFault { cluster.exercised(fault: fault) }
+        return max(delay, slowApplyUntil - cluster.now)
+    }
+
+    /// If the log can't be read, the process ends in a moment.
+    package func entries(from: LogIndex, through: LogIndex, maxBytes: Int) throws(RaftLogError) -> [LogEntry] {
+        do { return try log!.entries(from: from, through: through, maxBytes: maxBytes) } catch {
+            readFailed(error)
+            throw error
+        }
+    }
+
+    /// For a machine that checks its own state. The oracle then only checks that the log has all later entries.
+    package func noteApplied(_ index: LogIndex) { record.applied = index }
+
+    func save() {
+        machine.save()
+        if disk.reads > 0 { cluster.saw(.logReadFromDisk) }
+        if disk.begunSegments > 0 { cluster.saw(.segmentRotation) }
+        disk.reads = 0
+        disk.begunSegments = 0
+        compact()
+    }
+
     // MARK: Start and end
 
     /// Starts over with an empty disk, as another life of the same number.
@@ -121,9 +146,7 @@ final class Node {
         precondition(core == nil, "a life begins when the one before it is over")
         id = NodeID(number: id.number, life: 1 + UInt64(random.next(below: 1 << 30)))
         disk = SimulatedDisk(random: SeededRandom(seed: random.next()))
-        application = Application(
-            registers: Registers(keys: cluster.plan.shape.keys), membership: (.zero, Membership.none))
-        saved = application
+        machine = cluster.workload.machine(of: self, founding: .none)
         outgoing = []
         incoming = nil
         isUnderMaintenance = false
@@ -173,8 +196,7 @@ final class Node {
 
     private func begin(_ log: SteppedLog, _ recovered: RecoveredLog) throws(RaftLogError) {
         let entries = try log.entries(from: log.firstIndex, through: recovered.lastIndex, maxBytes: .max)
-        application = saved
-        if cluster.plan.defect == .skipsEntries { application.registers.skip(to: reportedCommit) }
+        let saved = machine.saved
         cluster.oracle.recovered(record, recovered, entries: entries, membership: saved.membership)
         guard cluster.isSound else { return }
         run += 1
@@ -189,20 +211,19 @@ final class Node {
         durable = .none
         writing = .none
         health = .healthy
-        reportedCommit = saved.folded
         compactionFloor = .zero
-        isApplyScheduled = false
         let outline = try outline(of: recovered)
-        cluster.oracle.restored(record, index: application.registers.index, digest: application.registers.digest)
+        machine.start()
+        reportedCommit = saved.index
         var configuration = cluster.plan.shape.raft
         configuration.id = id
         configuration.randomSeed = random.next()
         core = Core(
             Raft(
                 configuration: configuration, hardState: recovered.hardState,
-                log: outline, membership: saved.membership, commit: saved.folded))
+                log: outline, membership: saved.membership, commit: saved.index))
         cluster.note(
-            "\(id) starts: \(recovered.hardState.term), log \(outline.baseIndex)+1...\(outline.lastIndex), folded \(saved.folded), membership \(core!.membership)"
+            "\(id) starts: \(recovered.hardState.term), log \(outline.baseIndex)+1...\(outline.lastIndex), folded \(saved.index), membership \(core!.membership)"
         )
         if isUnderMaintenance { step(.mayLead(false)) }
         scheduleTick(after: 1 + random.next(below: cluster.plan.shape.tick))
@@ -222,16 +243,17 @@ final class Node {
     private func outline(of recovered: RecoveredLog) throws(RaftLogError) -> LogOutline {
         let outline = LogOutline(
             baseIndex: recovered.baseIndex, baseTerm: recovered.baseTerm, outlines: recovered.outlines)
-        guard saved.folded > .zero, outline.term(at: saved.folded) != saved.foldedTerm else { return outline }
+        let saved = machine.saved
+        guard saved.index > .zero, outline.term(at: saved.index) != saved.term else { return outline }
         cluster.saw(.installFinishedAtStart)
-        log!.reset(ticket: PersistTicket(1), hardState: nil, baseIndex: saved.folded, baseTerm: saved.foldedTerm)
+        log!.reset(ticket: PersistTicket(1), hardState: nil, baseIndex: saved.index, baseTerm: saved.term)
         _ = try log!.beginCommit()
         try log!.finishCommit()
         disk.settle()
         log = nil
         let (log, reopened) = try openLog()
         self.log = log
-        cluster.oracle.rebased(record, to: saved.folded, term: saved.foldedTerm)
+        cluster.oracle.rebased(record, to: saved.index, term: saved.term)
         return LogOutline(baseIndex: reopened.baseIndex, baseTerm: reopened.baseTerm, outlines: reopened.outlines)
     }
 
@@ -242,10 +264,7 @@ final class Node {
         core = nil
         log = nil
         held.removeAll()
-        batch.removeAll()
-        pendingWrites.removeAll()
-        openReads.removeAll()
-        waitingReads.removeAll()
+        machine.stop()
         openTransfers.removeAll()
         backlog.removeAll()
         if incoming != nil { incoming!.bytes.removeSubrange(incomingDurable...) }

@@ -26,13 +26,13 @@ extension SimulatedCluster {
                 // A disk or a state machine that was stalled continues.
                 let writing = node.writing
                 after(millisecond, on: node) { if node.writing == writing { node.finishCommit() } }
-                after(millisecond, on: node) { node.apply() }
+                after(millisecond, on: node) { node.machine.apply() }
                 if node.state == .down { node.start() }
             } else {
                 leaveBehind(node)
             }
         }
-        probe()
+        workload.probe()
         after(10 * millisecond) { self.checkRecovery() }
     }
 
@@ -74,23 +74,6 @@ extension SimulatedCluster {
         if node.state == .paused { resume(node) }
     }
 
-    /// One more write and read of every register must be served.
-    private func probe() {
-        for client in clients { client.waiting = [] }
-        for key in 0..<plan.shape.keys {
-            let index = key % clients.count
-            for kind in [PlannedOperation.Kind.put, .read] {
-                clients[index].waiting.append(
-                    PlannedOperation(time: now, client: index, key: UInt8(key), kind: kind, padding: 0))
-            }
-        }
-        for (index, client) in clients.enumerated() {
-            // Otherwise clients of a node outside the core would first have to time out.
-            client.node = core[index % core.count]
-            after(1) { client.begin() }
-        }
-    }
-
     private func checkRecovery() {
         if let missing = missing() {
             let deadline = peaceBegan + Self.patience * plan.shape.electionTimeout + 5 * second
@@ -112,19 +95,15 @@ extension SimulatedCluster {
         }
         // A node that was removed or never admitted need not recover.
         let members = inside.filter { leader.membership.contains($0.id) }
-        if let index = clients.firstIndex(where: { !$0.isServed }) { return "c\(index) is not served" }
+        if let client = workload.unserved { return "\(client) is not served" }
         for node in members {
             guard let core = node.core else { return "\(node.id) does not run" }
             guard core.status.leader == leader.id else { return "\(node.id) does not follow \(leader.id)" }
             guard core.lastIndex == leader.lastIndex, core.commitIndex == leader.lastIndex else {
                 return "\(node.id) has \(core.lastIndex), committed \(core.commitIndex), of \(leader.lastIndex)"
             }
-            guard node.application.folded == leader.lastIndex, node.application.registers.index == leader.lastIndex
-            else {
-                return "\(node.id) has applied \(node.application.folded) of \(leader.lastIndex)"
-            }
+            if let backlog = node.machine.backlog(through: leader.lastIndex) { return "\(node.id) \(backlog)" }
             guard node.openTransfers.isEmpty else { return "\(node.id) owes an answer to a transfer" }
-            guard node.openReads.isEmpty, node.waitingReads.isEmpty else { return "\(node.id) owes a read its answer" }
         }
         return nil
     }

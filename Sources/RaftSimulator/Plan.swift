@@ -4,14 +4,14 @@ internal import Raft
 /// The properties of a simulated cluster, drawn from its seed. Sizes are in bytes.
 package struct ClusterShape: Equatable, Sendable {
     /// Founders: numbers 1...voters.
-    var voters: Int
+    package var voters: Int
     /// More nodes, which may join.
     var spares: Int
     var tick: Microseconds
     /// Of all nodes, except for id and seed.
     var raft: RaftConfiguration
 
-    var networkDelay: Microseconds
+    package var networkDelay: Microseconds
     var networkJitter: Microseconds
     var keepsOrder: Bool
     var lossPerMille: Int
@@ -34,11 +34,11 @@ package struct ClusterShape: Equatable, Sendable {
     /// A snapshot may hold a state later than its index.
     var snapshotsRunAhead: Bool
 
-    var clients: Int
+    package var clients: Int
     var keys: Int
     var batchDelay: Microseconds
 
-    var electionTimeout: Microseconds { tick * raft.electionTicks }
+    package var electionTimeout: Microseconds { tick * raft.electionTicks }
     var size: Int { voters + spares }
 }
 
@@ -115,8 +115,8 @@ extension PlannedFault: CustomStringConvertible {
 package struct PlannedOperation: Equatable, Sendable {
     enum Kind: Equatable, Sendable { case put, compareAndSet, read }
 
-    var time: Microseconds
-    var client: Int
+    package var time: Microseconds
+    package var client: Int
     var key: UInt8
     var kind: Kind
     var padding: Int
@@ -178,10 +178,35 @@ package struct PlanGenerator {
         return plan
     }
 
+    /// For a state machine whose entries and snapshots have kilobytes and cost more time: a shorter plan for the usual
+    /// sizes of a cluster, with faults in closer succession. Only the time and the client of an operation count.
+    package static func heavyPlan(seed: UInt64) -> Plan {
+        var generator = PlanGenerator(random: SeededRandom(seed: seed, stream: 1), seed: seed)
+        var shape = generator.shape()
+        shape.voters = generator.random.pick([1, 3, 3, 3, 3, 3, 5])
+        shape.spares = min(shape.spares, 1)
+        shape.raft.maxInflightBytes *= 50
+        shape.raft.maxAppendBytes *= 50
+        shape.raft.maxUncommittedBytes *= 20
+        shape.raft.snapshotChunkBytes *= 500
+        shape.raft.maxInflightSnapshotBytes *= 500
+        shape.segmentBytes = 24 << 10
+        shape.compactionEntries = 1 + shape.compactionEntries / 5
+        let hostileTime = generator.random.within(5...15) * second
+        var plan = generator.plan(shape, hostileTime: 3 * hostileTime)
+        plan.hostileTime = hostileTime
+        for place in plan.faults.indices { plan.faults[place].time /= 3 }
+        for place in plan.operations.indices { plan.operations[place].time /= 3 }
+        return plan
+    }
+
     private mutating func generate() -> Plan {
         let shape = shape()
-        let hostileTime = random.within(15...75) * second
-        return Plan(
+        return plan(shape, hostileTime: random.within(15...75) * second)
+    }
+
+    private mutating func plan(_ shape: ClusterShape, hostileTime: Microseconds) -> Plan {
+        Plan(
             seed: seed, shape: shape, faults: faults(shape, until: hostileTime),
             operations: operations(shape, until: hostileTime), hostileTime: hostileTime,
             peace: PlannedPeace(
@@ -276,14 +301,14 @@ package struct PlanGenerator {
 /// All random choices of a simulation come from streams of its seed. Each concern has its own, so that for example a
 /// removed fault does not change the choices of clients.
 extension SeededRandom {
-    mutating func within(_ range: ClosedRange<Int>) -> Int { range.lowerBound + next(below: range.count) }
+    package mutating func within(_ range: ClosedRange<Int>) -> Int { range.lowerBound + next(below: range.count) }
     /// True in `perMille` of a thousand cases.
     mutating func chance(perMille: Int) -> Bool { perMille > 0 && next(below: 1_000) < perMille }
     package mutating func chance(percent: Int) -> Bool { percent > 0 && next(below: 100) < percent }
-    mutating func pick<Element>(_ elements: [Element]) -> Element { elements[next(below: elements.count)] }
+    package mutating func pick<Element>(_ elements: [Element]) -> Element { elements[next(below: elements.count)] }
 
     /// Usually up to `typical`, sometimes up to sixteen times as much.
-    mutating func skewed(typical: Int) -> Int {
+    package mutating func skewed(typical: Int) -> Int {
         let exponent = next(below: 64)
         let bound = exponent < 48 ? typical : exponent < 60 ? 3 * typical : 16 * typical
         return 1 + next(below: max(1, bound))
@@ -293,5 +318,5 @@ extension SeededRandom {
 /// Since the start of the simulation.
 package typealias Microseconds = Int
 
-let millisecond: Microseconds = 1_000
-let second: Microseconds = 1_000_000
+package let millisecond: Microseconds = 1_000
+package let second: Microseconds = 1_000_000

@@ -1,33 +1,30 @@
-internal import Basics
-internal import Raft
+package import Basics
+package import Raft
 
 /// A cluster and everything around it, drawn from one seed: first a hostile time with faults, in which no invariant may
 /// be violated, then peace for a connected majority, which must recover.
-final class SimulatedCluster {
+package final class SimulatedCluster {
     private struct ScheduledEvent {
         var time: Microseconds
         var node: Node?
         var action: () -> Void
     }
 
-    let plan: Plan
-    private(set) var now: Microseconds = 0
+    package let plan: Plan
+    package private(set) var now: Microseconds = 0
     /// The next event is the last one, and of two at one moment the older one.
     private var queue: [ScheduledEvent] = []
-    private(set) var nodes: [Node] = []
+    package private(set) var nodes: [Node] = []
     var network: Network
     let oracle: Oracle
-    var clients: [Client] = []
-    private var sessions: UInt32 = 0
-    var lastValue: UInt64 = 0
-    var history: [HistoryEntry] = []
+    private(set) var workload: (any SimulatedWorkload)!
     var coverage = Coverage()
     var trace: Trace?
     var steps = 0
 
-    var isHostile = true
+    package internal(set) var isHostile = true
     /// In peace: the positions of the nodes that must recover.
-    var core: [Int] = []
+    package internal(set) var core: [Int] = []
     var peaceBegan: Microseconds = 0
     var isDone = false
     /// Their disks are lost, or will be found damaged.
@@ -41,7 +38,7 @@ final class SimulatedCluster {
     var wasExercised: [Bool]
 
     var faultRandom: SeededRandom
-    var clientRandom: SeededRandom
+    package var clientRandom: SeededRandom
     private(set) var failure: String?
     /// The next snapshot gets a wrong bit.
     var rotsNextSnapshot = false
@@ -50,7 +47,7 @@ final class SimulatedCluster {
     /// The node whose core runs now, in case it traps.
     var present: Int?
 
-    init(_ plan: Plan, tracing: Bool) {
+    init(_ plan: Plan, of subject: Subject, tracing: Bool) {
         self.plan = plan
         trace = tracing ? Trace() : nil
         let size = plan.shape.size
@@ -64,11 +61,18 @@ final class SimulatedCluster {
         let founding = Membership(
             voters: founders,
             contacts: Dictionary(uniqueKeysWithValues: founders.map { ($0, SimulatedCluster.contact(of: $0)) }))
+        workload = subject.workload(self)
         for position in 0..<size {
             nodes.append(
                 Node(position: position, cluster: self, founding: position < plan.shape.voters ? founding : nil))
         }
     }
+
+    /// The newest entry that any node has known to be committed.
+    package var committedIndex: LogIndex { oracle.committedIndex }
+
+    /// Whether a fault keeps what one node sends from the other.
+    package func isCut(from: Node, to: Node) -> Bool { network.isCut(from: from.position, to: to.position) }
 
     // MARK: Time
 
@@ -76,7 +80,7 @@ final class SimulatedCluster {
     /// The first thing that was wrong.
     var complaint: String? { failure ?? oracle.violation }
 
-    func after(_ delay: Microseconds, _ action: @escaping () -> Void) { at(now + delay, action) }
+    package func after(_ delay: Microseconds, _ action: @escaping () -> Void) { at(now + delay, action) }
 
     /// For the process of a node: a paused one acts when it is resumed, and one that has ended does not act.
     func after(_ delay: Microseconds, on node: Node, _ action: @escaping () -> Void) {
@@ -85,7 +89,7 @@ final class SimulatedCluster {
     }
 
     /// - Parameter node: holds the action back while it is paused.
-    func at(_ time: Microseconds, in node: Node? = nil, _ action: @escaping () -> Void) {
+    package func at(_ time: Microseconds, in node: Node? = nil, _ action: @escaping () -> Void) {
         // Most events are due soon, so few are passed.
         var place = queue.count
         while place > 0, queue[place - 1].time <= time { place -= 1 }
@@ -102,9 +106,7 @@ final class SimulatedCluster {
             if node.position < plan.shape.voters { node.start() }
             scheduleSave(of: node, after: 1 + faultRandom.next(below: plan.shape.savePeriod))
         }
-        clients = (0..<plan.shape.clients).map { Client(position: $0, cluster: self) }
-        for operation in plan.operations { clients[operation.client].waiting.append(operation) }
-        for client in clients { client.wake() }
+        workload.begin()
         after(plan.shape.electionTimeout) { self.administer() }
         at(plan.hostileTime) { self.makePeace() }
         while isSound, !isDone, let event = queue.popLast() {
@@ -118,7 +120,10 @@ final class SimulatedCluster {
         if let complaint { note("VIOLATION: \(complaint)") }
         // The actions refer to this cluster, which would otherwise never be freed.
         queue = []
-        for node in nodes { node.backlog = [] }
+        for node in nodes {
+            node.backlog = []
+            node.machine.stop()
+        }
     }
 
     private func scheduleSave(of node: Node, after delay: Microseconds) {
@@ -126,11 +131,6 @@ final class SimulatedCluster {
             if node.state == .up { node.save() }
             self.scheduleSave(of: node, after: self.plan.shape.savePeriod)
         }
-    }
-
-    func nextSession() -> UInt32 {
-        sessions += 1
-        return sessions - 1
     }
 
     // MARK: Network
@@ -172,9 +172,10 @@ final class SimulatedCluster {
     // MARK: Reports
 
     func saw(_ event: CoverageEvent) { coverage.saw(event) }
+    package func count(_ name: String) { coverage.counts[name, default: 0] += 1 }
 
-    func note(_ line: @autoclosure () -> String) { if trace != nil { trace!.add(line(), at: now) } }
+    package func note(_ line: @autoclosure () -> String) { if trace != nil { trace!.add(line(), at: now) } }
 
     /// For failures that the oracle does not see.
-    func fail(_ what: String) { if failure == nil { failure = what } }
+    package func fail(_ what: String) { if failure == nil { failure = what } }
 }

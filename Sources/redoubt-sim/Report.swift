@@ -18,7 +18,7 @@ struct Report {
             "ratio": rounded(summary.ratio), "longest_peace_seconds": rounded(summary.longestPeaceSeconds),
             "undecided_histories": summary.undecided, "faults": Dictionary(uniqueKeysWithValues: faults),
             "events": Dictionary(uniqueKeysWithValues: CoverageEvent.allCases.map { ("\($0)", coverage[$0]) }),
-            "unexercised": summary.unexercised,
+            "counts": coverage.counts, "unexercised": summary.unexercised,
             "failures": summary.failures.map { ["seed": $0.seed, "what": $0.what] as [String: Any] },
         ]
         let options: JSONSerialization.WritingOptions = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
@@ -39,6 +39,7 @@ struct Report {
                 "  \(kind): \(summary.coverage.exercised(kind)) of \(summary.coverage.planned(kind)) exercised")
         }
         for evidence in CoverageEvent.allCases { lines.append("  \(evidence): \(summary.coverage[evidence])") }
+        for (name, count) in summary.coverage.counts.sorted(by: <) { lines.append("  \(name): \(count)") }
         if !summary.unexercised.isEmpty {
             lines.append("NEVER EXERCISED: \(summary.unexercised.joined(separator: ", "))")
         }

@@ -2,16 +2,24 @@ import ArgumentParser
 import Foundation
 import RaftSimulator
 
+#if canImport(LedgerSimulator)
+    internal import LedgerSimulator
+#endif
+
 /// Runs simulated clusters from seeds, and reports what was wrong.
 @main
 struct SimulatorCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "redoubt-sim",
-        abstract: "Runs consensus and its log in simulated clusters with random faults, and checks every invariant.",
+        abstract:
+            "Runs consensus, or the whole ledger, in simulated clusters with random faults, and checks every invariant.",
         discussion: "A seed decides everything: the same seed gives the same run, to the byte.")
 
     @Option(help: "The seeds to run, such as 1..1000 or 42.")
     var seeds: SeedRange = SeedRange(range: 1...1_000)
+
+    @Flag(help: "Run the whole ledger on the clusters, and check it against a model.")
+    var ledger = false
 
     @Option(help: "Clusters at a time (default: one for each processor).")
     var jobs: Int?
@@ -39,11 +47,23 @@ struct SimulatorCommand: ParsableCommand {
         if maxFailures < 1 { throw ValidationError("--max-failures \(maxFailures) is not positive") }
     }
 
-    func run() throws {
-        if let trace { return try traceOne(trace) }
+    private var batch: Batch {
         var batch = Batch(seeds: seeds.range, jobs: jobs ?? ProcessInfo.processInfo.activeProcessorCount)
+        // The mutants of consensus build this program without the ledger.
+        #if canImport(LedgerSimulator)
+            if ledger { batch.subject = .ledger }
+        #endif
         batch.defect = defect
         batch.maxFailures = maxFailures
+        return batch
+    }
+
+    private func run(_ plan: Plan, tracing: Bool) -> SimulationResult {
+        Simulation.runGuarded(plan, of: batch.subject, tracing: tracing)
+    }
+
+    func run() throws {
+        if let trace { return try traceOne(trace) }
         let summary = batch.run()
         let report = Report(summary)
         print(json ? report.json : report.text)
@@ -53,7 +73,7 @@ struct SimulatorCommand: ParsableCommand {
     }
 
     private func traceOne(_ seed: UInt64) throws {
-        let result = Simulation.runGuarded(PlanGenerator.plan(seed: seed, defect: defect), tracing: true)
+        let result = run(batch.plan(of: seed), tracing: true)
         for line in result.trace?.lines ?? [] { print(line) }
         guard let failure = result.failure else { return }
         print("seed \(seed) fails: \(failure)")
@@ -62,12 +82,12 @@ struct SimulatorCommand: ParsableCommand {
 
     /// On standard error, because standard output may be JSON.
     private func explain(_ seed: UInt64) {
-        var plan = PlanGenerator.plan(seed: seed, defect: defect)
-        if shrink, var shrinker = Shrinker(plan, fails: { Simulation.runGuarded($0, tracing: false).failure }) {
+        var plan = batch.plan(of: seed)
+        if shrink, var shrinker = Shrinker(plan, fails: { run($0, tracing: false).failure }) {
             shrinker.run()
             plan = shrinker.plan
         }
-        let result = Simulation.runGuarded(plan, tracing: true)
+        let result = run(plan, tracing: true)
         var text = "\nseed \(seed): \(result.failure ?? "did not fail again")\n" + Report.text(of: plan)
         text += "the last \(traceLines) lines of its trace:\n"
         for line in (result.trace?.lines ?? []).suffix(traceLines) { text += line + "\n" }
