@@ -18,13 +18,23 @@ write_private() {
     )
 }
 
+# make_secret NAME BYTES FILE...: makes it unless it exists. If one of the files exists, it had existed and is needed.
+make_secret() {
+    local secret=$BASE/keys/$1 file
+    [[ ! -s $secret ]] || return 0
+    for file in "${@:3}"; do
+        [[ ! -e $file ]] || fail "$secret is missing, and this cluster has used it ($file exists). Put it back from your copy; a new one would not do. Nothing was changed"
+    done
+    openssl rand -hex "$2" | write_private "$secret"
+}
+
 make_keys() {
     local keys=$BASE/keys number
     mkdir -p "$keys"
     chmod 700 "$keys"
-    [[ -s $keys/sealing.key ]] || openssl rand -hex 32 | write_private "$keys/sealing.key"
-    [[ -s $keys/token.secret ]] || openssl rand -hex 32 | write_private "$keys/token.secret"
-    [[ -s $keys/postgres.password ]] || openssl rand -hex 16 | write_private "$keys/postgres.password"
+    make_secret sealing.key 32 "$BASE"/node-*/data/identity
+    make_secret token.secret 32 "$BASE"/node-*/data/identity
+    make_secret postgres.password 16 "$BASE"/node-*/data/identity
     if [[ ! -s $keys/ca.crt ]]; then
         make_authority "$keys/ca"
         say "  made the certificate authority"

@@ -97,13 +97,14 @@ init_postgres() {
         --no-locale --data-checksums --no-sync
 }
 
-# The database cluster of one node: one role, its database and one to test restores in, connections over loopback with a
-# password.
+# The database cluster of one node: its role and one that only reads, its database and one to test restores in,
+# connections over loopback with a password.
 make_postgres() {
     local number=$1 data programs compression=lz4
     data=$(postgres_data "$number")
     programs=$(postgres_programs)
     [[ -e $data/redoubt.conf ]] && return 0
+    make_secret reader.password 16 "$BASE"/node-*/has-reader
     rm -rf -- "$data"
     mkdir -p "$data"
     chmod 700 "$data"
@@ -118,10 +119,11 @@ make_postgres() {
         compression=on
     printf 'host all all 127.0.0.1/32 scram-sha-256\n' | as_postgres tee "$data/pg_hba.conf" >/dev/null
     printf '%s;\n' "CREATE ROLE redoubt LOGIN PASSWORD '$(<"$BASE/keys/postgres.password")' IN ROLE pg_monitor" \
+        "CREATE ROLE redoubt_reader LOGIN CONNECTION LIMIT 10 PASSWORD '$(<"$BASE/keys/reader.password")' IN ROLE pg_read_all_data" \
         "CREATE DATABASE redoubt OWNER redoubt" "CREATE DATABASE redoubt_scratch OWNER redoubt" |
         as_postgres "$programs/postgres" --single -D "$data" -c log_min_messages=fatal postgres >/dev/null
     printf "include_if_exists 'redoubt.conf'\n" | as_postgres tee -a "$data/postgresql.conf" >/dev/null
-    : >"$(node_directory "$number")/has-scratch"
+    touch "$(node_directory "$number")"/has-{scratch,reader}
     # One flush of the file system instead of one for each of a thousand files.
     sync -f "$data"
     # Written last, so that an incomplete directory is created again. Commits are asynchronous because the nodes' log is
@@ -188,7 +190,7 @@ backup_section() {
 set_up_backup() {
     local target=$1 number file
     [[ $target == *://* ]] || target=$(realpath -ms -- "$target")
-    [[ -s $BASE/keys/backup.key ]] || openssl rand -hex 32 | write_private "$BASE/keys/backup.key"
+    make_secret backup.key 32 "$BASE/backup-target"
     echo "$target" >"$BASE/backup-target"
     for number in "${NODES[@]}"; do
         file=$(node_directory "$number")/node.yaml
@@ -237,10 +239,12 @@ present_members() {
 }
 
 write_environment() {
-    local number urls=() databases=()
+    local number urls=() databases=() readers=()
     for number in "${NODES[@]}"; do
         urls+=("$(node_url "$number")")
         databases+=("$(database_uri "$number")")
+        [[ ! -e $(node_directory "$number")/has-reader ]] ||
+            readers+=("postgresql://redoubt_reader:$(<"$BASE/keys/reader.password")@${databases[-1]#*@}")
     done
     {
         echo "# For scripts and people: source it."
@@ -249,6 +253,7 @@ write_environment() {
         printf 'export REDOUBT_TOKEN=%q\n' "$(<"$BASE/keys/operator.token")"
         printf 'export REDOUBT_INGEST_TOKEN=%q\n' "$(<"$BASE/keys/ingest.token")"
         printf 'export REDOUBT_DATABASES=%q\n' "${databases[*]}"
+        printf 'export REDOUBT_READERS=%q\n' "${readers[*]}"
         printf 'export REDOUBT_CONFIG=%q\n' "$(node_directory "${NODES[0]}")/node.yaml"
         if read_kafka; then
             printf 'export REDOUBT_KAFKA=%q\n' "$KAFKA_BROKERS"

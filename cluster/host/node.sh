@@ -116,6 +116,7 @@ start_own_postgres() {
     systemctl start "postgresql@$POSTGRES_VERSION-redoubt"
     as_postgres psql --no-psqlrc --quiet --set ON_ERROR_STOP=1 --host /var/run/postgresql --port "$POSTGRES_PORT" <<'SQL'
 SELECT 'CREATE ROLE redoubt LOGIN IN ROLE pg_monitor' WHERE NOT EXISTS (SELECT FROM pg_roles WHERE rolname = 'redoubt') \gexec
+SELECT 'CREATE ROLE redoubt_reader LOGIN CONNECTION LIMIT 10 IN ROLE pg_read_all_data' WHERE to_regrole('redoubt_reader') IS NULL \gexec
 SELECT 'CREATE DATABASE redoubt OWNER redoubt' WHERE NOT EXISTS (SELECT FROM pg_database WHERE datname = 'redoubt') \gexec
 SQL
 }
