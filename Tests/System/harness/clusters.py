@@ -9,6 +9,7 @@ import json
 import os
 import random
 import shlex
+import shutil
 import signal
 import ssl
 import subprocess
@@ -211,10 +212,11 @@ class Cluster:
         return digest.hexdigest()
 
 
-def new_folder() -> tempfile.TemporaryDirectory[str]:
-    folder = tempfile.TemporaryDirectory(prefix="redoubt-test.")
+def new_folder() -> Path:
+    """It does not remove itself: after an interruption the runner needs it to stop the clusters in it."""
+    folder = Path(tempfile.mkdtemp(prefix="redoubt-test."))
     # PostgreSQL's own user has to pass through.
-    Path(folder.name).chmod(0o711)
+    folder.chmod(0o711)
     return folder
 
 
@@ -222,8 +224,8 @@ def new_folder() -> tempfile.TemporaryDirectory[str]:
 def shared_cluster(*options: str) -> Cluster:
     """One running cluster for all tests of this process that can live with each other's payments."""
     folder = new_folder()
-    atexit.register(folder.cleanup)
-    cluster = Cluster(Path(folder.name, "shared"), 2, {})
+    atexit.register(shutil.rmtree, folder)
+    cluster = Cluster(folder / "shared", 2, {})
     atexit.register(cluster.script, "down", "--wipe")
     cluster.script("up", "--no-sample", *options)
     return cluster
@@ -233,7 +235,8 @@ class ClusterTest(unittest.TestCase):
     """Whatever a test does, the nodes of its clusters must be equal at its end."""
 
     def setUp(self) -> None:
-        self.folder = Path(self.enterContext(new_folder()))
+        self.folder = new_folder()
+        self.addCleanup(shutil.rmtree, self.folder)
         self.target = self.folder / "backups"
         self._clusters: list[Cluster] = []
 
