@@ -223,9 +223,16 @@ let package = Package(
 
         // A deterministic world around Raft and the log's real format, and its executable.
         .module("RaftSimulator", ["Raft", "RaftLog", "HistoryChecker", "Basics", "CChecksum", logging]),
+        // The sequencer and the replicated state in that world, and a model of what they must do.
+        .module(
+            "LedgerSimulator",
+            [
+                "RaftSimulator", "Coordinator", "LedgerStore", "Ledger", "RaftLog", "Raft", "Detection", "Security",
+                "Basics", logging,
+            ]),
         .executableTarget(
             name: "redoubt-sim",
-            dependencies: ["RaftSimulator", arguments],
+            dependencies: ["LedgerSimulator", "RaftSimulator", arguments],
             swiftSettings: strict),
 
         // Real processes, real faults, and checkers of what clients saw.
@@ -268,6 +275,7 @@ let package = Package(
         .tests("RaftLog", ["Raft", "Basics", logging]),
         .tests("HistoryChecker"),
         .tests("RaftSimulator", ["Basics"]),
+        .tests("LedgerSimulator", ["RaftSimulator"]),
         .tests("Identity", ["Raft", "Basics"]),
         .tests("Replica", ["Raft", "Identity", "PeerTransport"]),
         .tests("Detection", ["Basics"]),
@@ -305,7 +313,7 @@ let package = Package(
             "Node",
             [
                 "API", "Basics", "Gateway", "Deliveries", "Kafka", "KafkaIngest", "Raft", "RaftLog", "Replica",
-                "Backup", "Ledger", "Detection", "PeerTransport", logging,
+                "Backup", "LedgerStore", "Ledger", "Detection", "PeerTransport", logging,
             ]),
         .tests("Backup", ["Security", "Basics"]),
         .tests("Security", ["Basics", "COpenSSL"]),
@@ -330,7 +338,7 @@ let package = Package(
             "LedgerStore",
             [
                 "API", "Ledger", "Detection", "Postgres", "PostgresFixture", "ModelFixture", "Raft", "Backup",
-                "RaftLog", "Security", "Basics", logging,
+                "RaftLog", "Security", "Basics", "LedgerSimulator", "RaftSimulator", logging,
             ]),
         // Waiting for conditions, and seeds.
         .target(name: "TestSupport", path: "Tests/TestSupport", swiftSettings: strict),

@@ -92,6 +92,25 @@ public struct MaintenanceReceipt: Codable, Equatable, Sendable {
     }
 }
 
+/// How far the repair of a node's tables is.
+public struct RepairStatus: Codable, Equatable, Sendable {
+    public enum State: String, Codable, Sendable { case running, done, failed }
+
+    public private(set) var state = State.running
+    /// The table that it is at, or has failed at.
+    public var table: String?
+    public var comparedPieces = 0
+    public var replacedPieces = 0
+    public private(set) var failure: String?
+
+    public init() {}
+
+    public mutating func end(failure: String?) {
+        (state, self.failure) = (failure == nil ? .done : .failed, failure)
+        if failure == nil { table = nil }
+    }
+}
+
 /// The events of the cluster that one node saw, newest first.
 public struct ClusterHistory: Codable, Equatable, Sendable {
     public var events: [HistoryEvent]
@@ -102,7 +121,7 @@ public struct ClusterHistory: Codable, Equatable, Sendable {
 /// Nodes also store these on disk with plain encoders, whose names for properties of several words would differ.
 public struct HistoryEvent: Codable, Equatable, Sendable {
     public enum Kind: String, Codable, Sendable {
-        case leader, membership, identity, snapshot, maintenance, upgrade, learning
+        case leader, membership, identity, snapshot, maintenance, upgrade, learning, content
     }
 
     public var time: String

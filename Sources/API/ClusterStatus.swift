@@ -22,6 +22,10 @@ public struct ClusterStatus: Codable, Equatable, Sendable {
     public var postgres: Postgres
     public var membership: Membership
     public var members: [Member]
+    /// Nil if there are none.
+    public var problems: [Problem]?
+    /// The last one since the node started.
+    public var repair: RepairStatus?
 
     public init(
         version: String? = nil, clusterVersion: String? = nil, clusterID: String, node: UInt64,
@@ -48,6 +52,22 @@ public struct ClusterStatus: Codable, Equatable, Sendable {
         self.postgres = postgres
         self.membership = membership
         self.members = members
+    }
+
+    /// Something at this node that an operator must repair.
+    public struct Problem: Codable, Equatable, Sendable {
+        /// Later versions may add some.
+        public static let kinds = ["log_disk", "database", "clock", "content"]
+
+        public var kind, detail: String
+        /// The node is not ready and does not lead meanwhile.
+        public var takesOutOfService: Bool
+
+        public init(kind: String, detail: String, takesOutOfService: Bool = true) {
+            self.kind = kind
+            self.detail = detail
+            self.takesOutOfService = takesOutOfService
+        }
     }
 
     public struct Postgres: Codable, Equatable, Sendable {

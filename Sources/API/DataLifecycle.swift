@@ -52,6 +52,10 @@ public struct LifecycleReceipt: Codable, Equatable, Sendable {
     /// False if it was so already.
     public var changed: Bool
     public var logIndex: UInt64
+    /// For a legal hold: false if the cluster has no payment under this id.
+    public var customerKnown: Bool?
+    /// For a change of retention: all periods as they are now.
+    public var retention: RetentionAnswer?
 
     public init(changed: Bool, logIndex: UInt64) {
         self.changed = changed
@@ -113,6 +117,8 @@ public struct ErasureReceipt: Codable, Equatable, Sendable {
     public var waitingForBackup: Bool
     /// It waits for nothing.
     public var complete: Bool
+    /// False if the cluster had no payment and no profile under this id. Only in the answer to the request itself.
+    public var customerKnown: Bool?
 
     public init(
         number: UInt64, requestedBy: String, requestedAt: String, payments: UInt64, waitingForNodes: [UInt64],

@@ -26,7 +26,7 @@ public enum LabelStatus: String, Codable, Sendable {
     case accepted
     /// The transaction had the opposite label.
     case changed
-    /// The transaction had the same label.
+    /// The transaction had the same label, or the opposite one with a later time.
     case unchanged
     case unknownTransaction = "unknown_transaction"
     /// The line is not a valid label.
@@ -37,6 +37,8 @@ public enum LabelStatus: String, Codable, Sendable {
 public struct LabelAnswer: Codable, Equatable, Sendable {
     public var transactionID: String
     public var status: LabelStatus
+    /// True if the label does not count, because the opposite one has a later time. Else nil.
+    public var outdated: Bool?
     public var logIndex: UInt64
 
     public init(transactionID: String, status: LabelStatus, logIndex: UInt64) {
@@ -54,6 +56,8 @@ public struct LabelResults: Codable, Equatable, Sendable {
         /// Nil if the line has no id.
         public var transactionID: String?
         public var status: LabelStatus
+        /// As in `LabelAnswer`.
+        public var outdated: Bool?
         /// The faults of an invalid line.
         public var errors: [InputFault]?
 

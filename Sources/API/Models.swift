@@ -67,6 +67,22 @@ public struct ModelSummary: Codable, Equatable, Sendable {
 
 /// All models and the history of their use.
 public struct ModelCollection: Codable, Equatable, Sendable {
+    /// The last step of the cluster's own training.
+    public struct Training: Codable, Equatable, Sendable {
+        public var node: UInt64
+        public var time: String
+        public var failed: Bool
+        /// What it did, why it waits, or why it failed.
+        public var detail: String
+
+        public init(node: UInt64, time: String, failed: Bool, detail: String) {
+            (self.node, self.time, self.failed, self.detail) = (node, time, failed, detail)
+        }
+    }
+
+    /// Nil before the first step.
+    public var training: Training?
+
     /// The start of a model as the active or the shadow model.
     public struct Activation: Codable, Equatable, Sendable {
         /// Nil for no model.

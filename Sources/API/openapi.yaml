@@ -2716,12 +2716,43 @@ paths:
                       required: [time, kind, term, detail]
                       properties:
                         time: { type: string, format: date-time }
-                        kind: { enum: [leader, membership, identity, snapshot, maintenance, upgrade] }
+                        kind: { enum: [leader, membership, identity, snapshot, maintenance, upgrade, learning, content] }
                         term: { type: integer }
                         index: { type: integer }
                         detail: { type: string }
         "401": { $ref: "#/components/responses/Unauthorized" }
         "403": { $ref: "#/components/responses/Problem" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
+  /cluster/repair:
+    post:
+      tags: [cluster]
+      operationId: startRepair
+      summary: Replaces the rows in which this node's PostgreSQL differs from the majority. Role operator.
+      description: GET /cluster shows how far it is. A repair that is under way goes on.
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                from:
+                  description: The member whose rows count, whatever the majority has.
+                  $ref: "#/components/schemas/MemberNumber"
+      responses:
+        "202":
+          description: It has begun.
+          content:
+            application/json:
+              schema: { $ref: "#/components/schemas/Repair" }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "413": { $ref: "#/components/responses/Problem" }
+        "415": { $ref: "#/components/responses/Problem" }
         "422": { $ref: "#/components/responses/Problem" }
         "429": { $ref: "#/components/responses/RetryLater" }
         "503": { $ref: "#/components/responses/RetryLater" }
@@ -3293,6 +3324,16 @@ components:
         voters: { type: array, items: { type: integer } }
         learners: { type: array, items: { type: integer } }
         final: { type: boolean, description: Nothing is left to be done. }
+    Repair:
+      type: object
+      description: The node's last repair since it started.
+      required: [state, compared_pieces, replaced_pieces]
+      properties:
+        state: { enum: [running, done, failed] }
+        table: { type: string, description: "The table that it is at, or has failed at." }
+        compared_pieces: { type: integer }
+        replaced_pieces: { type: integer }
+        failure: { type: string }
     Cluster:
       type: object
       required: [cluster_id, node, maintenance, term, membership, members, postgres]
@@ -3314,6 +3355,17 @@ components:
             reason: { type: string }
         maintenance: { type: boolean, description: The node votes and replicates, and does not lead. }
         paused: { type: boolean, description: Present from a restore until POST /cluster/resume. }
+        problems:
+          description: What an operator must repair at this node; absent if there is nothing.
+          type: array
+          items:
+            type: object
+            required: [kind, detail, takes_out_of_service]
+            properties:
+              kind: { type: string, examples: [log_disk, database, clock, content] }
+              detail: { type: string }
+              takes_out_of_service: { type: boolean, description: The node is not ready and does not lead. }
+        repair: { $ref: "#/components/schemas/Repair" }
         leader: { type: integer, description: Absent while none is known. }
         term: { type: integer }
         first_index: { type: integer }
@@ -3395,12 +3447,12 @@ components:
       required: [label]
       properties:
         label: { enum: [fraud, legitimate] }
-        labelled_at: { type: [string, "null"], format: date-time, description: When it became known; now if absent. }
+        labelled_at: { type: [string, "null"], format: date-time, description: "When it became known, at most a day ahead; now if absent. The latest label counts." }
         source: { type: [string, "null"], minLength: 1, maxLength: 64, description: "Who or what says so; api if absent." }
     LabelStatus:
       description: >-
         accepted for the first label, changed if the transaction had the opposite label, unchanged if it had the
-        same.
+        same, or the opposite one with a later time.
       enum: [accepted, changed, unchanged, unknown_transaction, invalid]
     LabelAnswer:
       type: object
@@ -3408,6 +3460,7 @@ components:
       properties:
         transaction_id: { $ref: "#/components/schemas/TransactionID" }
         status: { $ref: "#/components/schemas/LabelStatus" }
+        outdated: { type: boolean, description: "Present if the label does not count, because the opposite one is later." }
         log_index: { type: integer }
     LabelResults:
       type: object
@@ -3428,6 +3481,7 @@ components:
               line: { type: integer, description: "Counted from 1, blank lines included." }
               transaction_id: { type: string }
               status: { $ref: "#/components/schemas/LabelStatus" }
+              outdated: { type: boolean, description: As in LabelAnswer. }
               errors: { type: array, items: { type: object, required: [detail], properties: { field: { type: string }, detail: { type: string } } } }
     UserProfile:
       type: object
@@ -3731,6 +3785,15 @@ components:
           description: What POST /models/rollback activates. Absent if no model was active before the present one.
           $ref: "#/components/schemas/ModelID"
         models: { type: array, items: { $ref: "#/components/schemas/Model" } }
+        training:
+          description: The last step of the cluster's own training; absent before the first.
+          type: object
+          required: [node, time, failed, detail]
+          properties:
+            node: { type: integer }
+            time: { type: string, format: date-time }
+            failed: { type: boolean }
+            detail: { type: string, description: "What it did, why it waits, or why it failed." }
         history:
           type: array
           items:
@@ -4029,6 +4092,8 @@ components:
       properties:
         changed: { type: boolean, description: False if it was so already. }
         log_index: { type: integer }
+        customer_known: { type: boolean, description: For a legal hold. False if no payment has this user_id. }
+        retention: { $ref: "#/components/schemas/Retention" }
     Keys:
       type: object
       required: [active_key, index_key, needed_keys, resealing, nodes, backup_due]
@@ -4055,8 +4120,9 @@ components:
         backup_due: { type: boolean, description: The newest full backup needs an earlier key. }
     NewRetention:
       type: object
+      description: >-
+        Periods that are not named stay, and one that equals days changes with it. The first policy needs days.
       additionalProperties: false
-      required: [days]
       properties:
         days: { type: integer, minimum: 1, maximum: 36500, description: After occurred_at. }
         fraud_days: { type: [integer, "null"], maximum: 36500, description: For payments labelled fraud. At least days. }
@@ -4108,6 +4174,8 @@ components:
         waiting_for_nodes: { type: array, items: { type: integer }, description: They have yet to purge their files. }
         waiting_for_backup: { type: boolean, description: A restore would not repeat the erasure yet. }
         complete: { type: boolean }
+        customer_known:
+          { type: boolean, description: In the answer to the request. False if no payment or profile had this user_id. }
     UserExport:
       type: object
       description: Profile, hold and lists are on the first page, dead letters after the last payments.

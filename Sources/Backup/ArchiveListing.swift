@@ -14,6 +14,7 @@ package struct ArchiveListing: Encodable, Sendable {
         package let transactions: Int
         package let bytes: Int
         package let digest: String
+        package let confirmedBy: UInt64?
     }
 
     /// Every entry of a span can be restored.
@@ -37,7 +38,7 @@ package struct ArchiveListing: Encodable, Sendable {
             Full(
                 index: $0.index, time: RFC3339.text($0.timeMicroseconds), transactions: $0.transactions,
                 bytes: $0.bytes,
-                digest: $0.digest)
+                digest: $0.digest, confirmedBy: $0.confirmedBy)
         }
         for chain in readable.byChain {
             let (oldest, newest) = (chain[0], chain[chain.count - 1])

@@ -16,6 +16,8 @@ package struct FullBackup: Codable, Equatable, Sendable {
     package let timeMicroseconds: Int64
     /// As `redoubt verify` would have shown it at that entry.
     package let digest: String
+    /// The second node that had the same digest, if one has answered.
+    package let confirmedBy: UInt64?
     package let transactions: Int
     package let bytes: Int
     let partHashes: [String]
@@ -63,7 +65,7 @@ package final class FullBackupWriter: Sendable {
 
     /// - Parameter log: how far the log was shipped before the snapshot was begun.
     package func finish(
-        _ snapshot: LedgerSnapshot, digest: String, log: ChainPosition, sealingKeyID: KeyID,
+        _ snapshot: LedgerSnapshot, digest: String, confirmedBy: UInt64? = nil, log: ChainPosition, sealingKeyID: KeyID,
         capacities: LedgerConfiguration
     ) throws -> FullBackup {
         precondition(snapshot.header.index == snapshot.appliedIndex, "a full backup is of one entry")
@@ -71,7 +73,7 @@ package final class FullBackupWriter: Sendable {
         try endPart()
         let full = FullBackup(
             name: name, index: snapshot.appliedIndex.rawValue, timeMicroseconds: snapshot.header.lastEntryMicroseconds,
-            digest: digest, transactions: snapshot.transactions, bytes: snapshot.byteCount,
+            digest: digest, confirmedBy: confirmedBy, transactions: snapshot.transactions, bytes: snapshot.byteCount,
             partHashes: parts.withLock { $0.hashes }, log: log, sealingKeyID: sealingKeyID.rawValue,
             capacities: capacities)
         try archive.create(.full, name, Array(try JSONEncoder().encode(full)))

@@ -22,6 +22,10 @@ package struct RestoreReport: Codable, Equatable, Sendable {
     /// The erasures after that entry, which were repeated.
     package let erasures: Int
     package let warnings: [String]
+    /// The second node that had the full backup's digest, if one has answered.
+    package let confirmedBy: UInt64?
+    /// What became of the legal holds and the retention that came after that entry.
+    package var later: [String] = []
 }
 
 /// Fills a database and the replicated state from a backup, through the code that a node uses for snapshots and entries.
@@ -43,7 +47,8 @@ package final class Restore {
 
     /// Replaces all that the database holds. Throws if the digest is not the one that the old cluster had.
     package static func run(
-        _ plan: RestorePlan, into database: RestoredDatabase, keys: KeyRing, progress: (String) -> Void
+        _ plan: RestorePlan, into database: RestoredDatabase, keys: KeyRing, isTest: Bool = false,
+        progress: (String) -> Void
     ) throws -> (report: RestoreReport, state: LedgerState, term: Term) {
         progress("Installing the full backup of entry \(plan.full.index), with \(plan.full.transactions) payments")
         let restore = try Restore(plan, database, keys)
@@ -63,11 +68,13 @@ package final class Restore {
         let erasures = try plan.archive.erasures(after: restore.state.lifecycle.erasureCount, keys: keys)
         let time = restore.state.timeMicroseconds
         try restore.repeatErasures(erasures)
-        let report = RestoreReport(
+        var report = RestoreReport(
             cluster: plan.archive.clusterID, index: plan.last.rawValue,
             time: RFC3339.text(time),
             transactions: restore.store.progress.transactions, digest: digest,
-            provenIndex: plan.recorded.index.rawValue, erasures: erasures.count, warnings: plan.warnings)
+            provenIndex: plan.recorded.index.rawValue, erasures: erasures.count, warnings: plan.warnings,
+            confirmedBy: plan.full.confirmedBy)
+        if !isTest { report.later = try restore.repeatHolds() }
         return (report, restore.state, restore.term)
     }
 
@@ -80,7 +87,7 @@ package final class Restore {
         defer { try? FileSystem.remove(snapshotPath) }
         let plan = try RestorePlan(archive, to: goal, snapshotPath: snapshotPath) { try $0.check(keys) }
         defer { try? database.empty() }
-        return try run(plan, into: database, keys: keys, progress: progress).report
+        return try run(plan, into: database, keys: keys, isTest: true, progress: progress).report
     }
 
     /// Throws if it can't be reached, or holds a node's content.
@@ -150,10 +157,28 @@ package final class Restore {
         for erasure in erasures {
             let command = Command.lifecycle(
                 timeMicroseconds: max(state.timeMicroseconds, erasure.timeMicroseconds), author: erasure.author,
-                .erase(request: erasure.request, userKeys: erasure.userKeys, payments: erasure.payments))
+                .erase(
+                    request: erasure.request, userKeys: erasure.userKeys, payments: erasure.payments,
+                    unread: state.clusterVersion < .v0_3 ? nil : []))
             try apply([LogEntry(index: state.applied.next, term: term, kind: .command, payload: command.encode())])
         }
         try waitForDatabase()
+    }
+
+    /// Returns the notes for the operator.
+    private func repeatHolds() throws -> [String] {
+        let later = LaterProtections(after: entries, and: position, in: plan.archive)
+        try state.lifecycle.rotation?.activate(in: sealer)
+        let resealer = try Resealer(sealer, to: sealer.keyID, from: sealer.ring.keyIDs)
+        for hold in later.holds {
+            let sealedUser = resealer.text(hold.sealedUser, key: hold.userKeys[0])
+            let command = Command.lifecycle(
+                timeMicroseconds: max(state.timeMicroseconds, hold.time), author: hold.author,
+                .hold(userKeys: hold.userKeys, sealedUser: sealedUser, reason: hold.reason))
+            try apply([LogEntry(index: state.applied.next, term: term, kind: .command, payload: command.encode())])
+        }
+        try waitForDatabase()
+        return later.notes(beside: state.lifecycle)
     }
 
     private func waitForDatabase() throws {

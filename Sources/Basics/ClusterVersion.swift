@@ -25,8 +25,8 @@ public enum ClusterVersion: UInt8, ByteCodable, CaseIterable, Comparable, Sendab
             ]
         // The state names its version. The log differs in its number alone: 0.1 refuses to open it.
         case .v0_2: [.log: 3, .state: 3, .snapshot: 4, .schema: 4, .backup: 1]
-        // So that 0.2 refuses the log.
-        case .v0_3: [.log: 4]
+        // The log differs in its number alone, so that 0.2 refuses it.
+        case .v0_3: [.log: 4, .state: 4]
         }
     }
 

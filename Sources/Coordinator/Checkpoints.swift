@@ -46,12 +46,12 @@ package final class CheckpointWriter: Sendable {
     package var coveredIndex: LogIndex { content.withLock { $0.indexes[0] } }
 
     /// The size of the newest checkpoint that this process has written; zero if there is none.
-    var newestBytes: Int { content.withLock { $0.bytes } }
-    var isIdle: Bool { content.withLock { $0.pending == 0 } }
+    package var newestBytes: Int { content.withLock { $0.bytes } }
+    package var isIdle: Bool { content.withLock { $0.pending == 0 } }
 
     /// To be called only while idle. After a failed write the older checkpoint remains, so the log is kept and a
     /// restart folds more of it.
-    func write(_ fold: CommittedFold) {
+    package func write(_ fold: CommittedFold) {
         content.withLock { content in
             precondition(content.pending == 0, "one checkpoint at a time: each holds a whole state in memory")
             content.pending += 1

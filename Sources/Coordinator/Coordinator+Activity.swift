@@ -8,7 +8,7 @@ extension Coordinator {
     ) async throws(BackendError) -> ActivityAnswer {
         let found = try await read(consistency) { state, _ in
             // An idle cluster's state has an old time, and that of another node's clock may be ahead.
-            state.activity?.payments(per: step, through: max(wallClockMicroseconds(), state.timeMicroseconds))
+            state.activity?.payments(per: step, through: max(self.clock.now, state.timeMicroseconds))
         }
         guard let (from, payments) = found else {
             throw .conflict(

@@ -1,11 +1,7 @@
 public import API
-package import Basics
+import Basics
 package import Ledger
-package import LedgerStore
 import Raft
-import RaftLog
-import Replica
-import Security
 import Synchronization
 
 extension Coordinator {
@@ -47,31 +43,5 @@ extension Coordinator {
         }
         try await noteDeliveries([.resume])
         return ResumeReceipt(changed: true)
-    }
-
-    /// Gives `write` a snapshot whose state is at the same entry as its tables. Returns it with the digest there.
-    package func exportBackup(
-        pace: Pace, write: @escaping @Sendable ([UInt8]) throws -> Void
-    ) async throws -> (snapshot: LedgerSnapshot, digest: String) {
-        // Handed over, so that the log and this copy of the state are free as soon as the checkpoint is made.
-        let copy = Mutex(
-            Optional((hold: retention.hold(after: foldedIndex), fold: try await sequencer.committedFold())))
-        let least = copy.withLock { $0!.fold.index }
-        return try await store.exportBackup(atLeast: least, pace: pace, write: write) { [self] applied in
-            let hold = copy.withLock { $0!.hold }
-            defer { withExtendedLifetime(hold) {} }
-            var fold = copy.withLock { $0.take()!.fold }
-            while fold.index < applied {
-                let entries = try replica.entries(from: fold.index.next, through: applied, maxBytes: 8 << 20)
-                guard !entries.isEmpty else {
-                    throw LedgerSnapshotError.interrupted(reason: "the log has yet to catch up with PostgreSQL")
-                }
-                for entry in entries {
-                    try fold.state.fold(entry.kind, entry.payload, at: entry.index, sealer: sealer)
-                    (fold.term, fold.membership) = (entry.term, entry.outline.membership ?? fold.membership)
-                }
-            }
-            return fold.checkpoint(clusterID: checkpoints.clusterID, pace: pace)
-        }
     }
 }

@@ -181,6 +181,7 @@ extension Coordinator {
     }
 
     func reading<Value: Sendable>(_ body: () async throws -> Value) async throws(BackendError) -> Value {
+        try checkTables()
         do {
             return try await body()
         } catch let error as PostgresError where error.kind == .queueFull || error.kind == .queuedTooLong {

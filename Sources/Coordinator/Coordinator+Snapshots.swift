@@ -20,6 +20,7 @@ extension Coordinator {
     public func makeSnapshot(
         directory: String, id: UInt64 = .random(in: 1...(.max))
     ) async throws -> (file: SnapshotFile, appliedIndex: LogIndex) {
+        try checkTables()
         var (checkpoint, hold) = (try await newestCheckpoint(), LogHold?.none)
         while true {
             hold = retention.hold(after: checkpoint.index)
@@ -44,9 +45,15 @@ extension Coordinator {
         return checkpoint
     }
 
+    /// `check` comes before each snapshot for another member.
+    package func checkSnapshots(with check: @escaping @Sendable () async throws -> Void) {
+        snapshotCheck.withLock { $0 = check }
+    }
+
     public func snapshotWanted(_ answer: @escaping @Sendable (SnapshotFile?) -> Void) {
         Task { [self] in
             do {
+                try await snapshotCheck.withLock { $0 }()
                 answer(try await makeSnapshot(directory: options.snapshotDirectory).file)
             } catch {
                 logger.error("no snapshot can be made", metadata: ["error": "\(error)"])

@@ -1,11 +1,11 @@
 public import Basics
 import Detection
 import Foundation
-package import Ledger
+import Ledger
 package import LedgerStore
 package import Logging
 public import Raft
-package import RaftLog
+import RaftLog
 public import Replica
 package import Security
 import Synchronization
@@ -52,10 +52,16 @@ public final class Coordinator: Sendable {
     let retention = LogRetention()
     let capacities: LedgerConfiguration
     let backtests: BacktestRunner
+    package let clock: ClusterClock
     let logger: Logger
     /// The open alerts that requests at this node are assigning, with the numbers of the requests.
     let alertsInAssignment = Mutex<[TransactionID: UInt128]>([:])
-    private let ids = TransactionIDGenerator()
+    /// Asks the brokers where the partitions of the topic end.
+    let streamEnds = Mutex<@Sendable () async throws -> [StreamEnd]>({ [] })
+    /// Throws if this node's tables must not be copied to another node.
+    let snapshotCheck = Mutex<@Sendable () async throws -> Void>({})
+    private let foundDamage = Mutex<String?>(nil)
+    private let ids: TransactionIDGenerator
     private let standing = Mutex(Standing.member)
     private let onFailure: @Sendable (any Error) -> Void
 
@@ -68,7 +74,8 @@ public final class Coordinator: Sendable {
     package init(
         replica: Replica, consensus: (any Consensus)? = nil, store: LedgerStore, checkpoints: CheckpointWriter,
         installation: SnapshotInstallation, sealer: Sealer, blindIndex: BlindIndex, fold: CommittedFold,
-        options: Options, logger: Logger, onFailure: @escaping @Sendable (any Error) -> Void
+        options: Options, clock: ClusterClock = ClusterClock(), logger: Logger,
+        onFailure: @escaping @Sendable (any Error) -> Void
     ) {
         self.options = options
         self.replica = replica
@@ -77,6 +84,8 @@ public final class Coordinator: Sendable {
         self.blindIndex = blindIndex
         self.checkpoints = checkpoints
         self.installation = installation
+        self.clock = clock
+        ids = TransactionIDGenerator(clock)
         self.logger = logger
         self.onFailure = onFailure
         capacities = fold.state.configuration
@@ -88,7 +97,7 @@ public final class Coordinator: Sendable {
         limits.logBytes = options.logBytesMaximum
         let sequencer = Sequencer(
             consensus: consensus ?? replica, database: store, sealer: sealer, blindIndex: blindIndex,
-            checkpoints: checkpoints, fold: fold, limits: limits, logger: logger, onFailure: onFailure)
+            checkpoints: checkpoints, fold: fold, limits: limits, clock: clock, logger: logger, onFailure: onFailure)
         self.sequencer = sequencer
         let own = options.node
         forwarder = LeaderForwarder { batch, proposal, leader, answer in
@@ -126,6 +135,17 @@ public final class Coordinator: Sendable {
         }
     }
 
+    /// How this node's tables differ from those of the majority; nil if nothing like that is known.
+    package var damage: String? {
+        get { foundDamage.withLock { $0 } }
+        set { foundDamage.withLock { $0 = newValue } }
+    }
+
+    /// Nothing is read from tables that differ, and nothing is made of them.
+    package func checkTables() throws(BackendError) {
+        if let damage { throw .unavailable(reason: damage, retryAfterSeconds: 30) }
+    }
+
     /// An outsider has no leader to send changes to.
     public func checkWrites() throws(BackendError) {
         if case .outsider(let reason) = standing.withLock({ $0 }) {
@@ -136,7 +156,12 @@ public final class Coordinator: Sendable {
     // MARK: - Life
 
     /// Starts following the log. The coordinator must be the replica's delegate.
-    public func start() { sequencer.start() }
+    public func start() {
+        // Consensus reports only later commits. A leader may need a snapshot before it can commit anything, and that waits
+        // for a database that has lost its last entries.
+        store.commitAdvanced(to: foldedIndex)
+        sequencer.start()
+    }
 
     /// Answers all waiting requests, then ends the fold.
     public func stop() {
@@ -315,30 +340,3 @@ extension Coordinator: ReplicaDelegate {
     public func compactionFloorRose(to index: LogIndex) { retention.compactionFloorRose(to: index) }
     public func failed(_ error: any Error) { onFailure(error) }
 }
-
-/// The consensus below the coordinator. Tests replace it.
-package protocol Consensus: Sendable {
-    /// At least one committed entry, from memory or disk.
-    func entries(from: LogIndex, through: LogIndex, maxBytes: Int) throws -> [LogEntry]
-    /// Appends a command if this node leads in `term`; see `Replica.propose`.
-    func propose(_ payload: [UInt8], term: Term, epoch: UInt64, completion: @escaping @Sendable (Bool) -> Void)
-    /// The index that must be applied before a linearizable read; see `Replica.readIndex`.
-    func readIndex() async -> LogIndex?
-    var logBytes: Int { get }
-    /// Has the log written in the format of this version of the cluster.
-    func upgradeLog(to version: ClusterVersion)
-}
-
-extension Replica: Consensus {}
-
-/// The sequencer's queries to PostgreSQL. Tests replace it.
-package protocol LedgerDatabase: Sendable {
-    func lookUp(ids: [TransactionID], keys: [IdempotencyKey]) async throws -> KnownDuplicates
-    func payments(
-        _ ids: [TransactionID], atLeast: LogIndex, deadline: ContinuousClock.Instant
-    ) async throws -> KnownPayments
-    var appliedIndex: LogIndex { get }
-    var state: LedgerStoreState { get }
-}
-
-extension LedgerStore: LedgerDatabase {}

@@ -33,13 +33,18 @@ package final class LeaderForwarder: Sendable {
             _ batch: UInt64, _ proposal: Proposal, _ leader: NodeID,
             _ answer: @escaping @Sendable (ProposalReply) -> Void
         ) -> Void
-    typealias Answer = Result<(index: LogIndex, outcome: ProposalOutcome), BackendError>
+    package typealias Answer = Result<(index: LogIndex, outcome: ProposalOutcome), BackendError>
 
     private let limits: Limits
+    private let now: @Sendable () -> ContinuousClock.Instant
     private let deliver: Deliver
     private let queues = Mutex(ForwarderQueues())
 
-    package init(limits: Limits = Limits(), deliver: @escaping Deliver) {
+    package init(
+        limits: Limits = Limits(), now: @escaping @Sendable () -> ContinuousClock.Instant = { .now },
+        deliver: @escaping Deliver
+    ) {
+        self.now = now
         self.limits = limits
         self.deliver = deliver
     }
@@ -60,7 +65,7 @@ package final class LeaderForwarder: Sendable {
 
     /// Proposals that one thread submits keep their order if their lane does. Each is answered exactly once, on any
     /// thread.
-    func submit(
+    package func submit(
         _ proposal: Proposal, deadline: ContinuousClock.Instant, answer: @escaping @Sendable (Answer) -> Void
     ) {
         let request = ForwardedRequest(
@@ -105,6 +110,7 @@ package final class LeaderForwarder: Sendable {
                 for request in batch.requests { queues.forget(request) }
                 return batch.requests
             }
+            queues.refusals &+= 1
             return queues.refused(batch, refusal)
         }
         switch reply {
@@ -149,7 +155,10 @@ package final class LeaderForwarder: Sendable {
     }
 
     private func pump() {
-        while let (id, proposal, leader) = queues.withLock({ $0.open(limits) }) {
+        // This node's own sequencer may refuse a batch at once, and would get it again without a pause.
+        let refusals = queues.withLock { $0.refusals }
+        while let (id, proposal, leader) = queues.withLock({ $0.refusals == refusals ? $0.open(limits, at: now) : nil })
+        {
             deliver(id, proposal, leader) { [weak self] in self?.answered(batch: id, $0) }
         }
     }
@@ -239,6 +248,8 @@ private struct ForwarderQueues: Sendable {
     private(set) var count = 0
     private(set) var bytes = 0
     var isStopped = false
+    /// Of batches, so far.
+    var refusals = 0
     private var lanes = [Deque<ForwardedRequest>](repeating: [], count: Lane.allCases.count)
     /// No request ends earlier. Spares most ticks a look at every request, on the thread that consensus runs on.
     private var earliestDeadline: ContinuousClock.Instant?
@@ -273,12 +284,14 @@ private struct ForwarderQueues: Sendable {
     }
 
     /// Moves queued requests into a new batch for the leader. Returns nil if there is no request, room or leader.
-    mutating func open(_ limits: LeaderForwarder.Limits) -> (id: UInt64, proposal: Proposal, leader: NodeID)? {
+    mutating func open(
+        _ limits: LeaderForwarder.Limits, at now: () -> ContinuousClock.Instant
+    ) -> (id: UInt64, proposal: Proposal, leader: NodeID)? {
         guard !isStopped, let leader else { return nil }
         for lane in Lane.allCases where isDue(lane, limits) {
             let requests = gather(lane, limits)
             lastBatch += 1
-            underWay[lastBatch] = Batch(lane: lane, requests: requests, leader: leader, sentAt: .now)
+            underWay[lastBatch] = Batch(lane: lane, requests: requests, leader: leader, sentAt: now())
             return (lastBatch, Proposal.joined(requests.map(\.proposal)), leader)
         }
         return nil

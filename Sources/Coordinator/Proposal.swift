@@ -18,8 +18,9 @@ package enum Proposal: Sendable {
     case outbox(author: String, [OutboxChange], if: Precondition? = nil)
     /// Records for the audit log. From version 0.2 on.
     case audit(AuditBatch)
-    /// An operator sets the offset at which a stream continues.
-    case stream(author: String, StreamChange)
+    /// Sets the offset at which a stream continues.
+    /// - Parameter onlyIfUnknown: for a reader that sets where the stream starts. From version 0.3 on.
+    case stream(author: String, StreamChange, onlyIfUnknown: Bool = false)
     /// Keys, retention and erasure.
     case lifecycle(author: String, LifecycleChange)
     /// All nodes are to keep to this version. Every member must know it.
@@ -104,7 +105,7 @@ extension Proposal {
 
     /// Marks all ids as possibly known, so that the leader looks them up, and what may have failed its condition by
     /// its own effect. Streams don't need this: their offsets already prevent repetitions.
-    func markedAsRepetition() -> Proposal {
+    package func markedAsRepetition() -> Proposal {
         switch self {
         case .groups(var groups):
             for position in groups.indices where groups[position].stream == nil { groups[position].mayBeKnown = true }
@@ -116,6 +117,8 @@ extension Proposal {
         default: return self
         }
     }
+
+    var isPayments: Bool { if case .groups = self { true } else { false } }
 
     /// Whether both can be merged: two proposals of groups, or two of labels.
     func isJoinable(with other: Proposal) -> Bool {
@@ -145,7 +148,7 @@ extension Proposal {
 extension ProposalOutcome {
     /// Removes and returns the answer to `proposal` from the front of the answer to a merged proposal. Nil if the rest
     /// is too short or of another kind.
-    mutating func removeFirst(for proposal: Proposal) -> ProposalOutcome? {
+    package mutating func removeFirst(for proposal: Proposal) -> ProposalOutcome? {
         switch (proposal, self) {
         case (.groups(let groups), .groups(let outcomes)):
             guard outcomes.count >= groups.count else { return nil }
@@ -183,6 +186,8 @@ package enum CoordinatorMessage: Sendable {
         case forwardConditionalChange, forwardConditionalOutbox
         case forwardAudit, forwardAccess, committedAccess, forwardLifecycle, committedLifecycle
         case forwardPast, committedPast
+        /// Version 0.2 does not know this one.
+        case forwardStreamStart
     }
 
     package func encode() -> [UInt8] {
@@ -235,7 +240,7 @@ extension Proposal {
         case .change(_, _, let precondition): precondition == nil ? .forwardChange : .forwardConditionalChange
         case .outbox(_, _, let precondition): precondition == nil ? .forwardOutbox : .forwardConditionalOutbox
         case .lifecycle: .forwardLifecycle
-        case .stream: .forwardStreamChange
+        case .stream(_, _, let onlyIfUnknown): onlyIfUnknown ? .forwardStreamStart : .forwardStreamChange
         case .upgrade: .forwardUpgrade
         case .verification: .forwardVerification
         }
@@ -262,7 +267,7 @@ extension Proposal {
         case .lifecycle(let author, let change):
             writer.writeString(author)
             change.encode(into: &writer)
-        case .stream(let author, let change):
+        case .stream(let author, let change, _):
             writer.writeString(author)
             change.encode(into: &writer)
         case .upgrade(let author, let version):
@@ -291,7 +296,9 @@ extension Proposal {
             let precondition = try Precondition(from: &reader)
             self = .outbox(author: try author(), try reader.readArray(), if: precondition)
         case .forwardLifecycle: self = .lifecycle(author: try author(), try LifecycleChange(from: &reader))
-        case .forwardStreamChange: self = .stream(author: try author(), try StreamChange(from: &reader))
+        case .forwardStreamChange, .forwardStreamStart:
+            self = .stream(
+                author: try author(), try StreamChange(from: &reader), onlyIfUnknown: kind == .forwardStreamStart)
         case .forwardUpgrade: self = .upgrade(author: try author(), to: try ClusterVersion(from: &reader))
         case .forwardVerification: self = .verification(id: try reader.read())
         default: return nil

@@ -93,7 +93,7 @@ extension Sequencer {
     }
 
     /// The fold up to the last committed entry, without speculations.
-    var committedFold: CommittedFold {
+    package var committedFold: CommittedFold {
         var committed = state
         for speculation in speculations.reversed() {
             if let undo = speculation.undo { committed.undo(undo) }
@@ -101,7 +101,7 @@ extension Sequencer {
         return CommittedFold(state: committed, term: foldedTerm, membership: membership)
     }
 
-    func replaceFold(by fold: CommittedFold) throws {
+    package func replaceFold(by fold: CommittedFold) throws {
         guard case .follower = leadership else { throw SequencerError.leads }
         precondition(speculations.isEmpty, "a follower's fold runs ahead of nothing")
         guard fold.index > folded else { return }

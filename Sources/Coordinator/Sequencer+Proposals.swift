@@ -19,7 +19,7 @@ extension Sequencer {
                 waiting.removeAll()
                 return
             }
-            guard !isHeldByPostgres(), millisecondsToGather() == nil else { return }
+            guard !isHeld(), millisecondsToGather() == nil else { return }
             try takeNext(term: term)
         }
     }
@@ -27,30 +27,43 @@ extension Sequencer {
     /// Removes the entries of lists, the revocations and the requests whose end has come, before the next payments are
     /// judged. A new leader does what the one before it has not.
     private func removeEndedEntries(term: Term) {
-        while speculations.count < limits.entriesAhead {
-            let now = max(wallClockMicroseconds(), state.timeMicroseconds)
+        while speculations.count < limits.entriesAhead, mayExpire() {
             if state.hasEndedAccess(at: now) {
-                conclude(state.takeAccess(.expire, author: "redoubt", nowMicroseconds: now), [], term: term)
+                let taken = state.takeAccess(.expire, author: "redoubt", nowMicroseconds: now)
+                conclude(taken, .access(taken.outcome), of: [own(.access(author: "redoubt", .expire))], term: term)
             }
             guard let removal = state.registry.removalOfEnded(at: now) else { return }
             let taken = state.takeChange(removal, author: "redoubt", nowMicroseconds: now)
             guard taken.command != nil else { return }
-            conclude(taken, [], term: term)
+            conclude(taken, .change(taken.outcome), of: [own(.change(author: "redoubt", removal))], term: term)
         }
     }
+
+    /// Reads the clock. Nothing ends unless the majority agrees with its time and with that of the log.
+    private func mayExpire() -> Bool {
+        let reading = clock.reading
+        now = reading.now
+        return reading.standing == .agreed && state.timeMicroseconds <= now + 2 * ClusterClock.toleranceMicroseconds
+    }
+
+    /// What the leader proposes by itself. Nobody waits for the answer.
+    private func own(_ proposal: Proposal) -> QueuedProposal { QueuedProposal(proposal: proposal) { _ in } }
 
     /// How much longer waiting proposals should wait for more; nil to take them now.
     func millisecondsToGather() -> Int? {
         guard case .leading = leadership, !waiting.isEmpty, speculations.count < limits.entriesAhead else { return nil }
-        let passed = ContinuousClock.now - lastEntry.at
-        guard lastEntry.records >= limits.recordsThatGather, passed < .milliseconds(limits.gatherMilliseconds),
+        let passed = Int(clock.monotonic() - lastEntry.atMicroseconds) / 1_000
+        guard lastEntry.records >= limits.recordsThatGather, passed < limits.gatherMilliseconds,
             waiting.reduce(0, { $0 + $1.proposal.byteCount }) < limits.bytesThatHurry
         else { return nil }
-        return max(1, limits.gatherMilliseconds - Int(passed / .milliseconds(1)))
+        return limits.gatherMilliseconds - passed
     }
 
+    /// Whether new proposals must wait.
+    func isHeld() -> Bool { isHeldByPostgres() || clock.standing == .unknown }
+
     /// A slow PostgreSQL holds up new proposals. One that is away does not; then only the size of the log limits them.
-    func isHeldByPostgres() -> Bool {
+    private func isHeldByPostgres() -> Bool {
         guard unapplied.count > limits.recordsUnapplied else { return false }
         unapplied.forget(through: database.appliedIndex)
         return unapplied.count > limits.recordsUnapplied && database.state == .ready
@@ -60,69 +73,111 @@ extension Sequencer {
     private func takeNext(term: Term) throws {
         try resealWaiting()
         guard let next = waiting.first else { return }
-        let now = wallClockMicroseconds()
+        now = clock.now
+        /// For a proposal that is taken alone.
+        func conclude<Outcome>(_ taken: Taken<Outcome>, _ outcome: (Outcome) -> ProposalOutcome) {
+            self.conclude(taken, outcome(taken.outcome), of: [waiting.removeFirst()], term: term)
+        }
         switch next.proposal {
         case .groups: try takeGroups(term: term)
         case .labels: try takeLabels(term: term)
-        case .past(let past):
-            waiting.removeFirst()
-            try take(next, past, term: term)
-        case .reviews(let reviews):
-            waiting.removeFirst()
-            try take(next, reviews, term: term)
+        case .past(let past): try take(waiting.removeFirst(), past, term: term)
+        case .reviews(let reviews): try take(waiting.removeFirst(), reviews, term: term)
         case .change(let author, let change, let precondition):
-            waiting.removeFirst()
             if let held = state.takeRequest(for: change, if: precondition, author: author, nowMicroseconds: now) {
-                return conclude(held, [(next.reply, .access(held.outcome))], term: term)
+                return conclude(held) { .access($0) }
             }
-            let taken = state.takeChange(change, if: precondition, author: author, nowMicroseconds: now)
-            conclude(taken, [(next.reply, .change(taken.outcome))], term: term)
+            conclude(state.takeChange(change, if: precondition, author: author, nowMicroseconds: now)) { .change($0) }
         case .access(let author, let change):
-            waiting.removeFirst()
-            let taken = state.takeAccess(change, author: author, nowMicroseconds: now)
-            conclude(taken, [(next.reply, .access(taken.outcome))], term: term)
+            conclude(state.takeAccess(change, author: author, nowMicroseconds: now)) { .access($0) }
         case .outbox(let author, let changes, let precondition):
-            waiting.removeFirst()
-            let taken = state.takeOutbox(changes, if: precondition, author: author, nowMicroseconds: now)
-            conclude(taken, [(next.reply, .outbox(taken.outcome))], term: term)
-        case .audit(let batch):
-            waiting.removeFirst()
-            conclude(state.takeAudit(batch, nowMicroseconds: now), [(next.reply, .nothing)], term: term)
+            conclude(state.takeOutbox(changes, if: precondition, author: author, nowMicroseconds: now)) { .outbox($0) }
+        case .audit(let batch): conclude(state.takeAudit(batch, nowMicroseconds: now)) { _ in .nothing }
         case .lifecycle(let author, let change):
-            waiting.removeFirst()
+            if case .expire = change, !mayExpire() {
+                return waiting.removeFirst().reply(.committed(folded, .lifecycle(.stale)))
+            }
             let taken = state.takeLifecycle(
                 change, members: membership.members.map(\.number), author: author, nowMicroseconds: now, sealer: sealer)
-            conclude(taken, [(next.reply, .lifecycle(taken.outcome))], term: term)
-        case .stream(let author, let change):
-            waiting.removeFirst()
+            conclude(taken) { .lifecycle($0) }
+        case .stream(let author, var change, let onlyIfUnknown):
+            if onlyIfUnknown, let known = state.streams[change.partition] {
+                change = StreamChange(partition: change.partition, position: known)
+            }
             logger.notice(
                 "a partition's offset is set", metadata: ["partition": "\(change.partition)", "author": "\(author)"])
-            let taken = state.takeStreamChange(change, author: author, nowMicroseconds: now)
-            conclude(taken, [(next.reply, .stream(taken.outcome))], term: term)
+            conclude(state.takeStreamChange(change, author: author, nowMicroseconds: now)) { .stream($0) }
         case .upgrade(let author, let version):
-            waiting.removeFirst()
-            let taken = state.takeUpgrade(to: version, author: author, nowMicroseconds: now)
-            conclude(taken, [(next.reply, .nothing)], term: term)
+            conclude(state.takeUpgrade(to: version, author: author, nowMicroseconds: now)) { _ in .nothing }
         case .verification(let id):
             waiting.removeFirst()
             // Only changes of the fold advance its time, because the fold and PostgreSQL use it to decide which keys to
             // forget.
-            let command = Command.verify(timeMicroseconds: state.timeMicroseconds, id: id)
+            let time = state.timeMicroseconds
+            let command = Command.verify(timeMicroseconds: time, id: id)
+            onTake?(Take(proposal: next.proposal, outcome: .nothing, command: command, timeMicroseconds: time))
             propose(command, undo: nil, replies: [(next.reply, .nothing)], term: term)
         }
     }
 
-    /// Proposes the changes. If there are none, the proposal repeats an earlier one, which may not be committed yet;
-    /// the answer then waits for its commit.
-    func conclude<Outcome>(
-        _ taken: Taken<Outcome>, _ replies: [(reply: Reply, outcome: ProposalOutcome)], term: Term
+    /// Proposes what has changed, and answers the proposals when that is committed.
+    private func conclude<Outcome>(
+        _ taken: Taken<Outcome>, _ outcome: ProposalOutcome, of proposals: [QueuedProposal], term: Term
     ) {
+        conclude(taken, outcome, of: proposals, replies: replies(to: proposals, outcome), term: term)
+    }
+
+    /// The same for labels, whose answers also wait for the reviews that close their alerts.
+    func conclude<Outcome>(
+        _ taken: Taken<Outcome>, _ outcome: ProposalOutcome, of proposals: [QueuedProposal],
+        closing: [ProposedReview], known: KnownPayments, term: Term
+    ) throws(LedgerError) {
+        guard !closing.isEmpty else { return conclude(taken, outcome, of: proposals, term: term) }
+        conclude(taken, outcome, of: proposals, replies: [], term: term)
+        let closed = try state.takeReviews(closing, known: known, nowMicroseconds: now, sealer: sealer)
+        conclude(
+            closed, .reviews(closed.outcome), of: [own(.reviews(closing))], replies: replies(to: proposals, outcome),
+            term: term)
+    }
+
+    /// If nothing has changed, the proposals may repeat an entry that is not committed yet; the replies wait for it.
+    private func conclude<Outcome>(
+        _ taken: Taken<Outcome>, _ outcome: ProposalOutcome, of proposals: [QueuedProposal],
+        replies: [(reply: Reply, outcome: ProposalOutcome)], term: Term
+    ) {
+        onTake?(
+            Take(
+                proposal: .joined(proposals.map(\.proposal)), outcome: outcome, command: taken.command,
+                timeMicroseconds: max(now, state.timeMicroseconds)))
         if let command = taken.command, let undo = taken.undo {
-            propose(command, undo: undo, replies: replies, term: term)
-        } else if speculations.isEmpty {
+            return propose(command, undo: undo, replies: replies, term: term)
+        }
+        var replies = replies
+        // That a payment was taken stays true under another leader.
+        if !proposals[0].proposal.isPayments {
+            replies = replies.map { (whileLeading($0.reply, in: term), $0.outcome) }
+        }
+        if speculations.isEmpty {
             for (reply, outcome) in replies { reply(.committed(folded, outcome)) }
         } else {
             speculations[speculations.count - 1].replies.append(contentsOf: replies)
+        }
+    }
+
+    /// An answer without an entry is a read: another leader may have changed what this one calls unchanged. So it is
+    /// given only after a majority has confirmed that this node still leads.
+    private func whileLeading(_ reply: @escaping Reply, in term: Term) -> Reply {
+        { [self] answer in
+            guard case .committed = answer else { return reply(answer) }
+            consensus.readIndex { [self] index in
+                enter(
+                    .call { sequencer in
+                        guard index != nil, case .leading(term)? = sequencer?.leadership else {
+                            return reply(.refused(.notLeader))
+                        }
+                        reply(answer)
+                    })
+            }
         }
     }
 
@@ -130,7 +185,7 @@ extension Sequencer {
         _ command: Command, undo: LedgerUndo?, replies: [(reply: Reply, outcome: ProposalOutcome)], term: Term
     ) {
         sequence += 1
-        lastEntry = (.now, command.rowCount)
+        lastEntry = (clock.monotonic(), command.rowCount)
         speculations.append(Speculation(sequence: sequence, undo: undo, records: command.rowCount, replies: replies))
         consensus.propose(command.encode(), term: term, epoch: epoch) { [self, sequence] isTaken in
             if !isTaken { enter(.refused(sequence: sequence)) }
@@ -149,15 +204,22 @@ extension Sequencer {
     }
 
     /// Queries PostgreSQL for what memory does not cover, and queues the proposal again with the result.
-    func lookUp(
-        _ proposal: QueuedProposal, _ ask: @escaping @Sendable (inout QueuedProposal) async throws -> Void
-    ) {
-        Task { [self] in
-            do {
+    func lookUp(_ question: LookUp, for proposal: QueuedProposal) {
+        var proposal = proposal
+        if !question.payments.isEmpty {
+            let deletions = publishedLifecycle.withLock { $0.deletions }
+            if proposal.payments != nil, proposal.deletions != deletions {
+                hasVoidLookUp.store(true, ordering: .relaxed)
+            }
+            (proposal.deletions, proposal.sealingKey) = (deletions, nil)
+        }
+        database.lookUp(question) { [self, proposal] result in
+            switch result {
+            case .success(let answer):
                 var answered = proposal
-                try await ask(&answered)
+                (answered.known, answered.payments) = answer
                 enter(answered)
-            } catch {
+            case .failure(let error):
                 logger.warning("a look-up in PostgreSQL failed", metadata: ["error": "\(error)"])
                 proposal.reply(.refused(.lookUpUnavailable))
             }
@@ -184,11 +246,10 @@ extension Sequencer {
                 (records, bytes) = (0, 0)
                 guard let known = next.known else {
                     // While the proposal is out of the queue, a copy of it may be taken.
-                    lookUp(next) { [database] proposal in
-                        proposal.proposal = proposal.proposal.markedAsRepetition()
-                        proposal.known = try await database.lookUp(
-                            ids: own.flatMap { $0.records.map(\.id) }, keys: own.compactMap(\.key))
-                    }
+                    var repetition = next
+                    repetition.proposal = next.proposal.markedAsRepetition()
+                    lookUp(
+                        LookUp(ids: own.flatMap { $0.records.map(\.id) }, keys: own.compactMap(\.key)), for: repetition)
                     continue
                 }
                 if state.isCovered(by: known) { return try take([next], groups: own, known: known, term: term) }
@@ -210,12 +271,12 @@ extension Sequencer {
         let taken: Taken<[GroupOutcome]>
         do throws(LedgerError) {
             taken = try state.take(
-                groups, known: known, nowMicroseconds: wallClockMicroseconds(), sealer: sealer, judge: judge)
+                groups, known: known, nowMicroseconds: now, sealer: sealer, judge: judge)
         } catch {
             guard let unreadable = error.group else { throw error }
             return try takeWithout(groupAt: unreadable, proposals, known: known, term: term, because: error)
         }
-        conclude(taken, replies(to: proposals, .groups(taken.outcome)), term: term)
+        conclude(taken, .groups(taken.outcome), of: proposals, term: term)
     }
 
     /// Refuses only the request whose body can't be decrypted, and takes the others.
@@ -244,19 +305,6 @@ extension Sequencer {
 
     // MARK: - Labels and reviews
 
-    /// How long a lookup waits until the leader's PostgreSQL has the payment of a label or review.
-    static let lookUpPatience = Duration.seconds(1)
-
-    private func lookUpPayments(_ proposal: QueuedProposal, _ ids: [TransactionID]) {
-        if proposal.payments != nil { hasVoidLookUp.store(true, ordering: .relaxed) }
-        let deletions = publishedLifecycle.withLock { $0.deletions }
-        lookUp(proposal) { [database, folded] proposal in
-            (proposal.deletions, proposal.sealingKey) = (deletions, nil)
-            proposal.payments = try await database.payments(
-                ids, atLeast: folded, deadline: .now + Self.lookUpPatience)
-        }
-    }
-
     /// Nil before the lookup, and if payments were deleted since: an entry must not bring an erased one back.
     func payments(of proposal: QueuedProposal) -> KnownPayments? {
         proposal.deletions == state.lifecycle.deletions ? proposal.payments : nil
@@ -272,7 +320,7 @@ extension Sequencer {
                 // Labels with a lookup result are taken first, to keep the order.
                 guard proposals.isEmpty else { break }
                 waiting.removeFirst()
-                lookUpPayments(next, own.map(\.id))
+                lookUp(LookUp(payments: own.map(\.id), atLeast: folded), for: next)
                 continue
             }
             // The entry will hold the bodies of the payments too.
@@ -299,18 +347,15 @@ extension Sequencer {
             labels += own
             // The fold remembers everything in which two results can differ.
             known.payments.merge(payments.payments) { $1 }
+            known.labelledAtMicroseconds.merge(payments.labelledAtMicroseconds) { $1 }
             known.through = min(known.through, payments.through)
         }
         do throws(LedgerError) {
-            let taken = try state.takeLabels(
-                labels, known: known, nowMicroseconds: wallClockMicroseconds(), sealer: sealer)
-            let replies = replies(to: proposals, .labels(taken.outcome))
+            known = state.completing(known)
+            let taken = try state.takeLabels(labels, known: known, nowMicroseconds: now, sealer: sealer)
+            known = known.after(taken.command)
             let closing = state.reviewsThatClose(alertsOf: labels, taken.outcome, known: known)
-            guard !closing.isEmpty else { return conclude(taken, replies, term: term) }
-            conclude(taken, [], term: term)
-            let closed = try state.takeReviews(
-                closing, known: known, nowMicroseconds: wallClockMicroseconds(), sealer: sealer)
-            conclude(closed, replies, term: term)
+            try conclude(taken, .labels(taken.outcome), of: proposals, closing: closing, known: known, term: term)
         } catch {
             guard error.group != nil else { throw error }
             logger.error("refused labels of what can't be opened", metadata: ["error": "\(error)"])
@@ -321,12 +366,14 @@ extension Sequencer {
     }
 
     private func take(_ next: QueuedProposal, _ reviews: [ProposedReview], term: Term) throws {
-        guard let known = payments(of: next) else { return lookUpPayments(next, reviews.map(\.id)) }
+        guard let known = payments(of: next) else {
+            return lookUp(LookUp(payments: reviews.map(\.id), atLeast: folded), for: next)
+        }
         guard state.isCovered(by: known, reviews) else { return next.reply(.refused(.lookUpUnavailable)) }
         do throws(LedgerError) {
             let taken = try state.takeReviews(
-                reviews, known: known, nowMicroseconds: wallClockMicroseconds(), sealer: sealer)
-            conclude(taken, [(next.reply, .reviews(taken.outcome))], term: term)
+                reviews, known: known, nowMicroseconds: now, sealer: sealer)
+            conclude(taken, .reviews(taken.outcome), of: [next], term: term)
         } catch {
             guard error.group != nil else { throw error }
             logger.error("refused a review of what can't be opened", metadata: ["error": "\(error)"])

@@ -49,8 +49,7 @@ package final class Sequencer: @unchecked Sendable {
         var payments: KnownPayments?
         /// The committed `DataLifecycle.deletions` when that lookup began.
         var deletions: UInt64 = 0
-        /// When the lookup for an import began.
-        var pastMark: PastMark?
+        var past: PastLookUp?
         /// The key that its sealed values were last put under.
         var sealingKey: KeyID?
         var reply: Reply
@@ -113,7 +112,8 @@ package final class Sequencer: @unchecked Sendable {
     let consensus: any Consensus
     let database: any LedgerDatabase
     let sealer: Sealer
-    let checkpoints: CheckpointWriter
+    let checkpoints: any Checkpoints
+    let clock: ClusterClock
     let limits: Limits
     let logger: Logger
     /// The digests of the fold at verifications.
@@ -136,16 +136,20 @@ package final class Sequencer: @unchecked Sendable {
     let version = Atomic<UInt8>(0)
 
     // Only the thread uses the following properties.
-    var state: LedgerState
+    package internal(set) var state: LedgerState
     var leadership = LeadershipState.follower
     var folded: LogIndex
-    var foldedTerm: Term
+    package internal(set) var foldedTerm: Term
     var membership: Membership
     var committed: LogIndex
     var speculations: Deque<Speculation> = []
     var waiting: Deque<QueuedProposal> = []
     /// The entry that was proposed last.
-    var lastEntry = (at: ContinuousClock.now, records: 0)
+    var lastEntry = (atMicroseconds: Int64(0), records: 0)
+    /// The cluster's time for the entry that is being made.
+    var now: Int64 = 0
+    /// Hears of everything that the leader takes. For the simulator's model.
+    package var onTake: ((Take) -> Void)?
     var sequence: UInt64 = 0
     /// The `sequence` of the last entry of an import.
     var lastPastSequence: UInt64 = 0
@@ -157,14 +161,15 @@ package final class Sequencer: @unchecked Sendable {
     /// - Parameter onFailure: called when the fold can't continue. The node must end.
     package init(
         consensus: any Consensus, database: any LedgerDatabase, sealer: Sealer, blindIndex: BlindIndex,
-        checkpoints: CheckpointWriter, fold: CommittedFold, limits: Limits, logger: Logger,
-        onFailure: @escaping @Sendable (any Error) -> Void
+        checkpoints: any Checkpoints, fold: CommittedFold, limits: Limits, clock: ClusterClock = ClusterClock(),
+        logger: Logger, onFailure: @escaping @Sendable (any Error) -> Void
     ) {
         self.consensus = consensus
         self.database = database
         self.sealer = sealer
         self.checkpoints = checkpoints
         self.limits = limits
+        self.clock = clock
         self.logger = logger
         self.onFailure = onFailure
         state = fold.state
@@ -296,47 +301,44 @@ package final class Sequencer: @unchecked Sendable {
     // MARK: - The thread
 
     private func run() {
-        do {
-            try publish()
-        } catch {
-            onFailure(error)
-            return shutDown(unhandled: [])
-        }
-        var foldedBefore = folded
-        while true {
-            var inputs = nextInputs(hasFolded: folded > foldedBefore)[...]
-            foldedBefore = folded
-            do {
-                while let input = inputs.popFirst() {
-                    if case .stop = input { return shutDown(unhandled: inputs) }
-                    try handle(input)
-                }
-                try takeWaiting()
-            } catch {
-                onFailure(error)
-                return shutDown(unhandled: inputs)
+        var pause = work(on: [.committed(folded)])
+        while let (milliseconds, defers) = pause {
+            _ = inbox.wait(timeoutMilliseconds: milliseconds) { inbox in
+                inbox.defers = defers
+                return inbox.inputs.contains(where: inbox.isUrgent) ? true : nil
             }
+            pause = work(on: inbox.withLock { exchange(&$0.inputs, with: []) })
         }
     }
 
-    /// Returns the next inputs. Waits for them, but only until the waiting proposals must be taken.
-    private func nextInputs(hasFolded: Bool) -> [Input] {
-        var defers = (commits: false, proposals: false)
-        var milliseconds = 60_000
-        if case .leading = leadership {
-            defers.proposals = speculations.count >= limits.entriesAhead
-            // Proposals may wait for PostgreSQL, and entries of lists for their end.
-            milliseconds =
-                waiting.isEmpty ? 500 : millisecondsToGather() ?? (isHeldByPostgres() || defers.proposals ? 20 : 0)
-        } else if hasFolded {
-            defers.commits = true
-            milliseconds = limits.foldMilliseconds
+    /// Does once what the thread does again and again, for a simulation that starts none.
+    /// - Returns: the milliseconds after which it has work even without an input; nil after the end.
+    package func work() -> Int? { work(on: inbox.withLock { exchange(&$0.inputs, with: []) })?.milliseconds }
+
+    /// Handles the inputs and takes waiting proposals. Returns how to wait for more, or nil after the end.
+    private func work(on inputs: [Input]) -> (milliseconds: Int, defers: (commits: Bool, proposals: Bool))? {
+        let foldedBefore = folded
+        var inputs = inputs[...]
+        do {
+            while let input = inputs.popFirst() {
+                if case .stop = input {
+                    shutDown(unhandled: inputs)
+                    return nil
+                }
+                try handle(input)
+            }
+            try takeWaiting()
+        } catch {
+            onFailure(error)
+            shutDown(unhandled: inputs)
+            return nil
         }
-        _ = inbox.wait(timeoutMilliseconds: milliseconds) { inbox in
-            inbox.defers = defers
-            return inbox.inputs.contains(where: inbox.isUrgent) ? true : nil
+        guard case .leading = leadership else {
+            return folded > foldedBefore ? (limits.foldMilliseconds, (true, false)) : (60_000, (false, false))
         }
-        return inbox.withLock { exchange(&$0.inputs, with: []) }
+        let isAhead = speculations.count >= limits.entriesAhead
+        // Entries of lists wait for their end, and proposals may wait for PostgreSQL or for the time.
+        return (waiting.isEmpty ? 500 : millisecondsToGather() ?? (isAhead || isHeld() ? 20 : 0), (false, isAhead))
     }
 
     private func handle(_ input: Input) throws {

@@ -45,6 +45,13 @@ public struct GenerationalMap<Key: MapKey, Value: Sendable>: Sendable {
     @inlinable
     public subscript(key: Key) -> Value? { young[key] ?? old[key] }
 
+    /// Changes with nearly every rotation, and with little else.
+    package var turnMark: UInt128? { old.keys.first?.bits }
+
+    /// Whether so many writes certainly drop nothing.
+    @inlinable
+    public func hasRoom(for writes: Int) -> Bool { young.count + writes <= generationCapacity }
+
     /// Says that the key will be used soon. The memory for many keys arrives in about the time of one.
     @inlinable
     public func prefetch(_ key: Key) {

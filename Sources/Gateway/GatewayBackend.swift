@@ -23,6 +23,9 @@ public protocol GatewayBackend: Sendable {
     var health: NodeHealth { get }
     /// Clients should connect to other nodes from now on. Every reply reads this.
     var isStopping: Bool { get }
+
+    /// The time that the cluster's nodes agree on, since 1970 UTC.
+    var nowMicroseconds: Int64 { get }
     var status: ClusterStatus { get }
     /// The cluster's events that this node saw, newest first. `limit`: 1...1000.
     func history(limit: Int) async throws(BackendError) -> ClusterHistory
@@ -63,7 +66,7 @@ public struct NodeHealth: Sendable, Equatable {
     }
 }
 
-/// An operator's change of the cluster. Any node accepts it; snapshot and maintenance apply to the node that is asked.
+/// An operator's change of the cluster. Any node accepts it; snapshot, maintenance and repair apply to the node that is asked.
 public enum ClusterOperation: Codable, Sendable, Equatable, CustomStringConvertible {
     /// Admits a node as a learner, which may vote once it has caught up.
     case add(MemberAddition)
@@ -79,6 +82,8 @@ public enum ClusterOperation: Codable, Sendable, Equatable, CustomStringConverti
     case snapshot
     /// In maintenance a node votes and replicates but does not lead.
     case maintenance(Bool)
+    /// Replaces the rows that differ from those of the majority, or of this member.
+    case repair(from: UInt64?)
 
     /// For log messages.
     public var description: String {
@@ -90,6 +95,7 @@ public enum ClusterOperation: Codable, Sendable, Equatable, CustomStringConverti
         case .finishUpgrade: "finish the upgrade"
         case .snapshot: "take a snapshot"
         case .maintenance(let isOn): "maintenance \(isOn ? "on" : "off")"
+        case .repair(let number): "repair the tables" + (number.map { " from node \($0)" } ?? "")
         }
     }
 
@@ -104,6 +110,7 @@ public enum ClusterReceipt: Sendable, Equatable {
     case upgrade(UpgradeReceipt)
     case snapshot(SnapshotReceipt)
     case maintenance(MaintenanceReceipt)
+    case repair(RepairStatus)
 }
 
 /// The coordinator's operations for the gateway. Any node performs them.
@@ -131,7 +138,7 @@ public protocol LedgerBackend: Sendable {
         async throws(BackendError) -> [ReviewResult]
     func assignNextAlert(number: UInt128, author: String) async throws(BackendError) -> AlertView?
 
-    func label(_ labels: [ProposedLabel]) async throws(BackendError) -> (statuses: [LabelStatus], logIndex: UInt64)
+    func label(_ labels: [ProposedLabel]) async throws(BackendError) -> (outcomes: [LabelOutcome], logIndex: UInt64)
     func userProfile(_ userID: String, consistency: ReadConsistency) async throws(BackendError) -> UserProfileAnswer?
     func merchantProfile(_ merchant: String, consistency: ReadConsistency)
         async throws(BackendError) -> MerchantProfileAnswer?

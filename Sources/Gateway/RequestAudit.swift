@@ -164,7 +164,7 @@ struct RequestAudit: Sendable {
 
     private func record(_ kind: AuditRecord.Kind, _ request: Request, detail: String, status: Int) -> AuditRecord {
         AuditRecord(
-            kind, timeMicroseconds: wallClockMicroseconds(), subject: request.subject, client: client,
+            kind, timeMicroseconds: responder.backend.nowMicroseconds, subject: request.subject, client: client,
             action: request.head.method.rawValue + " " + (request.route?.path ?? ""), detail: detail,
             status: UInt16(status))
     }

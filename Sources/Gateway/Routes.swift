@@ -227,7 +227,7 @@ final class Route: Sendable {
         Route(.POST, "/keys/{id}/activate", .operator) { try await $0.activateKey($1) },
         Route(.GET, "/retention", .supervisor) { r, _ in try .json(try await r.backend.lifecycle.retentionPolicy()) },
         Route(.PUT, "/retention", .operator, body: .json(4096)) {
-            try await $0.setRetention(try $1.retentionPolicy(), $1)
+            try await $0.setRetention(try await $0.retentionPolicy(of: $1), $1)
         },
         Route(.DELETE, "/retention", .operator) { try await $0.setRetention(nil, $1) },
         Route(.POST, "/retention/dry-run", .supervisor, query: ["cursor"], body: .json(4096)) {
@@ -276,6 +276,7 @@ final class Route: Sendable {
             $0.note("resume webhooks and Kafka", $1)
             return try .json(try await $0.ledger.resume())
         },
+        Route(.POST, "/cluster/repair", .operator, body: .json(4096)) { try await $0.postRepair($1) },
         Route(.PUT, "/cluster/maintenance", .operator, body: .json(4096)) { try await $0.putMaintenance($1) },
 
         Route(.GET, "/console", .visitor) { _, _ in .redirect(to: "/console/") },

@@ -16,6 +16,8 @@ public struct RecordDecoder: Sendable {
     private let sealer: Sealer
     private let blindIndex: BlindIndex
     private let clusterVersion: @Sendable () -> ClusterVersion
+    /// The cluster's time, since 1970 UTC.
+    var clock: @Sendable () -> Int64 = wallClockMicroseconds
     private let parser = TransactionParser()
 
     public init(
@@ -146,7 +148,7 @@ public struct RecordDecoder: Sendable {
     ) throws(RecordFault) -> DecodedRecord {
         let submitted: SubmittedTransaction
         do throws(TransactionParserError) {
-            let now = wallClockMicroseconds()
+            let now = clock()
             submitted = try parser.parse(
                 value, nowMicroseconds: now, otherwise: Self.time(of: received, readAt: now) ?? now)
         } catch {

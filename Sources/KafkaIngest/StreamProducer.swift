@@ -2,7 +2,7 @@ public import API
 import Basics
 public import Coordinator
 public import Kafka
-import Ledger
+public import Ledger
 public import Logging
 public import Security
 import Synchronization
@@ -27,7 +27,7 @@ public final class StreamProducer: Sendable {
     private let sealer: Sealer
     private let blindIndex: BlindIndex
     private let direct: Direct
-    private let generator = TransactionIDGenerator()
+    private let generator: TransactionIDGenerator
     private let waits = DeliveryWaits()
     private let state: Monitor<State>
     private let ticker: Task<Void, Never>
@@ -43,7 +43,8 @@ public final class StreamProducer: Sendable {
     /// - Parameter hasStart: whether new records of the topic will be read. Until then requests go to the log.
     public init(
         _ configuration: StreamConfiguration, sealer: Sealer, blindIndex: BlindIndex, direct: @escaping Direct,
-        hasStart: @escaping @Sendable () -> Bool = { true }, logger: Logger
+        hasStart: @escaping @Sendable () -> Bool = { true }, ids: TransactionIDGenerator = TransactionIDGenerator(),
+        logger: Logger
     ) throws(KafkaError) {
         try configuration.validate()
         self.configuration = configuration
@@ -51,6 +52,7 @@ public final class StreamProducer: Sendable {
         self.blindIndex = blindIndex
         self.direct = direct
         self.hasStart = hasStart
+        generator = ids
         let lookUp = try KafkaLookUp(configuration.connection, logger: logger)
         producer = try KafkaProducer(configuration.producer, logger: logger)
         state = Monitor(State(router: PartitionRouter(patienceMilliseconds: configuration.patienceMilliseconds)))

@@ -1,6 +1,6 @@
 import API
 import Basics
-import Kafka
+package import Kafka
 import Ledger
 import Logging
 import Synchronization
@@ -42,6 +42,21 @@ extension StreamWorker {
         if let stored = try await sink.nextOffsets()[partition] { return stored }
         try await sink.begin(partition, at: offset)
         return offset
+    }
+
+    /// Where the topic's partitions end now; none if there is no such topic.
+    package func ends() async throws(KafkaError) -> [(partition: KafkaPartition, end: LedgerOffset)] {
+        let (name, limit) = (configuration.topic, Self.lookUpMilliseconds)
+        guard let topic = try await lookUp.topic(name, timeoutMilliseconds: limit) else { return [] }
+        let clusterID = try await clusterID()
+        let found = try await lookUp.watermarks(
+            of: topic.partitions.map(\.number), in: name, timeoutMilliseconds: limit)
+        var ends: [(partition: KafkaPartition, end: LedgerOffset)] = []
+        for (number, end) in found.sorted(by: { $0.key < $1.key }) {
+            let offset = LedgerOffset(clusterID: clusterID, next: try end.get().high)
+            ends.append((KafkaPartition(topic: name, number: number), offset))
+        }
+        return ends
     }
 
     func clusterID() async throws(KafkaError) -> String {

@@ -34,7 +34,8 @@ public final class StreamWorker: Sendable {
     ///   - clusterVersion: what all nodes can read.
     public init(
         _ configuration: StreamConfiguration, memberID: String, sink: any StreamSink, sealer: Sealer,
-        blindIndex: BlindIndex, clusterVersion: @escaping @Sendable () -> ClusterVersion = { .latest }, logger: Logger
+        blindIndex: BlindIndex, clusterVersion: @escaping @Sendable () -> ClusterVersion = { .latest },
+        clock: (@Sendable () -> Int64)? = nil, logger: Logger
     ) throws(KafkaError) {
         try configuration.validate()
         _ = try configuration.consumer(memberID: memberID).properties()
@@ -42,7 +43,9 @@ public final class StreamWorker: Sendable {
         self.memberID = memberID
         self.sink = sink
         self.logger = logger
-        decoder = RecordDecoder(sealer: sealer, blindIndex: blindIndex, clusterVersion: clusterVersion)
+        var decoder = RecordDecoder(sealer: sealer, blindIndex: blindIndex, clusterVersion: clusterVersion)
+        if let clock { decoder.clock = clock }
+        self.decoder = decoder
         lookUp = try KafkaLookUp(configuration.connection, logger: logger)
     }
 

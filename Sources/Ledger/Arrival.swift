@@ -29,13 +29,8 @@ extension Transaction {
     /// What can't be right in a payment that arrives now. Stored ones are not held to it: version 0.1 took them.
     public func faults(arrivingAt now: Int64) -> [InvalidField] {
         var found: [InvalidField] = []
-        if occurredAtMicroseconds > now + PaymentEvent.maximumLeadMicroseconds {
-            found.append(
-                InvalidField(field: "occurred_at", reason: "must not be more than a day after the payment's arrival"))
-        } else if Self.recentTimes(at: now).contains(occurredAtMicroseconds &* 1_000) {
-            found.append(
-                InvalidField(
-                    field: "occurred_at", reason: "is in January 1970: were seconds taken for milliseconds?"))
+        if let reason = Self.fault(ofTime: occurredAtMicroseconds, of: "payment", arrivingAt: now) {
+            found.append(InvalidField(field: "occurred_at", reason: reason))
         }
         let currency = amount.currency
         // Late records may still come in the year after.
@@ -47,6 +42,15 @@ extension Transaction {
                     field: "currency", reason: "must be one of the payment's time; \(currency) ended in \(year)"))
         }
         return found
+    }
+
+    /// Why a time that a client gives to a payment or a label can't be right; nil if it can.
+    public static func fault(ofTime time: Int64, of subject: String, arrivingAt now: Int64) -> String? {
+        if time > now + PaymentEvent.maximumLeadMicroseconds {
+            return "must not be more than a day after the \(subject)'s arrival"
+        }
+        return recentTimes(at: now).contains(time &* 1_000)
+            ? "is in January 1970: were seconds taken for milliseconds?" : nil
     }
 
     /// From 2000 to the latest time that a payment may have: where a time belongs that was read in a wrong unit.

@@ -42,6 +42,7 @@ public struct BackupProgress: Sendable, Equatable {
             successes[job] = Success(chain: chain, index: index, timeMicroseconds: timeMicroseconds)
             failures[job] = nil
         case .failed(let job, let reason): failures[job] = reason
+        case .ended: self = BackupProgress()
         }
     }
 }
@@ -80,6 +81,8 @@ public enum BackupNote: Sendable, Equatable {
     case succeeded(BackupProgress.Job, chain: UInt64, index: UInt64)
     /// The reason has at most `maximumReasonBytes`.
     case failed(BackupProgress.Job, reason: String)
+    /// No member has a target any more. From version 0.3 on.
+    case ended
 
     public static let maximumReasonBytes = 480
 }
@@ -144,7 +147,7 @@ extension ChainPosition: ByteCodable {
 extension BackupNote {
     private enum Tag: UInt8, ByteCodable {
         case shipped = 1
-        case assigned, wanted, succeeded, failed
+        case assigned, wanted, succeeded, failed, ended
     }
 
     func encode(into writer: inout ByteWriter) {
@@ -167,6 +170,7 @@ extension BackupNote {
             writer.write(Tag.failed.rawValue)
             job.encode(into: &writer)
             writer.writeString(reason)
+        case .ended: writer.write(Tag.ended.rawValue)
         }
     }
 
@@ -174,6 +178,7 @@ extension BackupNote {
         switch try Tag(from: &reader) {
         case .shipped: self = .shipped(try ChainPosition(from: &reader))
         case .assigned: self = .assigned(node: try reader.read())
+        case .ended: self = .ended
         case .wanted: self = .wanted(index: try reader.read())
         case .succeeded:
             self = .succeeded(try BackupProgress.Job(from: &reader), chain: try reader.read(), index: try reader.read())

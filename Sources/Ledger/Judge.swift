@@ -12,7 +12,7 @@ public final class Judge {
     private var shadow: Detector?
     private let cacheCapacity: Int
     private let trial: RuleProgram?
-    private let blindIndex: BlindIndex?
+    let blindIndex: BlindIndex?
     /// For merchants that lists have by their names; nil while no list has merchants.
     private(set) var merchantNames: BlindIndex?
     /// Which models judge. A model that this program can't use does not, and rules alone decide.

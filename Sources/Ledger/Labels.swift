@@ -11,10 +11,13 @@ public struct ProposedLabel: Sendable, Equatable {
     public let verdict: Verdict
     /// Who says so; 1...`maximumSourceLength` characters, none of them a control character.
     public let source: String
-    /// When it was found out; microseconds since 1970 UTC, within `PaymentEvent.occurredAtRange`.
+    /// When it was found out; microseconds since 1970 UTC, within `PaymentEvent.occurredAtRange`. Or `undated`.
     public let labelledAtMicroseconds: Int64
 
     public static let maximumSourceLength = 64
+    /// In place of a time: the leader dates it, so that the clocks of two nodes can't change the order of two labels.
+    /// From version 0.3 on.
+    public static let undated = PaymentEvent.occurredAtRange.upperBound
 
     public init(
         number: UInt64 = .random(in: .min ... .max), id: TransactionID, verdict: Verdict, source: String,
@@ -25,6 +28,12 @@ public struct ProposedLabel: Sendable, Equatable {
         self.verdict = verdict
         self.source = source
         self.labelledAtMicroseconds = labelledAtMicroseconds
+    }
+
+    /// With this time if it has none.
+    public func dated(_ time: Int64) -> ProposedLabel {
+        guard labelledAtMicroseconds == Self.undated else { return self }
+        return ProposedLabel(number: number, id: id, verdict: verdict, source: source, labelledAtMicroseconds: time)
     }
 
     /// Whether `source` may be a label's.
@@ -40,9 +49,11 @@ public enum LabelOutcome: UInt8, Sendable, CaseIterable, ByteCodable {
     case accepted = 0
     /// The payment had another verdict before, whose effect is taken back.
     case changed = 1
-    /// The payment has this verdict already: nothing was done.
+    /// The payment has this verdict already. At most its time has changed.
     case unchanged = 2
     case unknownTransaction = 3
+    /// The payment has the other verdict with a later time: nothing was done. From version 0.3 on.
+    case outdated = 4
 }
 
 /// Which models judged a payment, and whether they flagged it: decided otherwise than approve.
@@ -72,7 +83,7 @@ public struct LedgerLabel: Sendable, Equatable {
     /// Of the payment.
     public let userKey: UInt64
     public let verdict: Verdict
-    /// Of the same payment, by the label before.
+    /// Of the same payment, by the label before. From version 0.3 on it may be the same verdict, with an earlier time.
     public let previous: Verdict?
     public let source: String
     public let labelledAtMicroseconds: Int64
@@ -95,7 +106,7 @@ public struct LedgerLabel: Sendable, Equatable {
         self.body = body
     }
 
-    var outcome: LabelOutcome { previous == nil ? .accepted : .changed }
+    var outcome: LabelOutcome { previous == nil ? .accepted : previous == verdict ? .unchanged : .changed }
 }
 
 // MARK: - Between nodes, and in the log

@@ -57,6 +57,10 @@ extension LedgerState {
             audit.encode(into: &writer)
             lifecycle.encode(into: &writer)
         }
+        if clusterVersion > .v0_2 {
+            lifecycle.unread.encode(into: &writer)
+            writer.writeOptional(outbox.training)
+        }
         return writer.bytes
     }
 
@@ -122,6 +126,10 @@ extension LedgerState {
             approvals = try Approvals(from: &reader)
             audit = try AuditChain(from: &reader)
             lifecycle = try DataLifecycle(from: &reader)
+        }
+        if clusterVersion > .v0_2 {
+            lifecycle.unread = try UnreadErasures(from: &reader)
+            outbox.training = try reader.readOptional()
         }
         try reader.expectEnd()
     }

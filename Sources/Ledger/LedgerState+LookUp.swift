@@ -45,9 +45,9 @@ public struct KnownPayment: Sendable, Equatable {
     public let body: [UInt8]
     public let judged: JudgedPayment
     /// Of its newest label.
-    public let verdict: Verdict?
+    public internal(set) var verdict: Verdict?
     /// The state of its alert; nil: there is none.
-    public let alert: AlertStanding?
+    public internal(set) var alert: AlertStanding?
 
     public init(
         userKey: UInt64, body: [UInt8], judged: JudgedPayment, verdict: Verdict?, alert: AlertStanding? = nil

@@ -1,3 +1,4 @@
+import Basics
 import Detection
 import Raft
 public import Security
@@ -12,15 +13,23 @@ extension LedgerState {
         lifecycle.deletions == 0 && labels.allSatisfy { verdicts[$0.id] == nil } && isCovered(by: stored, labels)
     }
 
+    private var mayRestoreDeleted: Bool { clusterVersion >= .v0_3 && lifecycle.deletions > 0 }
+
+    /// The ids that memory has, although their payments may have been deleted. Only the database knows which were.
+    public func mayBeDeleted(among records: [ProposedRecord]) -> Set<TransactionID> {
+        mayRestoreDeleted ? Set(records.lazy.map(\.id).filter { ids[$0] != nil }) : []
+    }
+
     /// The leader's part: drops what was taken before, and judges each payment by all payments and labels before it.
     ///
-    /// A label counts only if it is later than the newest label of its payment, so a past that comes again changes nothing.
-    /// `known` and `stored` must cover what the memories have forgotten, and `stored` must be complete or have every past
-    /// that was taken before.
-    /// Errors are as in `take`.
+    /// A label counts only if it is later than the latest label of its payment, so a past that comes again changes
+    /// nothing. `known` and `stored` must cover what the memories have forgotten, and `stored` must be complete or have
+    /// waited for the state's entries. Errors are as in `take`.
+    ///
+    /// - Parameter deleted: ids that memory has, although their payments were deleted. They are stored again.
     public mutating func takePast(
-        _ past: ProposedPast, known: KnownDuplicates, stored: KnownPayments, nowMicroseconds: Int64, sealer: Sealer,
-        judge: Judge
+        _ past: ProposedPast, known: KnownDuplicates, deleted: Set<TransactionID> = [], stored: KnownPayments,
+        nowMicroseconds: Int64, sealer: Sealer, judge: Judge
     ) throws(LedgerError) -> Taken<PastOutcome> {
         let time = max(nowMicroseconds, timeMicroseconds)
         judge.adopt(registry)
@@ -29,10 +38,10 @@ extension LedgerState {
             switch step {
             case .payment(let place):
                 let record = past.records[place]
-                try draft.add(record, known: ids[record.id] ?? known.ids[record.id])
+                try draft.add(record, known: deleted.contains(record.id) ? nil : ids[record.id] ?? known.ids[record.id])
             case .label(let place):
                 let label = past.labels[place].label
-                try draft.add(label, stored, remembered: verdicts[label.id])
+                try draft.add(label, stored, latest: latestLabel(of: label.id, stored, at: time), in: clusterVersion)
             }
         }
         var entry = LedgerPast(records: [], labels: [], models: judge.models)
@@ -54,7 +63,8 @@ extension LedgerState {
             switch step {
             case .payment(let place):
                 let event = draft.events[place]
-                insert(draft.records[place].id, draft.records[place].fingerprint, .pending(undo.ordinal), &undo)
+                let record = draft.records[place]
+                undo.ids.append(insert(record.id, record.fingerprint, time, .pending(undo.ordinal)))
                 profiles.prefetch(draft.events, from: place)
                 let user = profiles[user: event.userKey]
                 let observation = profiles.observe(event, user: user, merchant: profiles[merchant: event.merchantKey])
@@ -63,9 +73,11 @@ extension LedgerState {
                 tokens.append(observation.token)
             case .label(let place):
                 let label = draft.labels[place].label
-                undo.profiles.append(profiles.foldUndoably(draft.labelEvents[place]))
+                let event = draft.labelEvents[place]
+                if event.isNews { undo.profiles.append(profiles.foldUndoably(event)) }
                 undo.verdicts.append(
-                    verdicts.set(label.id, label.verdict, .pending(undo.ordinal), at: timeMicroseconds))
+                    remember(
+                        label.verdict, of: label.id, labelledAt: label.labelledAtMicroseconds, .pending(undo.ordinal)))
             }
         }
         let times = draft.records.map { LedgerPast.acceptance(of: $0.occurredAtMicroseconds, at: time) }
@@ -93,21 +105,20 @@ extension LedgerState {
     mutating func fold(_ past: LedgerPast, _ time: Int64, at index: LogIndex, sealer: Sealer) throws(LedgerError) {
         let events = try bodyReader(sealer, at: time).events(of: [LedgerGroup(key: nil, records: past.records)])
         let labelEvents = try bodyReader(sealer, at: time).events(of: past.labels.map(\.label))
-        if let record = past.records.first(where: { ids[$0.id] != nil }) {
+        if !mayRestoreDeleted, let record = past.records.first(where: { ids[$0.id] != nil }) {
             throw .repeatedID(index: index, id: record.id)
         }
         for step in PastStep.all(payments: past.records.count, labels: past.labels) {
             switch step {
             case .payment(let place):
                 let record = past.records[place]
-                _ = ids.set(record.id, record.fingerprint, .settled(index), at: timeMicroseconds)
-                transactionCount += 1
+                _ = insert(record.id, record.fingerprint, time, .settled(index))
                 profiles.prefetch(events, from: place)
                 profiles.fold(events[place], record.token ?? profiles.observe(events[place]).token)
             case .label(let place):
                 let label = past.labels[place].label
-                profiles.fold(labelEvents[place])
-                _ = verdicts.set(label.id, label.verdict, .settled(index), at: timeMicroseconds)
+                if labelEvents[place].isNews { profiles.fold(labelEvents[place]) }
+                _ = remember(label, .settled(index))
                 reports.note(label)
             }
         }
@@ -131,7 +142,7 @@ private struct PastDraft {
     private(set) var labelEvents: [LabelEvent] = []
     private(set) var outcome = PastOutcome()
     /// The last of `labels` for each payment.
-    private var newest: [TransactionID: ProposedLabel] = [:]
+    private var newest: [TransactionID: LatestLabel] = [:]
 
     init(_ bodies: BodyReader) { self.bodies = bodies }
 
@@ -146,24 +157,26 @@ private struct PastDraft {
         records.append(record)
     }
 
-    /// - Parameter remembered: the payment's verdict in the ledger's memory.
-    mutating func add(_ label: ProposedLabel, _ stored: KnownPayments, remembered: Verdict?) throws(LedgerError) {
+    /// - Parameter latest: the payment's label before this past.
+    mutating func add(
+        _ label: ProposedLabel, _ stored: KnownPayments, latest: LatestLabel?, in version: ClusterVersion
+    ) throws(LedgerError) {
         let payment: PaymentEvent
-        var previous = newest[label.id]?.verdict
+        var before = newest[label.id]
         if let place = places[label.id] {
             payment = events[place]
         } else if let known = stored.payments[label.id] {
-            // Somebody has labelled the payment since the look-up, which is later than any past.
-            if let remembered, remembered != known.verdict { return }
             payment = try bodies.event(label.id, known.userKey, known.body, group: 0)
-            previous = previous ?? known.verdict
+            before = before ?? latest
         } else {
             outcome.unknownLabels += 1
             return
         }
-        let before = newest[label.id]?.labelledAtMicroseconds ?? stored.labelledAtMicroseconds[label.id] ?? .min
-        guard label.verdict != previous, label.labelledAtMicroseconds > before else { return }
-        newest[label.id] = label
+        let previous = before?.verdict
+        guard label.labelledAtMicroseconds > before?.labelledAtMicroseconds ?? .min,
+            label.verdict != previous || version >= .v0_3
+        else { return }
+        newest[label.id] = LatestLabel(verdict: label.verdict, labelledAtMicroseconds: label.labelledAtMicroseconds)
         labels.append(PastLabel(label, after: records.count))
         labelEvents.append(
             LabelEvent(

@@ -13,7 +13,8 @@ extension LedgerState {
     /// 3. What is left is judged and folded record by record, so each record is judged by all before it.
     ///
     /// A group of a stream is taken if the stream goes on where it begins, and then as far as it can be: a record whose
-    /// id is known with other content becomes a dead letter.
+    /// id is known with other content becomes a dead letter, and one that waited while its customer was erased is
+    /// dropped.
     ///
     /// A new key is recorded even if every record of its group is a duplicate: the promise that a key comes back with
     /// the same answer, or is refused with other content, holds without exception.
@@ -32,7 +33,7 @@ extension LedgerState {
         var news: [LedgerGroup] = []
         let undo = try propose { state, undo throws(LedgerError) in
             var admission = Admission(
-                known: known, time: time, judge: judge,
+                known: KnownInEntry(groups, lookedUp: known, state), time: time, judge: judge, sealer: sealer,
                 bodies: state.bodyReader(sealer, at: time, merchantNames: judge.merchantNames))
             var drafts: [Admission.Draft] = []
             drafts.reserveCapacity(groups.count)
@@ -64,9 +65,10 @@ extension LedgerState {
 
 /// One `take` at work.
 private struct Admission {
-    let known: KnownDuplicates
+    var known: KnownInEntry
     let time: Int64
     let judge: Judge
+    let sealer: Sealer
     var bodies: BodyReader
     /// Of what was taken, in order.
     var events: [PaymentEvent] = []
@@ -76,7 +78,7 @@ private struct Admission {
     enum Draft {
         case answered(GroupOutcome)
         case taken(isNew: [Bool], key: LedgerKey?)
-        case streamed(StreamOrigin, isNew: [Bool], deadLetters: [DeadLetter])
+        case streamed(StreamOrigin, isNew: [Bool], deadLetters: [DeadLetter], reused: Int)
     }
 
     mutating func take(
@@ -92,11 +94,11 @@ private struct Admission {
         isNew.reserveCapacity(group.records.count)
         var conflicts: [TransactionID] = []
         for record in group.records {
-            if let fingerprint = state.ids[record.id] ?? known.ids[record.id] {
+            if let fingerprint = known.fingerprint(of: record.id, state) {
                 if fingerprint != record.fingerprint { conflicts.append(record.id) }
                 isNew.append(false)
             } else {
-                state.insert(record.id, record.fingerprint, .pending(undo.ordinal), &undo)
+                insert(record, into: &state, &undo)
                 isNew.append(true)
             }
         }
@@ -104,6 +106,7 @@ private struct Admission {
             state.ids.undo(undo.ids[savedCount...], restoring: savedStamps)
             undo.ids.removeSubrange(savedCount...)
             state.transactionCount = savedTransactions
+            for (record, isNew) in zip(group.records, isNew) where isNew { known.note(record.id, nil) }
             return .answered(.idReused(conflicts))
         }
         try open(group, isNew, at: position)
@@ -111,7 +114,10 @@ private struct Admission {
             LedgerKey(
                 key: $0, fingerprint: group.keyFingerprint, first: group.records[0].id, count: group.records.count)
         }
-        if let key { state.insert(key, time, .pending(undo.ordinal), &undo) }
+        if let key {
+            state.insert(key, time, .pending(undo.ordinal), &undo)
+            known.note(key.key, state)
+        }
         return .taken(isNew: isNew, key: key)
     }
 
@@ -123,12 +129,18 @@ private struct Admission {
         undo.streams.append(state.streams.advance(stream.range))
         var isNew: [Bool] = []
         isNew.reserveCapacity(group.records.count)
-        var deadLetters = stream.deadLetters
+        let erased = state.lifecycle.unread.ends(in: stream.range)
+        var deadLetters = stream.deadLetters.filter { !isErased($0, of: stream.range.partition, erased) }
+        let unreadable = deadLetters.count
         for (record, offset) in zip(group.records, stream.offsets) {
-            let known = state.ids[record.id] ?? known.ids[record.id]
+            if offset < erased[record.userKey] ?? 0 {
+                isNew.append(false)
+                continue
+            }
+            let known = known.fingerprint(of: record.id, state)
             isNew.append(known == nil)
             if known == nil {
-                state.insert(record.id, record.fingerprint, .pending(undo.ordinal), &undo)
+                insert(record, into: &state, &undo)
             } else if known != record.fingerprint {
                 deadLetters.append(
                     DeadLetter(
@@ -137,9 +149,21 @@ private struct Admission {
                         content: record.body))
             }
         }
-        if deadLetters.count > stream.deadLetters.count { deadLetters.sort { $0.offset < $1.offset } }
+        if deadLetters.count > unreadable { deadLetters.sort { $0.offset < $1.offset } }
         try open(group, isNew, at: position)
-        return .streamed(stream, isNew: isNew, deadLetters: deadLetters)
+        return .streamed(stream, isNew: isNew, deadLetters: deadLetters, reused: deadLetters.count - unreadable)
+    }
+
+    /// - Parameter erased: see `UnreadErasures.ends`.
+    private func isErased(_ letter: DeadLetter, of partition: StreamPartition, _ erased: [UInt64: Int64]) -> Bool {
+        let users = erased.filter { letter.offset < $0.value }.map(\.key)
+        guard !users.isEmpty, let blindIndex = judge.blindIndex else { return false }
+        return letter.concerns(users, in: partition, sealer, blindIndex)
+    }
+
+    private mutating func insert(_ record: ProposedRecord, into state: inout LedgerState, _ undo: inout LedgerUndo) {
+        undo.ids.append(state.insert(record.id, record.fingerprint, time, .pending(undo.ordinal)))
+        known.note(record.id, record.fingerprint)
     }
 
     private mutating func open(_ group: ProposedGroup, _ isNew: [Bool], at position: Int) throws(LedgerError) {
@@ -162,7 +186,7 @@ private struct Admission {
     }
 
     private func answer(to key: IdempotencyKey, _ fingerprint: UInt64, _ state: LedgerState) -> GroupOutcome? {
-        guard let before = state.keys[key] ?? known.keys[key],
+        guard let before = known.key(key, state),
             time - before.acceptedAtMicroseconds < IdempotencyKey.lifetimeMicroseconds
         else { return nil }
         return before.fingerprint == fingerprint ? .duplicateKey(first: before.first, count: before.count) : .keyReused
@@ -184,9 +208,8 @@ private struct Admission {
                 let (records, own) = Self.records(group, isNew, &judged, &tokens)
                 outcomes.append(.accepted(own))
                 if key != nil || !records.isEmpty { news.append(LedgerGroup(key: key, records: records)) }
-            case .streamed(let stream, let isNew, let deadLetters):
+            case .streamed(let stream, let isNew, let deadLetters, let reused):
                 let (records, _) = Self.records(group, isNew, &judged, &tokens)
-                let reused = deadLetters.count - stream.deadLetters.count
                 outcomes.append(
                     .streamed(
                         StreamReceipt(

@@ -31,11 +31,11 @@ public struct LedgerState: Sendable {
     var ids: StampedMap<TransactionID, UInt64>
     var keys: StampedMap<IdempotencyKey, KnownKey>
     /// The newest label of payments labelled lately.
-    var verdicts: StampedMap<TransactionID, Verdict>
+    var verdicts: StampedMap<TransactionID, Recent<Verdict>>
     /// What became of labels that were taken lately, by their numbers.
     var takenLabels: GenerationalMap<UInt64, LabelOutcome>
     /// Where alerts stand that were reviewed lately.
-    var standings: StampedMap<TransactionID, AlertStanding>
+    var standings: StampedMap<TransactionID, Recent<AlertStanding>>
     public internal(set) var profiles: Profiles
     /// What payments are judged by, a leader's proposals included.
     public internal(set) var registry = DetectionRegistry()
@@ -77,6 +77,15 @@ public struct LedgerState: Sendable {
 
     /// How this model does; nil: it is not kept.
     public func report(of model: ModelID) -> ModelReport? { reports[model] }
+
+    /// For each bounded memory a mark that changes when the memory turns.
+    package var memoryTurns: [(memory: String, mark: UInt128?)] {
+        [
+            ("ids", ids.map.turnMark), ("keys", keys.map.turnMark), ("labels", verdicts.map.turnMark),
+            ("labels' numbers", takenLabels.turnMark), ("alerts", standings.map.turnMark),
+            ("users", profiles.users.turnMark), ("merchants", profiles.merchants.turnMark),
+        ]
+    }
 
     /// Proposals of a leader that are neither confirmed nor undone.
     public var pendingCount: Int { Int(nextOrdinal - oldestPending) }
@@ -189,7 +198,8 @@ public struct LedgerState: Sendable {
                 throw .sealingKey(index: index, cause: error)
             }
         case .stream(_, _, let change):
-            guard streams.make(change).undo != nil else { throw .impossibleChange(index: index) }
+            guard let step = streams.make(change).undo else { throw .impossibleChange(index: index) }
+            lifecycle.unread.moved(change, from: step.previous)
         case .upgrade(_, let author, let version):
             guard version > clusterVersion else { throw .impossibleChange(index: index) }
             upgrade(to: version, author: author, timeMicroseconds: time)
@@ -222,7 +232,7 @@ public struct LedgerState: Sendable {
                 ids.stamps = stamps
                 throw .repeatedID(index: index, id: record.id)
             }
-            insert(record.id, record.fingerprint, .settled(index), &undo)
+            undo.ids.append(insert(record.id, record.fingerprint, time, .settled(index)))
         }
         // What was known before each payment is the same here as it was for the leader that observed it.
         for (position, event) in events.enumerated() {
@@ -254,10 +264,13 @@ public struct LedgerState: Sendable {
         _ = registry.apply(.upgrade(version, isNew: isNew), author: author, timeMicroseconds: time)
     }
 
-    /// Remembers an id, which must be new.
-    mutating func insert(_ id: TransactionID, _ fingerprint: UInt64, _ mark: EntryMark, _ undo: inout LedgerUndo) {
-        undo.ids.append(ids.set(id, fingerprint, mark, at: timeMicroseconds))
+    /// Remembers an id of the entry of this time.
+    mutating func insert(
+        _ id: TransactionID, _ fingerprint: UInt64, _ time: Int64, _ mark: EntryMark
+    ) -> GenerationalMap<TransactionID, UInt64>.Undo {
         transactionCount += 1
+        // Version 0.2 dates a turn by the entry before, which may be far older than the ids that it sets aside.
+        return ids.set(id, fingerprint, mark, at: clusterVersion < .v0_3 ? timeMicroseconds : time)
     }
 
     mutating func insert(_ key: LedgerKey, _ time: Int64, _ mark: EntryMark, _ undo: inout LedgerUndo) {
@@ -314,9 +327,9 @@ public struct LedgerUndo: Sendable {
     let previousBudgets: AlertBudgets
     var ids: [GenerationalMap<TransactionID, UInt64>.Undo] = []
     var keys: [GenerationalMap<IdempotencyKey, KnownKey>.Undo] = []
-    var verdicts: [GenerationalMap<TransactionID, Verdict>.Undo] = []
+    var verdicts: [GenerationalMap<TransactionID, Recent<Verdict>>.Undo] = []
     var takenLabels: [GenerationalMap<UInt64, LabelOutcome>.Undo] = []
-    var standings: [GenerationalMap<TransactionID, AlertStanding>.Undo] = []
+    var standings: [GenerationalMap<TransactionID, Recent<AlertStanding>>.Undo] = []
     var profiles: [Profiles.Undo] = []
     var streams: [StreamOffsets.Undo] = []
     var activity: Activity.Undo?

@@ -141,6 +141,7 @@ struct ModelReports: Sendable, Equatable {
     }
 
     mutating func note(_ label: LedgerLabel) {
+        guard label.verdict != label.previous else { return }
         let judged = label.judged
         for (model, isFlagged) in [(judged.model, judged.isFlagged), (judged.shadowModel, judged.isFlaggedByShadow)] {
             guard let model else { continue }

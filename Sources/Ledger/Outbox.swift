@@ -14,6 +14,8 @@ public struct Outbox: Sendable, Equatable {
     public private(set) var backups = BackupProgress()
     /// The cluster was restored, and leaves webhooks and Kafka alone until an operator resumes them.
     public private(set) var isPaused = false
+    /// Nil before the first step.
+    public internal(set) var training: TrainingNote?
 
     init() {}
 
@@ -44,6 +46,7 @@ public struct Outbox: Sendable, Equatable {
             guard webhooks.removeValue(forKey: name) != nil else { return .refused(.unknownWebhook) }
             channels[Webhook.channel(of: name)] = nil
             return .changed
+        case .training(let note): return exchange(&training, with: note) == note ? .unchanged : .changed
         case .backup(let note):
             let before = backups
             backups.make(note, timeMicroseconds: time)
@@ -59,7 +62,7 @@ public struct Outbox: Sendable, Equatable {
         switch change {
         case .putWebhook(let name, _, _, _, _, _), .removeWebhook(let name):
             precondition.holds(for: webhooks[name]?.version)
-        case .delivered, .failed, .settled, .backup, .resume: true
+        case .delivered, .failed, .settled, .backup, .resume, .training: true
         }
     }
 

@@ -20,6 +20,8 @@ public enum OutboxChange: Sendable, Equatable {
     case backup(BackupNote)
     /// Ends the pause of a restored cluster. From version 0.2 on.
     case resume
+    /// From version 0.3 on.
+    case training(TrainingNote)
 }
 
 /// What became of a change. Final once the entry that carries it is committed.
@@ -64,6 +66,7 @@ extension OutboxChange: ByteCodable {
         case removeWebhook = 5
         case backup = 6
         case resume = 7
+        case training = 8
     }
 
     public static let minimumByteCount = 1
@@ -101,6 +104,9 @@ extension OutboxChange: ByteCodable {
             writer.write(Tag.backup.rawValue)
             note.encode(into: &writer)
         case .resume: writer.write(Tag.resume.rawValue)
+        case .training(let note):
+            writer.write(Tag.training.rawValue)
+            note.encode(into: &writer)
         }
     }
 
@@ -125,6 +131,7 @@ extension OutboxChange: ByteCodable {
         case .removeWebhook: self = .removeWebhook(name: try reader.readString(where: Webhook.isValid(name:)))
         case .backup: self = .backup(try BackupNote(from: &reader))
         case .resume: self = .resume
+        case .training: self = .training(try TrainingNote(from: &reader))
         }
     }
 }

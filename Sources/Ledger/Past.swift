@@ -55,12 +55,12 @@ public struct PastOutcome: Sendable, Equatable {
     public init() {}
 }
 
-enum PastStep {
+package enum PastStep {
     case payment(Int)
     case label(Int)
 
     /// The places of payments and labels, in their common order.
-    static func all<Label>(payments: Int, labels: [PastLabel<Label>]) -> [PastStep] {
+    package static func all<Label>(payments: Int, labels: [PastLabel<Label>]) -> [PastStep] {
         var steps: [PastStep] = []
         steps.reserveCapacity(payments + labels.count)
         var next = 0

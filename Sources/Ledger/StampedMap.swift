@@ -16,7 +16,7 @@ struct StampedMap<Key: MapKey, Value: Sendable>: Sendable {
 
     subscript(key: Key) -> Value? { map[key] }
 
-    /// `time` is that of the entry before.
+    /// `time` dates a turn: no key that the turn sets aside should be later.
     mutating func set(_ key: Key, _ value: Value, _ entry: EntryMark, at time: Int64)
         -> GenerationalMap<Key, Value>.Undo
     {

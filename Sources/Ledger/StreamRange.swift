@@ -109,7 +109,7 @@ public struct StreamOrigin: Sendable, Equatable {
 public struct StreamReceipt: Sendable, Equatable {
     /// The next stretch must go on there.
     public let nextOffset: Int64
-    /// Records that were new, and that had been taken before.
+    /// Records that were new, and those that had been taken before or are of an erased customer.
     public let accepted: Int
     public let duplicates: Int
     /// Those that were given, and those whose ids belong to other records.

@@ -93,10 +93,12 @@ public final class TransactionIDGenerator: Sendable {
     private let clock: @Sendable () -> Int64
     private let state: Mutex<State>
 
-    /// Takes the system's clock, and its randomness once.
-    public convenience init() {
+    public convenience init() { self.init(ClusterClock()) }
+
+    /// Takes the system's randomness once.
+    package convenience init(_ clock: ClusterClock) {
         var system = SystemRandomNumberGenerator()
-        self.init(seed: (0..<4).map { _ in system.next() }, clock: { wallClockMicroseconds() / 1_000 })
+        self.init(seed: (0..<4).map { _ in system.next() }, clock: { clock.now / 1_000 })
     }
 
     /// `clock` gives milliseconds since 1970. `seed` has four words, not all zero.

@@ -15,10 +15,16 @@ struct ApplySignal: Sendable {
     var installation: InstallationRequest?
     /// `alert_search` has all old alerts, and is yet to be brought up to date.
     var hasFilledSearch = false
+    var wantsRebuild = false
+    /// See `ApplyHold`.
+    var holds: [UInt64: (index: LogIndex, until: ContinuousClock.Instant)] = [:]
     var isClosing = false
     /// Nothing that is asked for now will be looked at.
     var isOver = false
     var isFinished = false
+
+    /// The last entry that may be applied now.
+    var applicable: LogIndex { holds.values.reduce(committed) { $1.until > .now ? min($0, $1.index) : $0 } }
 }
 
 /// The loop of the apply thread: takes committed entries from the log and writes them into the database.
@@ -95,6 +101,7 @@ final class Applier {
     /// connects again, looks how far the database is, and goes on from there.
     func run() {
         var attempts = 0
+        var failedAt: LogIndex?
         while !isClosing {
             do {
                 // A file that is no good is refused without waiting for the database.
@@ -113,6 +120,7 @@ final class Applier {
                 return events.onFatal(error)
             } catch {
                 attempts += 1
+                if attempts == 1 || Self.isLackOfSpace(error) { noteFailure(error, after: &failedAt) }
                 lost(error, attempts: attempts)
                 backOff(attempts)
             }
@@ -157,6 +165,23 @@ final class Applier {
         events.onApplied(position.index)
     }
 
+    private static func isLackOfSpace(_ error: any Error) -> Bool {
+        (error as? PostgresError)?.sqlState == .diskFull || "\(error)".contains("No space left on device")
+    }
+
+    /// A session has ended with an error. If the one before ended at the same entry, connecting again is no cure.
+    private func noteFailure(_ error: any Error, after before: inout LogIndex?) {
+        let isFull = Self.isLackOfSpace(error)
+        let earlier = before
+        before = status.withLock { progress in
+            if isFull || progress.applied == earlier && progress.lag > 0 {
+                let reason = isFull ? "PostgreSQL's disk is full" : "PostgreSQL does not take the next entry: \(error)"
+                progress.stuck = LedgerStoreProgress.Stuck(at: progress.applied, reason: reason)
+            }
+            return progress.applied
+        }
+    }
+
     private func lost(_ error: any Error, attempts: Int) {
         guard !isClosing else { return }
         logger.warning(
@@ -193,7 +218,8 @@ final class Applier {
             let isBehind = flush.isBehind(applied)
             let pause = isBehind ? options.flushPollMilliseconds : Self.idleCheckMilliseconds
             let isDue = signal.wait(timeoutMilliseconds: pause) { signal in
-                signal.isClosing || signal.installation != nil || signal.hasFilledSearch || signal.committed > applied
+                signal.isClosing || signal.installation != nil || signal.hasFilledSearch || signal.wantsRebuild
+                    || signal.applicable > applied
                     ? true : nil
             }
             if isClosing { return }
@@ -206,6 +232,11 @@ final class Applier {
                 return signal.hasFilledSearch
             }) {
                 if try session.connection.finishAlertSearch() { logger.notice("alerts can be searched") }
+            } else if signal.withLock({ $0.wantsRebuild }) {
+                background.stop()
+                try session.rebuildDerivedTables()
+                signal.withLock { $0.wantsRebuild = false }
+                becameReady(session)
             } else if isDue != nil {
                 if !hasBacklog { gather(after: applied) }
                 try applyNext(&session)
@@ -262,7 +293,7 @@ final class Applier {
     ) throws -> (batch: ApplyBatch, damage: LedgerStoreError?) {
         var batch = ApplyBatch(previousTime: position.lastEntryMicroseconds)
         var last = position.index
-        let committed = signal.withLock { $0.committed }
+        let committed = signal.withLock { $0.applicable }
         defer { hasBacklog = last < committed }
         while last < committed, batch.rows < options.transactionRowLimit,
             batch.payloadBytes < options.transactionByteLimit, !batch.isOver

@@ -91,7 +91,8 @@ extension ApplyBatch {
         switch change {
         case .expire(let expiry):
             return try connection.expire(expiry, at: entries[0].time, readers)
-        case .erase(_, let userKeys, _): return try connection.erase(userKeys, &links)
+        case .erase(_, let userKeys, _, let unread):
+            return try connection.erase(userKeys, asInVersion: unread == nil ? .v0_2 : .v0_3, &links)
         case .reseal(let step): try connection.reseal(step, links.sealer)
         default: break
         }

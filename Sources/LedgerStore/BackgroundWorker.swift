@@ -230,11 +230,13 @@ private struct BackgroundSession {
         }
     }
 
-    /// The step's total is that of all payments at first.
+    /// The step's total is that of all payments at first. Alerts may be deleted meanwhile, so it is an estimate, which
+    /// equals `done` only at the end.
     private func countAlerts() throws(PostgresError) {
         let row = try connection.query(
             """
-            UPDATE background_steps SET total = (SELECT count(*) FROM alerts WHERE log_index <= through)
+            UPDATE background_steps
+            SET total = greatest(done + 1, (SELECT count(*) FROM alerts WHERE log_index <= through))
             WHERE name = 'alert_search' RETURNING done, total
             """)
         if row.rowCount > 0 { try show(.alertSearch, row) }
@@ -265,15 +267,15 @@ private struct BackgroundSession {
             if alert.index <= through { alerts.append(alert) }
         }
         try connection.insert(alerts)
-        if let reached {
-            let row = try connection.query(
-                """
-                UPDATE background_steps SET done = done + $1, reached_id = $2 WHERE name = 'alert_search'
-                RETURNING done, total
-                """, [.int8(Int64(alerts.count)), .uuid(reached.rawValue)])
-            try show(.alertSearch, row)
-        }
-        return rows.rowCount < limit
+        let isLast = rows.rowCount < limit
+        let row = try connection.query(
+            """
+            UPDATE background_steps SET done = done + $1, reached_id = $2,
+                total = \(isLast ? "done + $1" : "greatest(total, done + $1 + 1)")
+            WHERE name = 'alert_search' RETURNING done, total
+            """, [.int8(Int64(alerts.count)), .uuid(reached?.rawValue ?? 0)])
+        try show(.alertSearch, row)
+        return isLast
     }
 
     /// Links the newest payments that are not linked yet. True: there are no more.

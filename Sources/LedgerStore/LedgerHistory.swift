@@ -158,7 +158,11 @@ public final class LedgerHistory {
     /// The number of labels that say `fraud`, up to `limit`. Later labels may have taken some back.
     public func fraudLabels(upTo limit: Int) throws(PostgresError) -> Int {
         let count = try connection.query(
-            "SELECT count(*) FROM (SELECT FROM labels WHERE verdict = 'fraud' LIMIT $1) l", [.int8(Int64(limit))])
+            """
+            SELECT count(*) FROM (
+                SELECT FROM labels WHERE verdict = 'fraud' AND previous IS DISTINCT FROM verdict LIMIT $1
+            ) l
+            """, [.int8(Int64(limit))])
         return Int(try count.int8(0, 0))
     }
 
@@ -223,7 +227,8 @@ public final class LedgerHistory {
             """
             SELECT n.transaction_id, n.log_index, n.verdict, n.previous, n.labelled_at, t.user_key, t.body, n.position
             FROM labels n, \(LedgerStore.transaction(withID: "n.transaction_id"))
-            WHERE n.log_index > $1 AND n.log_index <= $2 ORDER BY n.log_index, n.position LIMIT $3
+            WHERE n.log_index > $1 AND n.log_index <= $2 AND n.previous IS DISTINCT FROM n.verdict
+            ORDER BY n.log_index, n.position LIMIT $3
             """, range)
         var (items, ranks): ([LedgerHistoryItem], [Int]) = ([], [])
         items.reserveCapacity(result.rowCount)

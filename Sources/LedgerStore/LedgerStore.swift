@@ -20,6 +20,8 @@ public final class LedgerStore: Sendable {
     private let digests: DigestWorker
     private let background: BackgroundWorker
     private let pool: PostgresPool
+    /// For pieces. The applier may stand still until a job here begins, so none must wait behind clients' reads.
+    let scrubPool: PostgresPool
     private let interrupter = PostgresInterrupter()
     let connectionString: String
     private let thread: DedicatedThread
@@ -52,6 +54,14 @@ public final class LedgerStore: Sendable {
             name: "pg-read", size: options.readConnections, configuration: reading,
             queueLimit: options.readQueueLimit, queueTimeoutMilliseconds: options.readTimeoutMilliseconds,
             logger: logger)
+        let scrubbing = PostgresConfiguration(
+            connectionString: options.connectionString, applicationName: "redoubt scrub \(identity.nodeID)",
+            responseTimeoutMilliseconds: options.readTimeoutMilliseconds + 5_000,
+            statementTimeoutMilliseconds: options.readTimeoutMilliseconds,
+            sessionSettings: [
+                "enable_seqscan": "off", "enable_sort": "off", "jit": "off", "max_parallel_workers_per_gather": "0",
+            ])
+        scrubPool = PostgresPool(name: "pg-scrub", size: 1, configuration: scrubbing, queueLimit: 16, logger: logger)
         let status = Observed(LedgerStoreProgress(), waiterLimit: options.waiterLimit)
         let digests = DigestWorker(identity: identity, options: options, logger: logger)
         self.status = status
@@ -167,6 +177,21 @@ public final class LedgerStore: Sendable {
         // It may wait for a target that hangs.
         backupExporter.stop(LedgerStoreError.closed)
         background.close()
+        scrubPool.close()
         pool.close()
+    }
+}
+
+extension LedgerStore {
+    /// Where the server keeps its files. Nil if it is on another machine, or if the role is not in `pg_monitor`.
+    public func localDataDirectory() async throws -> String? {
+        try await read { connection in
+            let row = try connection.query(
+                """
+                SELECT setting FROM pg_settings
+                WHERE name = 'data_directory' AND inet_server_addr() IS NOT DISTINCT FROM inet_client_addr()
+                """)
+            return (row.rowCount > 0 ? try row.text(0, 0) : nil, .zero)
+        }
     }
 }

@@ -50,6 +50,15 @@ public struct LedgerStoreProgress: Equatable, Sendable {
     /// The database may hold alerts of entries up to here that nobody has been told of.
     var alerts = LogIndex.zero
 
+    /// Why entries can't be applied although the server takes connections, as with a full disk; nil if they can.
+    public var obstacle: String? { stuck.flatMap { applied <= $0.at && lag > 0 ? $0.reason : nil } }
+    var stuck: Stuck?
+
+    struct Stuck: Equatable {
+        let at: LogIndex
+        let reason: String
+    }
+
     /// Committed entries that the database does not have yet.
     public var lag: Int { committed > applied ? committed.distance(from: applied) : 0 }
 

@@ -4,7 +4,7 @@ import Postgres
 import Raft
 
 /// A table that entries are applied to, and its columns in the order in which rows travel.
-enum LedgerTable: String, CaseIterable {
+package enum LedgerTable: String, CaseIterable, Codable, Sendable {
     case transactions
     case idempotencyKeys = "idempotency_keys"
     case labels
@@ -54,6 +54,12 @@ enum LedgerTable: String, CaseIterable {
 }
 
 // MARK: - Values of the ledger in columns
+
+/// As PostgreSQL reads a `uuid`.
+func uuidDigits(_ value: UInt128) -> String {
+    let digits = String(value, radix: 16)
+    return String(repeating: "0", count: 32 - digits.utf8.count) + digits
+}
 
 extension PostgresParameter {
     /// A number without a sign: PostgreSQL has none, so the column holds its bits.

@@ -25,7 +25,10 @@ extension PostgresConnection {
             var ids: [UInt128] = []
             for row in 0..<blocks.rowCount { ids += search.candidates(in: try blocks.bytea(row, 1)).map { $0.id } }
             if !ids.isEmpty {
+                let earlier = Set(found.map(\.id))
                 for transaction in try transactions(filter, among: ids, limit: ids.count, after: cursor).transactions {
+                    // A payment that was deleted and stored again may be in two blocks.
+                    guard !earlier.contains(transaction.id) else { continue }
                     if search.matches(try reader.keys(transaction.id, transaction.body)) { found.append(transaction) }
                 }
                 found.sort { ($0.occurredAtMicroseconds, $0.id) > ($1.occurredAtMicroseconds, $1.id) }

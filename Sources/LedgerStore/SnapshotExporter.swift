@@ -37,6 +37,13 @@ extension LedgerStore {
         try await waitUntilApplied(atLeast, deadline: .now + .seconds(Self.catchUpSeconds))
         return try await backupExporter.exportBackup(pace: pace, output: write, checkpoint: checkpoint)
     }
+
+    /// The digest that `exportBackup` would give.
+    package func backupDigest(
+        pace: Pace, checkpoint: @escaping @Sendable (LogIndex) throws -> LedgerCheckpoint
+    ) async throws -> String {
+        try await backupExporter.backupDigest(pace: pace, checkpoint: checkpoint)
+    }
 }
 
 /// Makes snapshots on a queue and over a connection of its own, so that applying and reading go on meanwhile. One at a
@@ -92,21 +99,40 @@ final class SnapshotExporter: Sendable {
     ) async throws -> (snapshot: LedgerSnapshot, digest: String) {
         let id = UInt64.random(in: 1...(.max))
         return try await run("backup", id: id) { [self] connection, interrupter in
-            // A sort would run at full speed, whatever the pace.
-            try connection.execute("SET enable_sort = off")
-            let checkpoint = try makeCheckpoint(try connection.query("SELECT applied_index FROM ledger").index(0, 0))
+            let checkpoint = try makeCheckpoint(try Self.beginBackup(connection))
             let snapshot = try write("backup", checkpoint, id, connection, interrupter) { bytes in
                 try output(bytes)
                 pace.spend(bytes.count)
             }
-            let content = try ContentDigest(connection, at: checkpoint.index, pace: pace)
-            let (state, hash) = (checkpoint.state, SHA256Stream())
-            for start in stride(from: state.startIndex, to: state.endIndex, by: 256 << 10) {
-                state[start...].prefix(256 << 10).withUnsafeBytes { hash.update($0) }
-                pace.spend(256 << 10)
-            }
-            return (snapshot, content.text(with: hash.finish()))
+            return (snapshot, try Self.digest(connection, checkpoint, pace))
         }
+    }
+
+    func backupDigest(
+        pace: Pace, checkpoint makeCheckpoint: @escaping @Sendable (LogIndex) throws -> LedgerCheckpoint
+    ) async throws -> String {
+        try await run("backup", id: .random(in: 1...(.max))) { connection, _ in
+            try Self.digest(connection, try makeCheckpoint(try Self.beginBackup(connection)), pace)
+        }
+    }
+
+    /// Returns the entry that the transaction sees.
+    private static func beginBackup(_ connection: PostgresConnection) throws -> LogIndex {
+        // A sort would run at full speed, whatever the pace.
+        try connection.execute("SET enable_sort = off")
+        return try connection.query("SELECT applied_index FROM ledger").index(0, 0)
+    }
+
+    private static func digest(_ connection: PostgresConnection, _ checkpoint: LedgerCheckpoint, _ pace: Pace) throws
+        -> String
+    {
+        let content = try ContentDigest(connection, at: checkpoint.index, pace: pace)
+        let (state, hash) = (checkpoint.state, SHA256Stream())
+        for start in stride(from: state.startIndex, to: state.endIndex, by: 256 << 10) {
+            state[start...].prefix(256 << 10).withUnsafeBytes { hash.update($0) }
+            pace.spend(256 << 10)
+        }
+        return content.text(with: hash.finish())
     }
 
     /// Runs `body` on the queue, in a transaction that sees one moment.

@@ -208,8 +208,11 @@ extension LedgerStore {
     }
 
     /// What the database knows of these ids and keys, and the index at which it knew it (`through`).
-    public func lookUp(ids: [TransactionID], keys: [IdempotencyKey]) async throws -> KnownDuplicates {
-        try await read { connection in
+    public func lookUp(
+        ids: [TransactionID], keys: [IdempotencyKey], atLeast: LogIndex = .zero,
+        deadline: ContinuousClock.Instant = .now + .seconds(1)
+    ) async throws -> KnownDuplicates {
+        try await read(atLeast: atLeast, deadline: deadline) { connection in
             let result = try connection.query(
                 """
                 SELECT 0::int4, NULL::uuid, NULL::uuid, applied_index, NULL::int4, NULL::timestamptz FROM ledger

@@ -25,6 +25,7 @@ final class ClusterAdministrator: Sendable {
     private let membershipManager: MembershipManager
     private let upgrade: Upgrade
     private let directory: DataDirectory
+    let repair: Repair
     let history: History
     private let logger: Logger
     private let waiters = Mutex<(last: UInt64, open: [UInt64: Waiter])>((UInt64.random(in: 0...(.max / 2)), [:]))
@@ -32,13 +33,14 @@ final class ClusterAdministrator: Sendable {
 
     init(
         node: NodeID, replica: Replica, coordinator: Coordinator, membershipManager: MembershipManager,
-        upgrade: Upgrade, directory: DataDirectory, history: History, logger: Logger
+        upgrade: Upgrade, repair: Repair, directory: DataDirectory, history: History, logger: Logger
     ) {
         self.node = node
         self.replica = replica
         self.coordinator = coordinator
         self.membershipManager = membershipManager
         self.upgrade = upgrade
+        self.repair = repair
         self.directory = directory
         self.history = history
         self.logger = logger
@@ -55,6 +57,7 @@ final class ClusterAdministrator: Sendable {
         case .add, .remove, .replace, .transfer, .finishUpgrade: try await carry(operation)
         case .snapshot: .snapshot(try await takeSnapshot())
         case .maintenance(let isOn): .maintenance(try await setMaintenance(isOn))
+        case .repair(let source): .repair(try repair.begin(from: source))
         }
     }
 
@@ -162,6 +165,7 @@ final class ClusterAdministrator: Sendable {
 extension BackendError {
     init(snapshot error: any Error) {
         switch error {
+        case let error as BackendError: self = error
         case is NothingToSnapshot:
             self = .unavailable(reason: "nothing is committed yet", retryAfterSeconds: 1)
         case LedgerSnapshotError.busy:

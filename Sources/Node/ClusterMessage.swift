@@ -18,10 +18,17 @@ package enum ClusterMessage: Codable, Equatable, Sendable {
     case answer(reason: String, membershipIndex: UInt64? = nil)
     /// Sent regularly by each member to the leader: whether the member could take over the leadership, and the addresses
     /// of members, by their ids, that it reaches elsewhere than the membership says.
-    case readiness(Bool, version: UInt8?, relocated: [String: String]? = nil)
+    case readiness(Bool, version: UInt8?, relocated: [String: String]? = nil, hasBackupTarget: Bool? = nil)
     /// Sent to the leader by a node that got an operator's request.
     case request(id: UInt64, ClusterOperation)
     case response(id: UInt64, ClusterResponse)
+    /// Each member asks the others for their time. `asked` is the monotonic time of the question. From version 0.3 on.
+    case clockQuestion(asked: Int64)
+    case clockAnswer(asked: Int64, time: Int64)
+    /// The members compare their tables. From version 0.3 on.
+    case scrubQuestion(id: UInt64, ScrubQuestion)
+    case scrubAnswer(id: UInt64, ScrubAnswer)
+    case comparison(Comparison, isScheduled: Bool)
 
     /// A frame of kind `cluster` with JSON content, because these messages are few and small.
     package func frame() -> [UInt8] {
@@ -48,6 +55,9 @@ final class ClusterEvents: ClusterDelegate {
     private let membershipManager: MembershipManager
     private let administrator: ClusterAdministrator
     private let upgrade: Upgrade
+    private let clockWatch: ClockWatch
+    private let backupsEnd: BackupsEnd
+    private let scrubber: Scrubber
     private let bootClaimDriver: BootClaimDriver
     private let history: History
     private let logger: Logger
@@ -55,11 +65,15 @@ final class ClusterEvents: ClusterDelegate {
 
     init(
         membershipManager: MembershipManager, administrator: ClusterAdministrator, upgrade: Upgrade,
-        bootClaimDriver: BootClaimDriver, history: History, logger: Logger
+        clockWatch: ClockWatch, backupsEnd: BackupsEnd, scrubber: Scrubber, bootClaimDriver: BootClaimDriver,
+        history: History, logger: Logger
     ) {
         self.membershipManager = membershipManager
         self.administrator = administrator
         self.upgrade = upgrade
+        self.clockWatch = clockWatch
+        self.backupsEnd = backupsEnd
+        self.scrubber = scrubber
         self.bootClaimDriver = bootClaimDriver
         self.history = history
         self.logger = logger
@@ -67,6 +81,8 @@ final class ClusterEvents: ClusterDelegate {
 
     func statusChanged(_ status: Status) {
         guard let leader = status.leader else { return }
+        // A leader takes nothing before it has heard a majority's clocks.
+        clockWatch.askIfUnknown()
         let isNew = lastLeaderTerm.withLock { term in
             defer { term = max(term, status.term) }
             return status.term > term
@@ -81,6 +97,8 @@ final class ClusterEvents: ClusterDelegate {
     }
 
     func snapshotInstalled(_ outline: SnapshotOutline) {
+        // If the file stays, a repair ends the finding.
+        Task { try? scrubber.damageReport.clear(because: "a snapshot has replaced all tables") }
         history.record(.snapshot, term: outline.term, index: outline.index, "installed, \(outline.byteCount) bytes")
     }
 
@@ -104,11 +122,18 @@ final class ClusterEvents: ClusterDelegate {
         case .answer(_, let index?): membershipManager.noteRemoval(by: LogIndex(index))
         case .answer(let reason, nil):
             logger.notice("not admitted yet", metadata: ["peer": "\(node)", "reason": "\(reason)"])
-        case .readiness(let isReady, let version, let relocated):
+        case .readiness(let isReady, let version, let relocated, let hasBackupTarget):
+            backupsEnd.heard(from: node, hasTarget: hasBackupTarget)
             upgrade.heard(from: node, version: version)
             Task { await membershipManager.heard(from: node, isReady: isReady, relocated: relocated ?? [:]) }
         case .request(let id, let request): Task { await administrator.perform(request, id: id, for: node) }
         case .response(let id, let response): administrator.answered(id, response)
+        case .clockQuestion(let asked): clockWatch.answer(node, asked: asked)
+        case .clockAnswer(let asked, let time): clockWatch.heard(time, from: node, asked: asked)
+        case .scrubQuestion(let id, let question): scrubber.exchange.received(question, id: id, from: node)
+        case .scrubAnswer(let id, let answer): scrubber.exchange.received(answer, id: id)
+        // It may write a file.
+        case .comparison(let comparison, let isScheduled): Task { scrubber.heard(comparison, isScheduled: isScheduled) }
         }
     }
 }
@@ -129,7 +154,7 @@ package enum ClusterResponse: Codable, Equatable, Sendable {
             case .membership(let receipt): self = .membership(receipt)
             case .transfer(let receipt): self = .transfer(receipt)
             case .upgrade(let receipt): self = .upgrade(receipt)
-            case .snapshot, .maintenance: self = .unknown
+            case .snapshot, .maintenance, .repair: self = .unknown
             }
         } catch .conflict(let code, let detail) {
             self = .conflict(code: code.rawValue, detail: detail)

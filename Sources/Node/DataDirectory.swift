@@ -25,6 +25,8 @@ package struct DataDirectory: Sendable {
     private var incomplete: String { path + "/incomplete" }
     /// This file exists if the node must begin a new life at the next start. It contains the reason.
     private var givenUp: String { path + "/given-up" }
+    /// This file exists while the node's tables are known to differ from the majority's. It says where.
+    private var damaged: String { path + "/damaged" }
     /// This file exists from the first change of a restore to its end.
     private var restoring: String { path + "/restoring" }
 
@@ -93,14 +95,15 @@ package struct DataDirectory: Sendable {
 
     // MARK: Restore
 
-    /// Keeps other restores out until the returned descriptor is closed, or the process ends.
+    /// Keeps other nodes and restores out until the returned descriptor is closed, or the process ends.
     func lock() throws -> Int32 {
         let descriptor = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
         guard descriptor >= 0 else { throw FileError.lastSystemError(path, "open") }
         // Some file systems can't lock a directory.
         guard flock(descriptor, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK else {
             close(descriptor)
-            throw NodeFault.dataDirectory(path: path, reason: "another restore is at work there")
+            throw NodeFault.dataDirectory(
+                path: path, reason: "a node or a restore is at work there. Nothing was changed")
         }
         return descriptor
     }
@@ -111,7 +114,9 @@ package struct DataDirectory: Sendable {
     func beginRestore() throws {
         try FileSystem.replace(restoring, by: [])
         for directory in [log, checkpoints] { remove(in: directory) { _ in true } }
-        for file in [identity, register, maintenance, givenUp, path + "/installing"] { try FileSystem.remove(file) }
+        for file in [identity, register, maintenance, givenUp, damaged, path + "/installing"] {
+            try FileSystem.remove(file)
+        }
     }
 
     func endRestore() throws { try FileSystem.removeDurably(restoring) }
@@ -121,6 +126,20 @@ package struct DataDirectory: Sendable {
     var isInMaintenance: Bool { FileSystem.exists(maintenance) }
     func setMaintenance(_ isOn: Bool) throws {
         if isOn { try FileSystem.replace(maintenance, by: []) } else { try FileSystem.removeDurably(maintenance) }
+    }
+
+    // MARK: Damage
+
+    /// A file that can't be understood still means damage, and most rows are payments.
+    var damagedPiece: Piece? {
+        FileManager.default.contents(atPath: damaged).map {
+            (try? JSONDecoder().decode(Piece.self, from: $0)) ?? Piece(table: .transactions)
+        }
+    }
+
+    func setDamagedPiece(_ piece: Piece?) throws {
+        guard let piece else { return try FileSystem.removeDurably(damaged) }
+        try FileSystem.replace(damaged, by: Array(try JSONEncoder().encode(piece)))
     }
 
     // MARK: Snapshots

@@ -54,15 +54,14 @@ final class LearningService: Service {
         await cancelWhenGracefulShutdown {
             await withTaskCancellationHandler {
                 var next = ContinuousClock.now + .seconds(Self.firstStepSeconds)
-                var frauds: UInt64?
+                var last: (frauds: UInt64, at: ContinuousClock.Instant)?
                 while await sleepUntilNext(.seconds(5)) {
                     guard ContinuousClock.now >= next, self.isResponsible else { continue }
                     next = .now + .seconds(60 * self.settings.minutesBetweenSteps)
-                    // Without news nothing would come of it.
+                    // Without new frauds only the days that pass can change the outcome.
                     let known = await self.knownFrauds
-                    guard known != frauds else { continue }
-                    frauds = known
-                    await self.step()
+                    if let last, last.frauds == known, .now - last.at < .seconds(86_400) { continue }
+                    last = await self.step() ? known.map { ($0, .now) } : nil
                 }
             } onCancel: {
                 self.stopProcess()
@@ -94,18 +93,37 @@ final class LearningService: Service {
         }
     }
 
-    private func step() async {
+    /// False if it has not come to its end.
+    private func step() async -> Bool {
         let began = ContinuousClock.now
         do {
+            try coordinator.checkTables()
             let step = try await runProcess()
-            try await carryOut(step)
+            let detail = try await carryOut(step) ?? step.detail
             Counter(label: "redoubt_learning_steps_total", dimensions: [("action", step.action.rawValue)]).increment()
             timer.recordNanoseconds((ContinuousClock.now - began).nanoseconds)
-            logger.info("learning", metadata: ["action": "\(step.action)", "detail": "\(step.detail)"])
+            logger.info("learning", metadata: ["action": "\(step.action)", "detail": "\(detail)"])
+            await note(detail, hasFailed: false)
+            return true
         } catch {
-            guard isResponsible else { return logger.info("learning has moved to another node") }
+            guard isResponsible, !Task.isCancelled else {
+                logger.info("learning has stopped, or moved to another node")
+                return false
+            }
+            Counter(label: "redoubt_learning_steps_total", dimensions: [("action", "failed")]).increment()
             logger.warning("a step of learning failed", metadata: ["error": "\(error)"])
+            history.record(.learning, term: replica.overview.status.term, index: nil, "a training failed: \(error)")
+            await note("\(error)", hasFailed: true)
+            return false
         }
+    }
+
+    /// For `model list` at every node. The log has it already, and the next step notes its own.
+    private func note(_ detail: String, hasFailed: Bool) async {
+        guard coordinator.clusterVersion >= .v0_3 else { return }
+        let note = TrainingNote(
+            node: node.number, hasFailed: hasFailed, detail: detail, timeMicroseconds: coordinator.clock.now)
+        _ = try? await coordinator.carry(.outbox(author: Self.author, [.training(note)]))
     }
 
     private func runProcess() async throws -> LearningStep {
@@ -118,7 +136,7 @@ final class LearningService: Service {
         defer { watch.cancel() }
         let arguments = [
             "/proc/self/exe", "learn", "--node", configurationPath, "--output", modelPath, "--payments",
-            "\(settings.payments)",
+            "\(settings.payments)", "--time", "\(coordinator.clock.now)",
         ]
         let (status, output) = try await SystemCommand.result(arguments, environment: ["OPENBLAS_NUM_THREADS": "1"]) {
             process in self.process.withLock { $0 = process }
@@ -130,31 +148,36 @@ final class LearningService: Service {
         return try JSONDocument.decode(LearningStep.self, from: line.utf8)
     }
 
-    private func carryOut(_ step: LearningStep) async throws {
-        guard step.action != .wait else { return }
+    /// Returns why it has not done what the step says, or nil.
+    private func carryOut(_ step: LearningStep) async throws -> String? {
+        guard step.action != .wait else { return nil }
         let models = try await coordinator.models()
         guard models.active == step.active, models.shadow == step.shadow else {
-            return logger.info("the models have changed while one was trained; nothing is done")
+            return "the models have changed while one was trained; nothing is done"
         }
         switch step.action {
-        case .wait: return
+        case .wait: break
         case .shadow:
             try await makeRoom(models)
             let artifact = [UInt8](try Data(contentsOf: URL(fileURLWithPath: modelPath)))
             unlink(modelPath)
             let receipt = try await coordinator.change(.pushModel(artifact), author: Self.author)
-            guard let id = receipt.model.flatMap({ ModelID($0) }) else { return }
+            guard let id = receipt.model.flatMap({ ModelID($0) }) else { return nil }
             try await record(
                 step, coordinator.change(.shadowModel(id), author: Self.author), "model \(id) in the shadow")
         case .activate:
-            guard let id = step.shadow.flatMap({ ModelID($0) }) else { return }
+            guard let id = step.shadow.flatMap({ ModelID($0) }) else { return nil }
+            if models.active == nil, let last = models.history.first(where: { $0.role == "active" }) {
+                return "\(last.author) lets the rules decide alone, so the model \(id) stays in the shadow"
+            }
             let receipt = try await coordinator.change(.activateModel(id), author: Self.author)
             record(step, receipt, "model \(id) " + (receipt.approval.map { "waits in request \($0)" } ?? "decides"))
         case .drop:
-            guard let id = step.shadow.flatMap({ ModelID($0) }) else { return }
+            guard let id = step.shadow.flatMap({ ModelID($0) }) else { return nil }
             try await record(step, coordinator.change(.shadowModel(nil), author: Self.author), "model \(id) dropped")
             _ = try await coordinator.change(.removeModel(id), author: Self.author)
         }
+        return nil
     }
 
     /// The cluster keeps eight models. The oldest one that learning has brought goes first, but never the one before the

@@ -16,16 +16,19 @@ final class LifecycleService: Service {
     private let sealer: Sealer
     private let coordinator: Coordinator
     private let directory: DataDirectory
+    private let record: PurgeRecord
     private let logger: Logger
-    /// The last purge of this process, and the keys that it found if it looked for them.
-    private let purged = Mutex<(number: UInt64, keys: [KeyID]?)>((0, nil))
+    /// The last purge, nil if the cluster knows it best, and the keys that this process found if it looked for them.
+    private let purged: Mutex<(number: UInt64?, keys: [KeyID]?)>
 
     init(
-        _ configuration: NodeConfiguration, sealer: Sealer, coordinator: Coordinator, directory: DataDirectory,
-        logger: Logger
+        _ configuration: NodeConfiguration, node: NodeID, sealer: Sealer, coordinator: Coordinator,
+        directory: DataDirectory, logger: Logger
     ) {
         keyPath = configuration.sealingKeyPath
-        node = configuration.nodeID.number
+        self.node = node.number
+        record = PurgeRecord(in: directory, of: node)
+        purged = Mutex((record.read(), nil))
         rowsPerSecond = configuration.limits.sweepRowsPerSecond
         self.sealer = sealer
         self.coordinator = coordinator
@@ -90,9 +93,7 @@ final class LifecycleService: Service {
             let (known, purged) = (lifecycle.report(of: node), purged.withLock { $0 })
             var report = known
             report.keys = sealer.ring.keyIDs
-            if purged.number > known.purge {
-                (report.purge, report.foundKeys) = (purged.number, purged.keys ?? known.foundKeys)
-            }
+            (report.purge, report.foundKeys) = (purged.number ?? known.purge, purged.keys ?? known.foundKeys)
             report.lacksPartitions = coordinator.lacksPartitions ?? known.lacksPartitions
             let isOfUse =
                 report.keys.count > 1 || report.purge > 0 || report.lacksPartitions || !known.keys.isEmpty
@@ -117,7 +118,7 @@ final class LifecycleService: Service {
 
     private func advance(_ pending: inout Purge?) async throws {
         func done(_ lifecycle: DataLifecycle) -> UInt64 {
-            max(lifecycle.report(of: node).purge, purged.withLock { $0.number })
+            purged.withLock { $0.number } ?? lifecycle.report(of: node).purge
         }
         if pending == nil, done(coordinator.lifecycle) < coordinator.lifecycle.purge {
             let lifecycle = try await coordinator.currentLifecycle()
@@ -137,6 +138,9 @@ final class LifecycleService: Service {
             purge.isAfterResealing ? try await coordinator.storedKeys().sorted { $0.rawValue < $1.rawValue } : nil
         purged.withLock { $0 = (purge.number, keys ?? $0.keys) }
         pending = nil
+        // After the report, because the keys that it found are not on disk.
+        try await report()
+        try record.write(purge.number)
         logger.info("old entries, checkpoints and snapshots are purged", metadata: ["through": "\(purge.last)"])
         // Erasures that come meanwhile share the next checkpoint.
         try await Task.sleep(for: min(.now - purge.start, .seconds(60)))

@@ -132,7 +132,8 @@ actor MembershipManager {
         applicants.tidy(members: overview.membership, now: .now)
         let progress = store.progress
         isPostgresServing = watch.isServing(
-            isConnected: progress.state == .ready, applied: progress.applied, lag: progress.lag, now: .now)
+            isConnected: progress.state == .ready && progress.obstacle == nil, applied: progress.applied,
+            lag: progress.lag, now: .now)
         guard leads else {
             // A node that leads again gives its PostgreSQL the full time to connect.
             succession = Succession()
@@ -162,7 +163,8 @@ actor MembershipManager {
             let relocated = overview.relocated.map { ("\($0.key.rawValue)", "\($0.value)") }
             let message = ClusterMessage.readiness(
                 isPostgresServing && isReady, version: ClusterVersion.latest.rawValue,
-                relocated: relocated.isEmpty ? nil : Dictionary(uniqueKeysWithValues: relocated))
+                relocated: relocated.isEmpty ? nil : Dictionary(uniqueKeysWithValues: relocated),
+                hasBackupTarget: configuration.backup != nil)
             replica.send(message.frame(), to: leader)
         }
     }
@@ -246,7 +248,8 @@ actor MembershipManager {
             return .membership(try await remove(number))
         case .transfer(let number):
             return .transfer(try await transfer(to: number))
-        case .finishUpgrade, .snapshot, .maintenance: throw .internal("\(operation) does not change the members")
+        case .finishUpgrade, .snapshot, .maintenance, .repair:
+            throw .internal("\(operation) does not change the members")
         }
     }
 

@@ -30,6 +30,8 @@ struct NodeBackend: GatewayBackend {
     let deliveries: NodeDeliveries
     /// Nil without a target.
     let backups: BackupService?
+    let damageReport: DamageReport
+    let space: DiskSpace
 
     /// With Kafka, sends payments through the topic if possible.
     func submit(_ submission: Submission) async throws(BackendError) -> SubmissionReceipt {
@@ -42,6 +44,7 @@ struct NodeBackend: GatewayBackend {
         return try await coordinator.submit(submission)
     }
 
+    var nowMicroseconds: Int64 { coordinator.clock.now }
     var ledger: any LedgerBackend { coordinator }
     var access: any AccessBackend { coordinator }
     var lifecycle: any LifecycleBackend { coordinator }
@@ -59,12 +62,29 @@ struct NodeBackend: GatewayBackend {
         let waiting = readinessWatch.look()
         if departure.isUnderWay { return "this node is stopping" }
         if administrator.maintenance { return "this node is in maintenance" }
+        if let problem = problems(overview).first(where: \.takesOutOfService) { return problem.detail }
         let state = store.state
         if overview.membership.contains(identity.identity.node), state != .ready {
             return "PostgreSQL: \(Self.words(for: state).detail ?? "not connected")"
         }
         if let waiting { return waiting }
         return overview.membership.isVoter(identity.identity.node) ? nil : "this node has no vote yet"
+    }
+
+    /// What an operator must repair.
+    private func problems(_ overview: ReplicaOverview.Content) -> [ClusterStatus.Problem] {
+        var found: [ClusterStatus.Problem] = []
+        if overview.disk == .full { found.append(.init(kind: "log_disk", detail: "the log's disk is full")) }
+        let progress = store.progress
+        let obstacle =
+            progress.obstacle ?? (progress.state != .ready && space.isDatabaseFull ? "PostgreSQL's disk is full" : nil)
+        if let obstacle { found.append(.init(kind: "database", detail: obstacle)) }
+        let standing = coordinator.clock.standing
+        if let detail = standing.problem {
+            found.append(.init(kind: "clock", detail: detail, takesOutOfService: standing.isOff))
+        }
+        if let problem = damageReport.problem { found.append(problem) }
+        return found
     }
 
     /// A node has started when it is ready, or when only an operator's choice keeps it from being ready: maintenance, or
@@ -93,6 +113,7 @@ struct NodeBackend: GatewayBackend {
     var alertStream: AlertStream {
         get throws(BackendError) {
             try coordinator.checkReads()
+            try coordinator.checkTables()
             return deliveries.stream
         }
     }
@@ -117,6 +138,9 @@ struct NodeBackend: GatewayBackend {
                 committed: overview.isMembershipCommitted),
             members: membership.members.map { member($0, overview) })
         result.paused = coordinator.isPaused == true ? true : nil
+        let problems = problems(overview)
+        result.problems = problems.isEmpty ? nil : problems
+        result.repair = administrator.repair.status
         return result
     }
 

@@ -47,6 +47,10 @@ public struct NodeConfiguration: Sendable {
         public var backgroundBytesPerSecond = 16 << 20
         /// At which the leader has stored rows resealed or deleted.
         public var sweepRowsPerSecond = 5_000
+        /// At which the nodes compare their tables.
+        public var scrubBytesPerSecond = 2 << 20
+        /// Between two comparisons of a table.
+        public var scrubRestSeconds = 30
         public var transactionIDsRemembered = 1_000_000
         public var idempotencyKeysRemembered = 200_000
         public var usersRemembered = 200_000
@@ -198,6 +202,8 @@ extension NodeConfiguration.Limits {
         // again.
         try section.read("background_bytes_per_second", into: &backgroundBytesPerSecond, in: (8 << 20)...(1 << 34))
         try section.read("sweep_rows_per_second", into: &sweepRowsPerSecond, in: 10...1_000_000)
+        try section.read("scrub_bytes_per_second", into: &scrubBytesPerSecond, in: (64 << 10)...(1 << 34))
+        try section.read("scrub_rest_seconds", into: &scrubRestSeconds, in: 1...86_400)
         let remembered = 1_000...50_000_000
         try section.read("transaction_ids_remembered", into: &transactionIDsRemembered, in: remembered)
         try section.read("idempotency_keys_remembered", into: &idempotencyKeysRemembered, in: remembered)

@@ -32,12 +32,15 @@ enum NodeMetrics {
         let erasing = gauge(
             "redoubt_erasure_age_seconds", "Age of the oldest erasure that this node has yet to finish.")
         let resealing = gauge("redoubt_is_resealing", "1 while stored rows are put under a new sealing key, else 0.")
+        let training = gauge("redoubt_training_failing", "1 if the last step of the cluster's training failed, else 0.")
+        let offset = gauge("redoubt_clock_offset_seconds", "How far this node's clock is off the majority's, or 0.")
+        registry.describe("redoubt_problem", "1 while this node has a problem of this kind, else 0.")
         backend.backups?.registerMetrics(in: registry)
         AccessMetrics().register(in: registry, coordinator: coordinator)
         if backend.kafka != nil {
             for (name, help) in StreamMetrics.descriptions { registry.describe(name, help) }
         }
-        registry.onCollect {
+        registry.onCollect { [unowned registry] in
             backend.kafka?.publishMetrics()
             let status = backend.status
             let health = backend.health
@@ -58,7 +61,17 @@ enum NodeMetrics {
             transactions.set(Int64(store.transactions))
             conflicts.set(Int64(store.statistics.conflicts))
             migrating.set(Int64(store.migration?.left ?? 0))
-            let now = wallClockMicroseconds()
+            training.set(Int64(coordinator.training?.hasFailed == true ? 1 : 0))
+            let (now, standing) = coordinator.clock.reading
+            if case .off(let microseconds) = standing {
+                offset.set(microseconds / 1_000_000)
+            } else {
+                offset.set(Int64(0))
+            }
+            for kind in ClusterStatus.Problem.kinds {
+                let isThere = status.problems?.contains { $0.kind == kind } == true
+                registry.gauge("redoubt_problem", [("kind", kind)]).set(Int64(isThere ? 1 : 0))
+            }
             erasing.set(max(0, now - (coordinator.pendingErasureMicroseconds ?? now)) / 1_000_000)
             resealing.set(Int64(coordinator.lifecycle.rotation.map { $0.end == nil } == true ? 1 : 0))
             waiting.set(Int64(coordinator.requestsWaiting))

@@ -58,6 +58,8 @@ public enum NodeService {
         let sealer = Sealer(ring)
         let blindIndex = BlindIndex(ring)
         let directory = try DataDirectory(configuration.dataDirectory)
+        let lock = try directory.lock()
+        defer { close(lock) }
         guard !directory.isBeingRestored else {
             throw NodeFault.dataDirectory(path: directory.path, reason: "a restore is unfinished: run it again")
         }
@@ -92,31 +94,52 @@ public enum NodeService {
             coordinator: core.coordinator, logger: logger)
         let upgrade = Upgrade(
             node: node, replica: core.replica, coordinator: core.coordinator, history: history, logger: logger)
+        let scrubber = Scrubber(
+            node: node, core: core, limits: configuration.limits, directory: directory, history: history, logger: logger
+        )
+        core.coordinator.checkSnapshots { [weak scrubber] in try await scrubber?.compareAll() }
+        scrubber.registerMetrics(in: metrics)
         let administrator = ClusterAdministrator(
             node: node, replica: core.replica, coordinator: core.coordinator, membershipManager: membershipManager,
-            upgrade: upgrade, directory: directory, history: history, logger: logger)
+            upgrade: upgrade, repair: Repair(scrubber: scrubber, store: core.store, logger: logger),
+            directory: directory, history: history, logger: logger)
+        let clockWatch = ClockWatch(node: node, clock: core.coordinator.clock, replica: core.replica, logger: logger)
+        let backupsEnd = BackupsEnd(
+            node: node, hasTarget: configuration.backup != nil, replica: core.replica, coordinator: core.coordinator,
+            logger: logger)
         let events = ClusterEvents(
             membershipManager: membershipManager, administrator: administrator, upgrade: upgrade,
-            bootClaimDriver: bootClaimDriver, history: history, logger: logger)
+            clockWatch: clockWatch, backupsEnd: backupsEnd, scrubber: scrubber, bootClaimDriver: bootClaimDriver,
+            history: history, logger: logger)
         core.coordinator.start()
         try await bootClaimDriver.handOver(to: core.replica, delegate: core.coordinator, cluster: events)
         await administrator.start()
+        await scrubber.damageReport.tick()
 
         let learning = LearningService(
             configuration.learning, configurationPath: configurationPath, directory: directory, node: node,
             replica: core.replica, coordinator: core.coordinator, history: history, logger: logger)
         let backups = try BackupService(
-            configuration, at: configurationPath, core: core, members: membershipManager, sealer: sealer,
+            configuration, at: configurationPath, core: core, members: membershipManager, scrubber: scrubber,
+            sealer: sealer,
             logger: logger)
         let services = try await services(
             configuration, core, directory, identity: outcome, membershipManager, administrator, upgrade, sealer,
-            blindIndex, backups, certificates, serviceManager, metrics: metrics, logger: logger)
+            blindIndex, backups, scrubber.damageReport, certificates, serviceManager, metrics: metrics, logger: logger)
+        let watches = Clock {
+            while await sleepUntilNext(.seconds(1)) {
+                await clockWatch.tick()
+                await scrubber.damageReport.tick()
+                await backupsEnd.tick()
+            }
+        }
         logger.info(
             "node started",
             metadata: ["identity": "\(node)", "members": "\(core.replica.overview.current.membership)"])
         try await ServiceGroup(
             configuration: ServiceGroupConfiguration(
-                services: [.init(service: learning)] + services, gracefulShutdownSignals: [.sigterm, .sigint],
+                services: [.init(service: watches), .init(service: scrubber), .init(service: learning)] + services,
+                gracefulShutdownSignals: [.sigterm, .sigint],
                 logger: logger)
         ).run()
 
@@ -135,7 +158,8 @@ public enum NodeService {
         _ configuration: NodeConfiguration, _ core: NodeCore, _ directory: DataDirectory,
         identity: BootClaimDriver.Outcome,
         _ membershipManager: MembershipManager, _ administrator: ClusterAdministrator, _ upgrade: Upgrade,
-        _ sealer: Sealer, _ blindIndex: BlindIndex, _ backups: BackupService?, _ certificates: CertificateWatcher,
+        _ sealer: Sealer, _ blindIndex: BlindIndex, _ backups: BackupService?, _ damageReport: DamageReport,
+        _ certificates: CertificateWatcher,
         _ serviceManager: ServiceManager?, metrics: PrometheusRegistry,
         logger: Logger
     ) async throws -> [ServiceGroupConfiguration.ServiceConfiguration] {
@@ -155,20 +179,22 @@ public enum NodeService {
             stepAside: {
                 // Listeners reconnect to another node.
                 deliveries.stream.close()
-                await replica.setMayLead(false)
+                await replica.setMayLead(false, because: .stopping)
             })
         let audit = coordinator.makeAuditRecorder(path: directory.audit, recordsReads: configuration.auditsReads)
+        let space = DiskSpace(log: directory.path)
         let backend = NodeBackend(
             coordinator: coordinator, audit: audit, replica: replica, store: core.store, configuration: configuration,
             identity: identity, administrator: administrator, departure: departure,
             readinessWatch: ReadinessWatch(
                 node: identity.identity.node, joins: configuration.joins, replica: replica, store: core.store,
                 coordinator: coordinator, membershipManager: membershipManager, directory: directory), kafka: kafka,
-            deliveries: deliveries, backups: backups)
+            deliveries: deliveries, backups: backups, damageReport: damageReport, space: space)
         // Before the first request.
         _ = backend.health
         NodeMetrics.register(in: metrics, backend: backend, coordinator: coordinator)
-        let tokens = try TokenKeyWatch(configuration.tokens, logger: logger)
+        space.register(in: metrics)
+        let tokens = try TokenKeyWatch(configuration.tokens, clock: coordinator.clock, logger: logger)
         tokens.registerMetrics(in: metrics)
         var gatewayConfiguration = configuration.gatewayConfiguration
         gatewayConfiguration.maxConnections = OpenFiles.makeRoom(
@@ -194,6 +220,7 @@ public enum NodeService {
                 await membershipManager.announce(isReady: isHeir)
                 guard time.isMultiple(of: 10) else { continue }
                 await coordinator.compact()
+                space.search(in: core.store)
                 step = time - busyAt < 20 ? 1 : 10
             }
         }
@@ -202,7 +229,8 @@ public enum NodeService {
         services.append(
             .init(
                 service: LifecycleService(
-                    configuration, sealer: sealer, coordinator: coordinator, directory: directory, logger: logger)))
+                    configuration, node: identity.identity.node, sealer: sealer, coordinator: coordinator,
+                    directory: directory, logger: logger)))
         if let backups { services.append(.init(service: backups)) }
         if let kafka { services.append(.init(service: kafka)) }
         services.append(.init(service: AuditEnd(audit: audit)))

@@ -1,4 +1,5 @@
 import API
+import Basics
 import Coordinator
 import Foundation
 import Gateway
@@ -27,12 +28,20 @@ final class NodeStreams: Service {
         worker = try StreamWorker(
             configuration, memberID: "\(node.clusterID)-\(node.nodeID.number)",
             sink: LedgerSink(coordinator: coordinator),
-            sealer: sealer, blindIndex: blindIndex, clusterVersion: { coordinator.clusterVersion }, logger: logger)
+            sealer: sealer, blindIndex: blindIndex, clusterVersion: { coordinator.clusterVersion },
+            clock: { coordinator.clock.now }, logger: logger)
         producer = try StreamProducer(
             configuration, sealer: sealer, blindIndex: blindIndex,
             direct: { submission async throws(BackendError) in try await coordinator.submit(submission) },
-            // On a shared topic another cluster might get the payment.
-            hasStart: { [worker] in configuration.shards == 1 && worker.hasStart }, logger: logger)
+            // On a shared topic another cluster might get the payment. And readers rely on the times in a node's ids.
+            hasStart: { [worker] in
+                configuration.shards == 1 && worker.hasStart && coordinator.clock.standing != .unknown
+            }, ids: TransactionIDGenerator(coordinator.clock), logger: logger)
+        coordinator.findStreamEnds { [weak worker] in
+            try await worker?.ends().map { partition, end in
+                StreamEnd(StreamPartition(partition), StreamPosition(clusterID: end.clusterID, nextOffset: end.next))
+            } ?? []
+        }
     }
 
     /// Requests still arrive while this runs, because the gateway stops first.
@@ -118,7 +127,8 @@ struct LedgerSink: StreamSink {
     func begin(_ partition: KafkaPartition, at offset: LedgerOffset) async throws {
         let position = StreamPosition(clusterID: offset.clusterID, nextOffset: offset.next)
         _ = try await coordinator.changeStream(
-            StreamChange(partition: StreamPartition(partition), position: position), author: "redoubt")
+            StreamChange(partition: StreamPartition(partition), position: position), author: "redoubt",
+            onlyIfUnknown: true)
     }
 
     private static func outcome(_ result: Result<StreamOutcome, BackendError>) -> BatchOutcome {

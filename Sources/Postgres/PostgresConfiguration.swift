@@ -183,4 +183,5 @@ public struct SQLState: Hashable, Sendable, CustomStringConvertible {
     public static let crashShutdown = SQLState("57P02")
     public static let cannotConnectNow = SQLState("57P03")
     public static let lockNotAvailable = SQLState("55P03")
+    public static let diskFull = SQLState("53100")
 }

@@ -30,7 +30,16 @@ extension Replica {
     }
 
     /// May this node lead? While it may not, it hands leadership over.
-    public func setMayLead(_ mayLead: Bool) { step(.mayLead(mayLead)) }
+    public func setMayLead(_ mayLead: Bool, because reason: ReasonNotToLead = .maintenance) {
+        let before = reasonsNotToLead
+        if mayLead { reasonsNotToLead.remove(reason) } else { reasonsNotToLead.insert(reason) }
+        if reasonsNotToLead.isEmpty != before.isEmpty { step(.mayLead(reasonsNotToLead.isEmpty)) }
+    }
+
+    /// A node may lead while none of them holds.
+    public enum ReasonNotToLead: Sendable {
+        case maintenance, stopping, clock, content
+    }
 
     /// The member may also be at this address: see `PeerTransport.suggest`.
     public func suggest(_ address: PeerAddress, for member: NodeID) { transport?.suggest(address, for: member) }

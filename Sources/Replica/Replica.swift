@@ -67,6 +67,7 @@ public actor Replica {
     var transfers: [UInt64: CheckedContinuation<TransferOutcome, Never>] = [:]
     var lastTag = UInt64.random(in: 1...(UInt64.max / 2))
     var diskHealth = DiskHealth.healthy
+    var reasonsNotToLead: Set<ReasonNotToLead> = []
     var isMakingSnapshot = false
     /// Of the snapshot that is being received, on disk.
     var incomingSnapshotBytes = 0
@@ -163,10 +164,11 @@ public actor Replica {
 
     /// Sends a frame to another node; `completion` hears, on the loop, whether it is on its way.
     public nonisolated func send(
-        _ frame: [UInt8], to node: NodeID, completion: @escaping @Sendable (Bool) -> Void = { _ in }
+        _ frame: [UInt8], to node: NodeID, over channel: Channel = .bulk,
+        completion: @escaping @Sendable (Bool) -> Void = { _ in }
     ) {
         loop.execute { [self] in
-            assumeIsolated { completion($0.transport?.send(frame, to: node, over: .bulk) ?? false) }
+            assumeIsolated { completion($0.transport?.send(frame, to: node, over: channel) ?? false) }
         }
     }
 

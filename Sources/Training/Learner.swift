@@ -50,7 +50,10 @@ public struct Learner: Sendable {
     ) throws(TrainingError) -> Step {
         var samples = samples
         samples.presumeGenuine(before: now - 14 * CalendarDay.microseconds)
-        if let shadow, let active {
+        if let shadow {
+            // Version 0.2 took the time of a mistyped label for the time of a training.
+            guard shadow.header.createdAtMicroseconds <= now + days(2) else { return .drop(ModelTrial()) }
+            guard let active else { return .activate(ModelTrial()) }
             let comparison = ModelTrial(
                 samples, active, shadow, labelledAfter: shadow.header.createdAtMicroseconds,
                 share: options.alertShare)
@@ -60,8 +63,7 @@ public struct Learner: Sendable {
             }
             return .wait("the model in the shadow has not shown yet that it is better: \(comparison)")
         }
-        let frauds = samples.fraudCount
-        if let reason = reasonToWait(frauds, active, now) { return .wait(reason) }
+        if let reason = reasonToWait(samples, active, now) { return .wait(reason) }
         return .shadow(
             try ModelTrainer(options.trainer).train(
                 samples, name: Self.namePrefix + "\(CalendarDay(atMicroseconds: now))", createdAtMicroseconds: now,
@@ -73,13 +75,17 @@ public struct Learner: Sendable {
         frauds < options.firstFrauds ? "\(frauds) known frauds; the first training needs \(options.firstFrauds)" : nil
     }
 
-    private func reasonToWait(_ frauds: Int, _ active: DetectionModel?, _ now: Int64) -> String? {
+    private func reasonToWait(_ samples: TrainingSamples, _ active: DetectionModel?, _ now: Int64) -> String? {
+        let frauds = samples.fraudCount
         if let shortage = shortage(ofFrauds: frauds) { return shortage }
         guard let active, active.header.name != Self.shippedName else { return nil }
         let (known, trainedAt) = (active.header.frauds, active.header.createdAtMicroseconds)
+        guard trainedAt <= now + days(2) else { return nil }
         let isOld = now - trainedAt > days(options.patienceDays)
         let needed = Int((Double(known) * (isOld ? 1.1 : options.growth)).rounded(.up))
-        return frauds >= needed ? nil : "\(frauds) known frauds; the next training needs \(needed)"
+        // Old frauds leave the samples as new ones come, so in a steady business their number does not grow.
+        let all = max(frauds, known + samples.rows(labelledAfter: trainedAt).count { samples.labels[$0] == .fraud })
+        return all >= needed ? nil : "\(all) known frauds; the next training needs \(needed)"
     }
 
     private func days(_ count: Int) -> Int64 { Int64(count) * CalendarDay.microseconds }
@@ -91,6 +97,9 @@ public struct ModelTrial: Sendable, Equatable, CustomStringConvertible {
     public private(set) var both = 0
     public private(set) var onlyActive = 0
     public private(set) var onlyShadow = 0
+
+    /// Of a model that has no other to be compared with.
+    init() {}
 
     /// - Parameter time: labels from before it don't count.
     init(

@@ -92,6 +92,11 @@ final class Desk: Consensus, LedgerDatabase {
     var appliedIndex: LogIndex { lastIndex }
     var state: LedgerStoreState { .ready }
 
+    func lookUp(_ question: LookUp, completion: @escaping @Sendable (Result<LookUp.Answer, any Error>) -> Void) {
+        let duplicates = question.ids.isEmpty ? nil : lookUp(ids: question.ids, keys: question.keys)
+        completion(.success((duplicates, question.payments.isEmpty ? nil : payments(question.payments))))
+    }
+
     func lookUp(ids: [TransactionID], keys: [IdempotencyKey]) -> KnownDuplicates {
         content.withLock { content in
             content.lookUps.append(ids)
@@ -110,7 +115,7 @@ final class Desk: Consensus, LedgerDatabase {
     }
 
     /// What a database knows of payments that has applied all of the log.
-    func payments(_ ids: [TransactionID], atLeast: LogIndex, deadline: ContinuousClock.Instant) -> KnownPayments {
+    func payments(_ ids: [TransactionID]) -> KnownPayments {
         let log = content.withLock { $0.log }
         var known = KnownPayments(through: LogIndex(UInt64(log.count)))
         for entry in log where entry.kind == .command {

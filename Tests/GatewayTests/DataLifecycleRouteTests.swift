@@ -11,6 +11,7 @@ import Testing
 /// Remembers what it was asked for, in words.
 final class MemoryLifecycle: LifecycleBackend {
     let calls = Mutex<[String]>([])
+    let retention = Mutex(RetentionAnswer(days: nil, fraudDays: nil, legitimateDays: nil))
     private let receipt = ErasureReceipt(
         number: 1, requestedBy: "", requestedAt: "", payments: 2, waitingForNodes: [3], waitingForBackup: false)
 
@@ -28,7 +29,7 @@ final class MemoryLifecycle: LifecycleBackend {
         KeyStatus(activeKey: "", indexKey: "", neededKeys: [], resealing: nil, nodes: [], backupDue: false)
     }
     func activateKey(_ key: KeyID, author: String) -> LifecycleReceipt { note("activate \(key)") }
-    func retentionPolicy() -> RetentionAnswer { RetentionAnswer(days: nil, fraudDays: nil, legitimateDays: nil) }
+    func retentionPolicy() -> RetentionAnswer { retention.withLock { $0 } }
     func setRetention(_ policy: RetentionPolicy?, author: String) -> LifecycleReceipt { note("keep \(words(policy))") }
     func holds() -> HoldCollection { HoldCollection(holds: []) }
     func erasure(_ number: UInt64) -> ErasureReceipt { receipt }
@@ -64,6 +65,22 @@ struct DataLifecycleRouteTests {
                 parts[0], parts[1], headers: ["Content-Type: application/json"],
                 body: parts.count > 2 ? Array(parts[2].utf8) : [])
             check(answer.status, answer.text, gateway.backend.memoryLifecycle.calls.withLock { $0 })
+        }
+    }
+
+    @Test(
+        "A change of retention keeps what it does not name",
+        arguments: [
+            (#"{"days":365}"#, "365 1825 365"), (#"{"days":2000}"#, "2000 2000 2000"),
+            (#"{"fraud_days":500}"#, "400 500 400"), (#"{"legitimate_days":700}"#, "400 1825 700"),
+        ])
+    func retention(body: String, periods: String) async throws {
+        try await TestGateway.run { gateway in
+            let lifecycle = gateway.backend.memoryLifecycle
+            lifecycle.retention.withLock { $0 = RetentionAnswer(days: 400, fraudDays: 1_825, legitimateDays: 400) }
+            _ = try await gateway.administer("POST", "/retention/dry-run", body)
+            _ = try await gateway.administer("PUT", "/retention", body)
+            #expect(lifecycle.calls.withLock { $0 } == ["count \(periods)", "keep \(periods)"])
         }
     }
 

@@ -22,6 +22,15 @@ struct LabelTests {
             body: Array(lines.joined(separator: "\n").utf8), token: .roles([.analyst]))
     }
 
+    @Test("A label has the bounds in time that a payment has")
+    func future() async throws {
+        try await TestGateway.run { gateway in
+            let response = try await label(gateway, #"{"label":"fraud","labelled_at":"2162-11-22T13:45:00Z"}"#)
+            #expect(response.status == 422 && response.text.contains("labelled_at"))
+            #expect(gateway.backend.calls.isEmpty)
+        }
+    }
+
     @Test("A label is taken with its time and source")
     func single() async throws {
         try await TestGateway.run { gateway in

@@ -60,6 +60,7 @@ struct ListRouteTests {
                 gateway.backend.calls == [
                     .change(.addToList("l", entries: ["a"], reason: "stolen", until: until)),
                     .change(.addToList("l", entries: ["a"], until: .max)), .change(.addToList("l", entries: ["a"])),
+                    .list("l", offset: 0, limit: 100_000),
                     .change(.putList("l", kind: .device, description: "", entries: ["a"], until: until)),
                 ])
             let wrong = #"{"entries":["a"],"reason":"","until":"tomorrow"}"#
@@ -78,10 +79,13 @@ struct ListRouteTests {
             #expect(try await gateway.administer("PUT", "/lists/empty", #"{"kind":"country"}"#).status == 200)
             #expect(
                 gateway.backend.calls == [
+                    // The audit log names the entries that go.
+                    .list("blocked", offset: 0, limit: 100_000),
                     .change(
                         .putList(
                             "blocked", kind: .device, description: "stolen", entries: ["d-17", "ü", "9007199254740993"])
                     ),
+                    .list("empty", offset: 0, limit: 100_000),
                     .change(.putList("empty", kind: .country, description: "", entries: [])),
                 ])
         }

@@ -3,6 +3,7 @@ import Coordinator
 import Deliveries
 import Detection
 import Gateway
+import Glibc
 import Ledger
 import LedgerStore
 import Logging
@@ -283,16 +284,16 @@ final class MemoryBackend: GatewayBackend, LedgerBackend {
 
     // MARK: Labels and profiles
 
-    func label(_ labels: [ProposedLabel]) async throws(BackendError) -> (statuses: [LabelStatus], logIndex: UInt64) {
+    func label(_ labels: [ProposedLabel]) async throws(BackendError) -> (outcomes: [LabelOutcome], logIndex: UInt64) {
         try note(.label(labels))
-        let statuses = state.withLock { state in
-            labels.map { label -> LabelStatus in
+        let outcomes = state.withLock { state in
+            labels.map { label -> LabelOutcome in
                 if state.unknownTransactions.contains(label.id) { return .unknownTransaction }
                 let before = state.verdicts.updateValue(label.verdict, forKey: label.id)
                 return before == nil ? .accepted : before == label.verdict ? .unchanged : .changed
             }
         }
-        return (statuses, 88)
+        return (outcomes, 88)
     }
 
     func importPast(
@@ -474,6 +475,7 @@ final class MemoryBackend: GatewayBackend, LedgerBackend {
     // MARK: The cluster
 
     var health: NodeHealth { state.withLock { $0.health } }
+    var nowMicroseconds: Int64 { Int64(time(nil)) * 1_000_000 }
     var isStopping: Bool { state.withLock { $0.isStopping } }
 
     var status: ClusterStatus {
@@ -514,6 +516,7 @@ final class MemoryBackend: GatewayBackend, LedgerBackend {
             .snapshot(
                 SnapshotReceipt(index: 90, appliedIndex: 95, bytes: 4096, path: "/data/snapshots/90", seconds: 0.5))
         case .maintenance(let isOn): .maintenance(MaintenanceReceipt(maintenance: isOn, leader: nil))
+        case .repair: .repair(RepairStatus())
         }
     }
 

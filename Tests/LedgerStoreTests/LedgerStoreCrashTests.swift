@@ -56,7 +56,8 @@ import Testing
         let log = TestLog(stride: 3)
         var lostEntries = 0
         var entries = 0
-        for _ in 0..<3 {
+        // On a busy machine the server may flush everything before it is killed.
+        for round in 0..<30 where round < 3 || lostEntries == 0 {
             let store = try openStore(database, log) { $0.flushPollMilliseconds = 1 }
             var reported: Set<LogIndex> = []
             while reported.count < 3 {

@@ -10,6 +10,7 @@ import Synchronization
 import TestSupport
 
 import struct Security.BlindIndex
+import struct Security.KeyRing
 import class Security.Sealer
 import struct Security.SealingKey
 
@@ -102,7 +103,7 @@ var soon: ContinuousClock.Instant { .now + patience }
 /// Opens a store over a log; the caller closes it.
 func openStore(
     _ connectionString: String, _ log: TestLog, clusterID: String = "test", nodeID: UInt64 = 1,
-    events: LedgerStoreEvents = LedgerStoreEvents(), watched: WatchedSource? = nil,
+    events: LedgerStoreEvents = LedgerStoreEvents(), watched: WatchedSource? = nil, keys: KeyRing = KeyRing(testKey),
     _ configure: (inout LedgerStoreOptions) -> Void = { _ in }
 ) throws -> LedgerStore {
     var options = LedgerStoreOptions(connectionString: connectionString)
@@ -114,7 +115,7 @@ func openStore(
     configure(&options)
     return try LedgerStore(
         identity: LedgerStoreIdentity(clusterID: clusterID, nodeID: NodeID(nodeID)), options: options,
-        sealer: Sealer(key: testKey), blindIndex: BlindIndex(key: testKey), logger: quietLogger, events: events,
+        sealer: Sealer(keys), blindIndex: BlindIndex(keys), logger: quietLogger, events: events,
         source: watched?.source ?? log.source)
 }
 

@@ -87,7 +87,7 @@ import Testing
     @Test("The replicated state", arguments: ClusterVersion.allCases)
     func replicatedState(version: ClusterVersion) throws {
         let known: [ClusterVersion: String] = [
-            .v0_1: "c0274ccf53376e2e", .v0_2: "f84dbaa86ee7cbca", .v0_3: "7585442136dd8ff2",
+            .v0_1: "c0274ccf53376e2e", .v0_2: "f84dbaa86ee7cbca", .v0_3: "329a5b0dfa4cd96b",
         ]
         let bytes = try state(version).encode()
         #expect(Int(bytes[0]) == version.version(of: .state))
@@ -180,10 +180,22 @@ import Testing
 
     @Test("Access, audit and privacy, in entries and in the state", arguments: ClusterVersion.allCases.dropFirst())
     func governed(version: ClusterVersion) throws {
-        let known: [ClusterVersion: String] = [.v0_2: "a024cda1cd96d3a1", .v0_3: "c24dc99f31af0ff2"]
+        let known: [ClusterVersion: String] = [.v0_2: "a024cda1cd96d3a1", .v0_3: "86a9f126b1945303"]
         let (entries, state) = try governance(version)
         #expect(text(entries) == "15f65dbc3fcbc147")
         #expect(text(state) == known[version])
+    }
+
+    @Test("The entries that version 0.3 has brought")
+    func entriesOfVersion3() throws {
+        let end = StreamEnd(StreamPartition(topic: "t", number: 2), StreamPosition(clusterID: "c", nextOffset: 9))
+        let note = TrainingNote(node: 2, hasFailed: true, detail: "no memory", timeMicroseconds: newYear)
+        let commands: [Command] = [
+            .lifecycle(timeMicroseconds: 1, author: "", .erase(request: 7, userKeys: [1], payments: 3, unread: [end])),
+            .outbox(timeMicroseconds: 1, author: "", [.backup(.ended), .training(note)]),
+        ]
+        #expect(try commands.map { try Command.decode($0.encode()) } == commands)
+        #expect(text(commands.flatMap { $0.encode() }) == "5814915eb7be0ce2")
     }
 
     @Test("A checkpoint")

@@ -67,6 +67,14 @@ private struct SmallCluster {
         }
         #expect(Learner.made(blank) && blank.header.frauds >= 300)
 
+        let known = try cluster.samples(day: 25)
+        guard case .activate = try learner.next(known, active: nil, shadow: blank, now: SmallCluster.time(day: 25)),
+            case .drop = try learner.next(known, active: nil, shadow: blank, now: SmallCluster.time(day: 20))
+        else {
+            Issue.record("a first model stays in the shadow, or so does one that is dated in the future")
+            return
+        }
+
         // As good as itself: nothing speaks for either.
         guard
             case .wait = try learner.next(

@@ -9,7 +9,8 @@ struct ClusterCommand: AsyncParsableCommand {
         subcommands: [
             ClusterStatusCommand.self, ClusterAddCommand.self, ClusterRemoveCommand.self, ClusterReplaceCommand.self,
             ClusterTransferCommand.self, VerifyCommand.self, ClusterSnapshotCommand.self, ClusterHistoryCommand.self,
-            ClusterMaintenanceCommand.self, ClusterUpgradeCommand.self, ClusterResumeCommand.self,
+            ClusterMaintenanceCommand.self, ClusterRepairCommand.self, ClusterUpgradeCommand.self,
+            ClusterResumeCommand.self,
         ])
 }
 
@@ -107,6 +108,7 @@ package struct ClusterSummary: CommandResult {
             notes.append("The cluster was restored. Webhooks and Kafka wait for `redoubt cluster resume`.")
         }
         for report in reports {
+            notes += (report.problems ?? []).map { "Node \(report.node): \($0.detail)." }
             guard let identity = report.identity, identity.state != .member || identity.reason != nil else { continue }
             notes.append(
                 "Node \(report.node) is \(identity.state.rawValue)" + (identity.reason.map { ": \($0)" } ?? ""))

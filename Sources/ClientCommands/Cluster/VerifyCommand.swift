@@ -100,7 +100,7 @@ struct VerificationResult: CommandResult {
             nodes.map { [$0.node, $0.transactions, $0.digest.map(Self.short), $0.url] })
         let verdict =
             !equal
-            ? "NOT EQUAL at index \(index)"
+            ? "NOT EQUAL at index \(index). `redoubt cluster repair N` finds and replaces the rows in which node N differs."
             : missing == 0
                 ? "Equal at index \(index): \(transactions) transactions on every node"
                 : "Equal at index \(index) where answered; \(missing) of \(nodes.count) nodes did not answer"

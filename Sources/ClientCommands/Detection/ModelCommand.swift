@@ -230,7 +230,10 @@ package struct ModelChangeResult: CommandResult {
 
 extension ModelCollection: CommandResult {
     package var text: String {
-        guard !models.isEmpty else { return "There is no model: rules decide alone." }
+        let step =
+            training.map { "\nTraining at node \($0.node), \($0.time): \($0.failed ? "failed: " : "")\($0.detail)" }
+            ?? ""
+        guard !models.isEmpty else { return "There is no model: rules decide alone." + step }
         let table = TextTable.text(
             ["MODEL", "NAME", "STATE", "TRAINED ON", "AP", "SCORED", "PRECISION", "RECALL", "PSI", "PUSHED"],
             models.map { model in
@@ -241,7 +244,7 @@ extension ModelCollection: CommandResult {
                     report?.recall?.rounded(places: 4), report?.psi?.rounded(places: 4), model.pushedAt,
                 ]
             })
-        return table + (active == nil ? "\nNo model is active: rules decide alone." : "")
+        return table + (active == nil ? "\nNo model is active: rules decide alone." : "") + step
     }
 }
 

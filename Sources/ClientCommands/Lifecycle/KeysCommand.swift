@@ -224,7 +224,11 @@ extension KeyStatus: CommandResult {
 
 extension LifecycleReceipt: CommandResult {
     package var text: String {
-        changed ? "In effect from log entry \(logIndex) on." : "Nothing changed: it was so already."
+        let effect = changed ? "In effect from log entry \(logIndex) on." : "Nothing changed: it was so already."
+        let unknown =
+            "The cluster has no payments of such a customer. Ids count in upper and lower case as they were sent."
+        return [effect, retention?.text, customerKnown == false ? unknown : nil].compactMap(\.self).joined(
+            separator: "\n")
     }
 }
 

@@ -1,5 +1,6 @@
 package import API
 import ArgumentParser
+import Glibc
 
 struct RetentionCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -24,11 +25,13 @@ struct RetentionSetCommand: AsyncParsableCommand {
         discussion: """
               redoubt retention set --days 400 --fraud-days 1825 --dry-run
 
+            Periods that are not named stay as they are. One that equals --days changes with it.
+
             Exit code: 0 when it is in effect, 1 when it was refused, 2 when the outcome is not known.
             """)
 
     @Option(name: .long, help: ArgumentHelp("Days after a payment has occurred, 1 to 36500.", valueName: "days"))
-    var days: UInt32
+    var days: UInt32?
 
     @Option(name: .long, help: ArgumentHelp("For payments labelled fraud; at least --days.", valueName: "days"))
     var fraudDays: UInt32?
@@ -39,25 +42,48 @@ struct RetentionSetCommand: AsyncParsableCommand {
     @Flag(name: .long, help: "Count what it would delete now, and change nothing.")
     var dryRun = false
 
+    @Flag(name: .long, help: "In a terminal: set the policy although it deletes something at once.")
+    var yes = false
+
     @OptionGroup var administration: AdministrationOptions
 
+    func validate() throws {
+        guard days ?? fraudDays ?? legitimateDays != nil else {
+            throw ValidationError("Name a period, such as --days 400.")
+        }
+    }
+
+    private var policy: RetentionAnswer {
+        RetentionAnswer(days: days, fraudDays: fraudDays, legitimateDays: legitimateDays)
+    }
+
     func run() async throws {
-        let policy = RetentionAnswer(days: days, fraudDays: fraudDays, legitimateDays: legitimateDays)
-        guard dryRun else {
-            return try await administration.run { try await $0.send(try .setRetention(policy)) as LifecycleReceipt }
-        }
+        if dryRun { return try await administration.run(count) }
         try await administration.run { cluster in
-            var total = RetentionCounts()
-            repeat {
-                let part: RetentionCounts = try await cluster.send(try .countExpired(policy, cursor: total.nextCursor))
-                total.payments += part.payments
-                total.deadLetters += part.deadLetters
-                total.keptByVerdict += part.keptByVerdict
-                total.keptByHold += part.keptByHold
-                total.nextCursor = part.nextCursor
-            } while total.nextCursor != nil
-            return total
+            // A script can't be asked.
+            if !yes, isatty(STDIN_FILENO) == 1, isatty(STDOUT_FILENO) == 1 {
+                let counts = try await count(cluster)
+                guard counts.payments + counts.deadLetters == 0 else {
+                    StandardError.line(
+                        "\(counts.text)\nNothing was changed. To delete them, repeat the command with --yes.")
+                    throw ExitCode(1)
+                }
+            }
+            return try await cluster.send(try .setRetention(policy)) as LifecycleReceipt
         }
+    }
+
+    private func count(_ cluster: ClusterClient) async throws -> RetentionCounts {
+        var total = RetentionCounts()
+        repeat {
+            let part: RetentionCounts = try await cluster.send(try .countExpired(policy, cursor: total.nextCursor))
+            total.payments += part.payments
+            total.deadLetters += part.deadLetters
+            total.keptByVerdict += part.keptByVerdict
+            total.keptByHold += part.keptByHold
+            total.nextCursor = part.nextCursor
+        } while total.nextCursor != nil
+        return total
     }
 }
 

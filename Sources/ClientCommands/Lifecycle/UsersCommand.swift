@@ -60,10 +60,12 @@ struct UserEraseCommand: AdministrationCommand {
     func answer(from cluster: ClusterClient) async throws -> ErasureReceipt {
         var receipt: ErasureReceipt = try await cluster.send(.erase(user))
         let deadline = ContinuousClock.now + .seconds(wait)
+        let isKnown = receipt.customerKnown
         while !receipt.complete, .now < deadline {
             try await Task.sleep(for: .milliseconds(500))
             receipt = (try? await cluster.send(.erasure(receipt.number))) ?? receipt
         }
+        receipt.customerKnown = isKnown
         return receipt
     }
 }
@@ -123,7 +125,9 @@ extension ErasureReceipt: CommandResult {
             complete
             ? "Complete: no node has the customer's data in its tables, log, checkpoints or snapshots."
             : "It waits for \(waiting.joined(separator: ", ")). Look again with: redoubt users receipt \(number)"
+        let unknown = "\nThe cluster knew no such customer. Ids count in upper and lower case as they were sent."
         return "Erasure \(number) of \(payments) payments, requested by \(requestedBy) at \(requestedAt).\n\(state)"
+            + (customerKnown == false ? unknown : "")
     }
 }
 

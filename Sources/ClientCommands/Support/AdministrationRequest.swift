@@ -53,6 +53,10 @@ extension AdministrationRequest {
         Self(method: "POST", path: "/cluster/leader", body: try json(["target": number].compactMapValues { $0 }))
     }
 
+    static func repair(from number: UInt64?) throws -> Self {
+        Self(method: "POST", path: "/cluster/repair", body: try json(["from": number].compactMapValues { $0 }))
+    }
+
     package static func maintenance(_ isOn: Bool) throws -> Self {
         Self(method: "PUT", path: "/cluster/maintenance", body: try json(["enabled": isOn]))
     }

@@ -103,7 +103,7 @@ extension Coordinator {
     ) async throws(BackendError) -> AlertStatistics {
         let deadline = requestDeadline
         let floor = try await freshness(consistency, deadline: deadline)
-        let now = wallClockMicroseconds()
+        let now = clock.now
         let ages = Self.waitingMinutes.dropFirst().reversed().map { now - Int64($0) * 60_000_000 }
         let stored = try await reading {
             try await store.alertStatistics(

@@ -189,6 +189,7 @@ extension Coordinator {
     /// Starts a backtest on this node.
     public func startBacktest(_ request: BacktestRequest) async throws(BackendError) -> BacktestStatus {
         try checkReads()
+        try checkTables()
         var program: RuleProgram?
         switch request.rules {
         case .text(let text): program = try Self.program(text)

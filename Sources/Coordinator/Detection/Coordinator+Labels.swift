@@ -1,4 +1,5 @@
 public import API
+import Basics
 import Detection
 public import Ledger
 import Raft
@@ -8,20 +9,23 @@ extension Coordinator {
     /// The most labels in one call.
     public static let labelsPerRequest = 4096
 
-    /// Returns one status for each label, once all are committed on a majority. Repeating a label changes nothing.
+    /// Returns one outcome for each label, once all are committed on a majority. Repeating a label changes nothing.
     public func label(_ labels: [ProposedLabel]) async throws(BackendError) -> (
-        statuses: [LabelStatus], logIndex: UInt64
+        outcomes: [LabelOutcome], logIndex: UInt64
     ) {
         let version = clusterVersion
         let tooLong = labels.lazy.compactMap {
             InvalidField.tooLong("source", $0.source, ProposedLabel.maximumSourceLength, in: version)
         }
         if let field = tooLong.first { throw .invalid([field]) }
-        let (index, answer) = try await carry(.labels(labels))
+        let now = clock.now
+        // A leader of version 0.2 does not date labels.
+        let dated = labels.map { version >= .v0_3 ? $0 : $0.dated(now) }
+        let (index, answer) = try await carry(.labels(dated))
         guard case .labels(let outcomes) = answer, outcomes.count == labels.count else {
             throw .internal("no outcome for each label")
         }
-        return (outcomes.map(LabelStatus.init), index.rawValue)
+        return (outcomes, index.rawValue)
     }
 
     // MARK: Profiles
@@ -89,12 +93,12 @@ extension Coordinator {
 }
 
 extension LabelStatus {
-    init(_ outcome: LabelOutcome) {
+    package init(_ outcome: LabelOutcome) {
         self =
             switch outcome {
             case .accepted: .accepted
             case .changed: .changed
-            case .unchanged: .unchanged
+            case .unchanged, .outdated: .unchanged
             case .unknownTransaction: .unknownTransaction
             }
     }

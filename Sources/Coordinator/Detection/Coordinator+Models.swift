@@ -2,13 +2,15 @@ public import API
 import Detection
 public import Ledger
 import Raft
+import Synchronization
 
 extension Coordinator {
     public func models(
         consistency: ReadConsistency = .linearizable
     ) async throws(BackendError) -> ModelCollection {
-        let (registry, changes, reports) = try await read(consistency) { state, _ in
-            (state.registry, state.changes, state.registry.models.map { state.report(of: $0.id) ?? ModelReport() })
+        let (registry, changes, reports, training) = try await read(consistency) { state, _ in
+            let reports = state.registry.models.map { state.report(of: $0.id) ?? ModelReport() }
+            return (state.registry, state.changes, reports, state.outbox.training)
         }
         var models: [ModelSummary] = []
         for (model, report) in zip(registry.models, reports) {
@@ -30,7 +32,7 @@ extension Coordinator {
                     pushedBy: model.mark.author, pushedAt: RFC3339.text(model.mark.timeMicroseconds),
                     logIndex: changes.index(of: model.mark.revision)?.rawValue, report: ModelSummary.Report(report)))
         }
-        return ModelCollection(
+        var collection = ModelCollection(
             models: models, previous: (registry.modelToRollBackTo ?? nil)?.description,
             history: registry.activations.reversed().map { activation in
                 ModelCollection.Activation(
@@ -39,7 +41,14 @@ extension Coordinator {
                     author: activation.mark.author, time: RFC3339.text(activation.mark.timeMicroseconds),
                     logIndex: changes.index(of: activation.mark.revision)?.rawValue)
             })
+        collection.training = training.map {
+            .init(node: $0.node, time: RFC3339.text($0.timeMicroseconds), failed: $0.hasFailed, detail: $0.detail)
+        }
+        return collection
     }
+
+    /// As this node has folded it. Never waits.
+    package var training: TrainingNote? { sequencer.publishedOutbox.withLock { $0?.training } }
 
     public func modelArtifact(
         _ id: ModelID, consistency: ReadConsistency = .linearizable

@@ -91,7 +91,7 @@ extension Coordinator {
     private func check(_ change: DetectionChange) throws(BackendError) {
         switch change {
         case .putList(_, _, _, let entries, _, let until), .addToList(_, let entries, _, let until):
-            let now = wallClockMicroseconds()
+            let now = clock.now
             if let until, until <= now {
                 throw .invalid([InvalidField(field: "until", reason: "must be later than now, \(RFC3339.text(now))")])
             }

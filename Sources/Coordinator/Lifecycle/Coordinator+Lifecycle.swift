@@ -38,6 +38,10 @@ extension Coordinator {
         case .changed, .unchanged, .stale: return (outcome, index.rawValue)
         case .held: throw .conflict(code: .legalHold, detail: "nothing was erased")
         case .tooManyHolds: throw .conflict(code: .tooManyHolds, detail: "there are \(DataLifecycle.holdsKept)")
+        case .tooManyErasures:
+            throw .unavailable(
+                reason: "\(DataLifecycle.erasuresKept) erasures wait for the backup or for the readers of Kafka",
+                retryAfterSeconds: 60)
         case .keyMissing:
             var lacking = members
             if case .activateKey(let key, _, _) = change {
@@ -104,7 +108,7 @@ extension Coordinator {
     public func countExpired(
         by policy: RetentionPolicy, after cursor: TransactionCursor?
     ) async throws(BackendError) -> RetentionCounts {
-        let (held, now, limit) = (try await currentLifecycle().heldUsers, wallClockMicroseconds(), 10_000)
+        let (held, now, limit) = (try await currentLifecycle().heldUsers, clock.now, 10_000)
         let end = ContinuousClock.now + .seconds(1)
         var counts = RetentionCounts()
         var place = cursor.map { Expiry.Place(occurredAtMicroseconds: $0.occurredAtMicroseconds, id: $0.id) } ?? .start

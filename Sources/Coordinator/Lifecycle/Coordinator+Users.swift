@@ -5,6 +5,7 @@ public import Ledger
 public import LedgerStore
 package import Raft
 import Security
+import Synchronization
 
 /// One page of all that the cluster has about a customer.
 public struct UserExport: Sendable {
@@ -55,19 +56,47 @@ extension Coordinator {
     public func hold(_ userID: String, reason: String?, author: String) async throws(BackendError) -> LifecycleReceipt {
         let keys = blindIndex.keys(of: userID, in: .user)
         guard let reason else { return try await receipt(of: .release(userKeys: keys), author: author) }
-        return try await receipt(
+        let isKnown = try? await payments(of: keys) > 0
+        var receipt = try await receipt(
             of: .hold(userKeys: keys, sealedUser: seal(userID.inNormalForm, keys[0]), reason: reason), author: author)
+        receipt.customerKnown = isKnown
+        return receipt
+    }
+
+    private func payments(of keys: [UInt64]) async throws(BackendError) -> Int {
+        let deadline = requestDeadline
+        let floor = try await freshness(.linearizable, deadline: deadline)
+        return try await reading { try await store.paymentCount(of: keys, atLeast: floor, deadline: deadline) }
+    }
+
+    /// For a node that reads a topic. An erasure also covers the records that wait there.
+    package func findStreamEnds(with find: @escaping @Sendable () async throws -> [StreamEnd]) {
+        streamEnds.withLock { $0 = find }
+    }
+
+    /// Nil before version 0.3.
+    private func unreadEnds() async throws(BackendError) -> [StreamEnd]? {
+        guard clusterVersion >= .v0_3 else { return nil }
+        do { return try await streamEnds.withLock { $0 }() } catch {
+            throw .unavailable(
+                reason:
+                    "an erasure must cover what waits in Kafka, and the brokers do not say where that ends: \(error)",
+                retryAfterSeconds: 5)
+        }
     }
 
     /// Returns once the erasure is committed. Throws `conflict` under a legal hold.
     public func erase(_ userID: String, author: String) async throws(BackendError) -> ErasureReceipt {
-        let (keys, deadline) = (blindIndex.keys(of: userID, in: .user), requestDeadline)
-        let floor = try await freshness(.linearizable, deadline: deadline)
-        let payments = try await reading { try await store.paymentCount(of: keys, atLeast: floor, deadline: deadline) }
+        let keys = blindIndex.keys(of: userID, in: .user)
+        let payments = try await payments(of: keys)
+        let hasProfile = try await read { state, _ in keys.contains { state.profiles[user: $0] != nil } }
+        let unread = try await unreadEnds()
         let request = UInt64.random(in: .min ... .max)
-        try await make(.erase(request: request, userKeys: keys, payments: UInt64(payments)), author: author)
+        try await make(
+            .erase(request: request, userKeys: keys, payments: UInt64(payments), unread: unread), author: author)
         // It is committed, so no error may say that nothing was done.
-        guard let receipt = try? await erasureReceipt(where: { $0.request == request }) else { throw .deadlineExceeded }
+        guard var receipt = try? await erasureReceipt(where: { $0.request == request }) else { throw .deadlineExceeded }
+        receipt.customerKnown = payments > 0 || hasProfile
         return receipt
     }
 

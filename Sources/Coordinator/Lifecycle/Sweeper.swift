@@ -39,8 +39,7 @@ package struct Sweeper {
 
     /// Takes one step of each pass that is under way, and rests for its share of time. False if there was none.
     package mutating func step() async throws -> Bool {
-        // A restored cluster may be there to look at the past.
-        guard coordinator.sequencer.notices.term != nil, coordinator.isPaused == false else {
+        guard coordinator.sequencer.notices.term != nil else {
             pass = nil
             return false
         }
@@ -72,7 +71,9 @@ package struct Sweeper {
     /// Like `reseal`. A new policy or a released hold begins a new pass at once.
     private mutating func expire() async throws -> Int? {
         let lifecycle = coordinator.lifecycle
-        guard let policy = lifecycle.retention else {
+        // A restored cluster may be there to look at the past.
+        guard let policy = lifecycle.retention, coordinator.isPaused == false, coordinator.clock.standing == .agreed
+        else {
             pass = nil
             return nil
         }
@@ -84,16 +85,18 @@ package struct Sweeper {
         defer { self.pass = pass }
         guard let place = pass.place else { return nil }
 
-        let (store, now) = (coordinator.store, wallClockMicroseconds())
+        let (store, now) = (coordinator.store, coordinator.clock.now)
         let query = ExpiryQuery(policy, heldUsers: lifecycle.heldUsers, at: now, after: place)
-        /// Nil if the policy or the holds have changed meanwhile.
+        /// Nil if the policy or the holds have changed meanwhile, or the log's time is ahead of the clocks.
         func delete(_ scope: Expiry.Scope) async throws -> LogIndex? {
             if coordinator.sequencer.hasVoidLookUp.exchange(false, ordering: .relaxed) {
                 try await Task.sleep(for: .milliseconds(100))
             }
             let expiry = Expiry(policy: policy, heldUsers: lifecycle.heldUsers, scope: scope)
             let made = try await coordinator.make(.expire(expiry))
-            return made.outcome == .changed ? LogIndex(made.index) : nil
+            guard made.outcome != .changed else { return LogIndex(made.index) }
+            try await Task.sleep(for: .milliseconds(100))
+            return nil
         }
         if pass.hasPartitionsLeft, !coordinator.members.contains(where: { lifecycle.report(of: $0).lacksPartitions }) {
             try await store.waitUntilApplied(coordinator.foldedIndex, deadline: .now + Self.dropTimeout)

@@ -2,56 +2,64 @@ import Basics
 import Ledger
 import Logging
 import Raft
-import Synchronization
 
 extension Sequencer {
-    /// Identifies the imported labels that the state has. Memory does not keep the times of labels, so a look-up of
-    /// labelled payments counts only if no past was taken since it began.
-    struct PastMark: Sendable, Equatable {
-        let term: Term
-        let sequence: UInt64
+    /// What the state was like when the look-up for an imported batch began.
+    struct PastLookUp: Sendable {
+        /// While it stays the same, no import is taken and memory forgets no id. So no deleted payment is stored again.
+        struct Mark: Sendable, Equatable {
+            let term: Term
+            let sequence: UInt64
+            let evictedThrough: LogIndex
+        }
+
+        let mark: Mark
+        let mayBeDeleted: Set<TransactionID>
+        /// Whether it waits until the database has all entries.
+        let waits: Bool
     }
 
     /// Takes an imported batch as one entry, after a look-up of what memory does not cover.
     func take(_ next: QueuedProposal, _ past: ProposedPast, term: Term) throws {
         let labels = past.labels.map(\.label)
-        let mark = PastMark(term: term, sequence: lastPastSequence)
-        let needsIDs = state.needsLookUp(ProposedGroup(records: past.records, mayBeKnown: true))
+        let mark = PastLookUp.Mark(term: term, sequence: lastPastSequence, evictedThrough: state.evictedThrough)
+        let mayBeDeleted = state.mayBeDeleted(among: past.records)
+        let needsIDs =
+            !mayBeDeleted.isEmpty || state.needsLookUp(ProposedGroup(records: past.records, mayBeKnown: true))
+        let hasIDs = !needsIDs || next.known != nil && (mayBeDeleted.isEmpty || next.past?.mark == mark)
         var stored = labels.isEmpty ? KnownPayments() : payments(of: next)
-        if let found = stored, !labels.isEmpty, next.pastMark != mark, !state.isComplete(found, for: labels) {
+        if let found = stored, !labels.isEmpty, next.past?.waits != true, !state.isComplete(found, for: labels) {
             stored = nil
         }
-        guard let stored, !needsIDs || next.known != nil else {
-            let deletions = publishedLifecycle.withLock { $0.deletions }
-            if next.payments != nil, next.deletions != deletions { hasVoidLookUp.store(true, ordering: .relaxed) }
+        guard let stored, hasIDs else {
+            var next = next
             // Most labels are about older payments, so the first look-up does not wait for the batch before.
-            let waits = next.payments != nil || deletions > 0
-            return lookUp(next) { [database, folded] proposal in
-                (proposal.deletions, proposal.sealingKey, proposal.pastMark) = (deletions, nil, waits ? mark : nil)
-                if needsIDs { proposal.known = try await database.lookUp(ids: past.records.map(\.id), keys: []) }
-                guard !labels.isEmpty else { return }
-                proposal.payments = try await database.payments(
-                    labels.map(\.id), atLeast: waits ? folded : .zero, deadline: .now + Self.lookUpPatience)
-            }
+            let waits = next.payments != nil || state.lifecycle.deletions > 0
+            // The database can't have what is not committed yet.
+            next.past = PastLookUp(mark: mark, mayBeDeleted: speculations.isEmpty ? mayBeDeleted : [], waits: waits)
+            let ids = needsIDs ? past.records.map(\.id) : []
+            return lookUp(LookUp(ids: ids, payments: labels.map(\.id), atLeast: waits ? folded : .zero), for: next)
         }
         let known = next.known ?? KnownDuplicates.none
         guard !needsIDs || state.isCovered(by: known), labels.isEmpty || state.isCovered(by: stored, labels) else {
             return next.reply(.refused(.lookUpUnavailable))
         }
+        let deleted = mayBeDeleted.intersection(next.past?.mayBeDeleted ?? []).subtracting(known.ids.keys)
         do throws(LedgerError) {
-            let now = wallClockMicroseconds()
+            let before = state.completing(stored)
             let taken = try state.takePast(
-                past, known: known, stored: stored, nowMicroseconds: now, sealer: sealer, judge: judge)
-            let replies = [(reply: next.reply, outcome: ProposalOutcome.past(taken.outcome))]
-            if taken.command != nil { lastPastSequence = sequence + 1 }
-            // A label may be about a payment that came live, and then closes its alert like any other.
-            let closing =
-                taken.outcome.labels == 0
-                ? [] : state.reviewsThatClose(alertsOf: labels, labels.map { _ in .unchanged }, known: stored)
-            guard !closing.isEmpty else { return conclude(taken, replies, term: term) }
-            conclude(taken, [], term: term)
-            let closed = try state.takeReviews(closing, known: stored, nowMicroseconds: now, sealer: sealer)
-            conclude(closed, replies, term: term)
+                past, known: known, deleted: deleted, stored: before, nowMicroseconds: now, sealer: sealer, judge: judge
+            )
+            let after = before.after(taken.command)
+            var closing: [ProposedReview] = []
+            if case .past(_, let entry)? = taken.command {
+                lastPastSequence = sequence + 1
+                // A label may be about a payment that came live, and then closes its alert like any other.
+                let news = Set(entry.labels.lazy.map(\.label).filter { $0.verdict != $0.previous }.map(\.id))
+                closing = state.reviewsThatClose(
+                    alertsOf: labels, labels.map { news.contains($0.id) ? .changed : .unchanged }, known: after)
+            }
+            try conclude(taken, .past(taken.outcome), of: [next], closing: closing, known: after, term: term)
         } catch {
             logger.error("refused a past that can't be opened", metadata: ["error": "\(error)"])
             next.reply(.refused(.unreadable))

@@ -1,4 +1,5 @@
 public import API
+import Basics
 public import Ledger
 import LedgerStore
 import Raft
@@ -107,10 +108,17 @@ extension Coordinator {
 
     /// Sets the offset at which the ledger continues in a partition, after an operator has replaced the stream. Records
     /// in between are skipped or read again.
-    public func changeStream(
-        _ change: StreamChange, author: String
+    public func changeStream(_ change: StreamChange, author: String) async throws(BackendError) -> StreamChangeReceipt {
+        try await changeStream(change, author: author, onlyIfUnknown: false)
+    }
+
+    /// - Parameter onlyIfUnknown: a partition that has an offset keeps it.
+    package func changeStream(
+        _ change: StreamChange, author: String, onlyIfUnknown: Bool
     ) async throws(BackendError) -> StreamChangeReceipt {
-        let (index, answer) = try await carry(.stream(author: Self.bounded(author: author), change))
+        let (index, answer) = try await carry(
+            .stream(
+                author: Self.bounded(author: author), change, onlyIfUnknown: onlyIfUnknown && clusterVersion >= .v0_3))
         guard case .stream(let outcome) = answer else { throw .internal("no outcome for a stream's change") }
         let previous: StreamPosition?
         switch outcome {
@@ -127,13 +135,13 @@ extension Coordinator {
             logIndex: index.rawValue)
     }
 
-    /// The dead letters after `position` in this node's PostgreSQL, in log order. `limit`: 1...100.
+    /// The dead letters after `position`, as far as this node has folded the log, in log order. `limit`: 1...100.
     public func deadLetters(
         after position: OutboxPosition, limit: Int
     ) async throws(BackendError) -> Page<DeadLetterView, OutboxPosition> {
         try checkReads()
         let stored = try await reading {
-            try await store.deadLetters(after: position, limit: limit, deadline: requestDeadline)
+            try await store.deadLetters(after: position, limit: limit, atLeast: foldedIndex, deadline: requestDeadline)
         }
         var letters: [DeadLetterView] = []
         for letter in stored.letters { letters.append(try view(letter)) }

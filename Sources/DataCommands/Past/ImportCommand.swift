@@ -106,7 +106,7 @@ struct ImportCommand: AsyncParsableCommand {
         }
         var result = await send(merge, to: client, total: total)
         if result.failure == nil { result.unknownLabels += merge.separate.byID.values.reduce(0) { $0 + $1.count } }
-        result.labelsNotKnown = merge.labelsNotKnown
+        (result.labelsNotKnown, result.frauds) = (merge.labelsNotKnown, merge.frauds)
         result.seconds = (ContinuousClock.now - began).seconds.rounded(places: 3)
         try output.print(result)
     }
@@ -232,6 +232,8 @@ private struct ImportResult: CommandResult {
     var unknownLabels = 0
     /// Left out: labels with a future time, and frauds without a time.
     var labelsNotKnown = 0
+    /// The labels of the input that say fraud, imported before or not.
+    var frauds = 0
     var seconds = 0.0
     /// The error that ended the import.
     var failure: String?
@@ -248,6 +250,12 @@ private struct ImportResult: CommandResult {
 
     var text: String {
         var lines = ["\(payments) payments and \(labels) labels imported in \(seconds.rounded(places: 1)) s."]
+        if labels + unchangedLabels > 0 { lines.append("Labels that say fraud: \(frauds).") }
+        if frauds >= 10, payments + duplicates > 0, 4 * frauds > payments + duplicates {
+            lines.append(
+                "Warning: more than a quarter of the payments are labelled fraud. The label 1 means fraud here; if it "
+                    + "means good in this file, give these payments the right labels with `redoubt label --file`.")
+        }
         if duplicates + unchangedLabels > 0 {
             lines.append("The cluster had \(duplicates) payments and \(unchangedLabels) labels already.")
         }

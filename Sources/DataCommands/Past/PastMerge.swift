@@ -90,6 +90,8 @@ final class PastMerge {
     private(set) var lines = 0
     /// Labels that were left out: those with a future time, and frauds without a time.
     private(set) var labelsNotKnown = 0
+    /// Among the labels that are passed on.
+    private(set) var frauds = 0
 
     init(_ openers: [() throws -> any PastSource], _ separate: SeparateLabels, _ options: Options, _ work: Work) {
         self.openers = openers[...]
@@ -124,7 +126,9 @@ final class PastMerge {
     }
 
     private func hold(_ label: KnownLabel) {
-        if label.time > now { labelsNotKnown += 1 } else { waiting.push(label) }
+        guard label.time <= now else { return labelsNotKnown += 1 }
+        if label.verdict == .fraud { frauds += 1 }
+        waiting.push(label)
     }
 
     /// Only the end of the payments shows which labels are about earlier ones. After a check they are known from the start.

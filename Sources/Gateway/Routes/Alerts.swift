@@ -24,7 +24,7 @@ extension Responder {
         }
         let (from, to) = try query.times()
         let latest = try query.number("older_than_minutes", in: 0...5_256_000).map { minutes in
-            min(to ?? .max, wallClockMicroseconds() - Int64(minutes) * 60_000_000)
+            min(to ?? .max, backend.nowMicroseconds - Int64(minutes) * 60_000_000)
         }
         let score = try query.value("min_score", "must be a number from 0 to 1") { text in
             Float(text).flatMap { 0...1 ~= $0 ? $0 : nil }
@@ -154,8 +154,9 @@ extension Responder {
                     faults: [InputFault(field: name, detail: OutboxPosition.fault)])
             }
         }
+        if let position { request.notes?.describe("after=\(position)") }
         let stream = try backend.alertStream
-        let seconds = max(0, request.principal.validUntilSeconds - wallClockMicroseconds() / 1_000_000)
+        let seconds = max(0, request.principal.validUntilSeconds - backend.nowMicroseconds / 1_000_000)
         let token = try request.token()
         do throws(AlertStreamError) {
             return Reply(

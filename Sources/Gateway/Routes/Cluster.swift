@@ -26,6 +26,7 @@ extension Responder {
         case .upgrade(let receipt): try .json(receipt)
         case .snapshot(let receipt): try .json(receipt)
         case .maintenance(let receipt): try .json(receipt)
+        case .repair(let status): try .json(status, .accepted)
         }
     }
 
@@ -57,6 +58,13 @@ extension Responder {
         let target = fields.optionalInteger("target", in: memberNumbers)
         try fields.finish()
         return try await perform(.transfer(to: target), request)
+    }
+
+    func postRepair(_ request: Request) async throws -> Reply {
+        var fields = try DocumentFields(request.body, isOptional: true)
+        let source = fields.optionalInteger("from", in: memberNumbers)
+        try fields.finish()
+        return try await perform(.repair(from: source), request)
     }
 
     func putMaintenance(_ request: Request) async throws -> Reply {

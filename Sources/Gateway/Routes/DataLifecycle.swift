@@ -39,12 +39,21 @@ extension Responder {
     func setRetention(_ policy: RetentionPolicy?, _ request: Request) async throws -> Reply {
         try request.checkPreconditionWithoutTag()
         note(policy.map { "delete payments after \($0.days) days" } ?? "keep payments for ever", request)
-        return try .json(try await backend.lifecycle.setRetention(policy, author: request.subject))
+        var receipt = try await backend.lifecycle.setRetention(policy, author: request.subject)
+        receipt.retention = policy.map {
+            RetentionAnswer(days: $0.days, fraudDays: $0.fraudDays, legitimateDays: $0.legitimateDays)
+        }
+        return try .json(receipt)
+    }
+
+    func retentionPolicy(of request: Request) async throws -> RetentionPolicy {
+        try request.retentionPolicy(changing: try await backend.lifecycle.retentionPolicy())
     }
 
     func countExpired(_ request: Request) async throws -> Reply {
         let cursor = try request.query.value("cursor", QueryParameters.cursorFault) { try? TransactionCursor($0) }
-        return try .json(try await backend.lifecycle.countExpired(by: try request.retentionPolicy(), after: cursor))
+        return try .json(
+            try await backend.lifecycle.countExpired(by: try await retentionPolicy(of: request), after: cursor))
     }
 
     func holds(_ request: Request) async throws -> Reply {
@@ -133,13 +142,21 @@ extension Request {
         return user
     }
 
-    func retentionPolicy() throws(Problem) -> RetentionPolicy {
+    /// Keeps what the request does not name. A period for labels that was the ordinary one goes on following it.
+    fileprivate func retentionPolicy(changing old: RetentionAnswer) throws(Problem) -> RetentionPolicy {
         var fields = try DocumentFields(body)
         let most = UInt64(RetentionPolicy.dayRange.upperBound)
-        let days = fields.integer("days", in: 1...most) ?? 1
-        let fraud = fields.optionalInteger("fraud_days", in: days...most) ?? days
-        let legitimate = fields.optionalInteger("legitimate_days", in: days...most) ?? days
+        let days =
+            old.days.map { fields.optionalInteger("days", in: 1...most) ?? UInt64($0) }
+            ?? fields.integer("days", in: 1...most) ?? 1
+        func period(_ name: String, was before: UInt32?) -> UInt32 {
+            let kept = before == old.days ? days : max(days, UInt64(before ?? 0))
+            return UInt32(fields.optionalInteger(name, in: days...most) ?? kept)
+        }
+        let (fraud, legitimate) = (
+            period("fraud_days", was: old.fraudDays), period("legitimate_days", was: old.legitimateDays)
+        )
         try fields.finish()
-        return RetentionPolicy(days: UInt32(days), fraudDays: UInt32(fraud), legitimateDays: UInt32(legitimate))!
+        return RetentionPolicy(days: UInt32(days), fraudDays: fraud, legitimateDays: legitimate)!
     }
 }

@@ -7,7 +7,7 @@ import NIOCore
 extension Responder {
     func postImport(_ request: Request) async throws -> Reply {
         let receipt = try await batch { [self] in
-            var lines = ImportLines(parser: parser)
+            var lines = ImportLines(parser: parser, now: backend.nowMicroseconds)
             try request.body.withUnsafeReadableBytes { body throws(Problem) in try lines.read(body) }
             let receipt = try await ledger.importPast(lines.payments, labels: lines.labels)
             let times = lines.payments.map(\.transaction.occurredAtMicroseconds)
@@ -27,9 +27,9 @@ private struct ImportLines {
     let parser: TransactionParser
     private(set) var payments: [SubmittedTransaction] = []
     private(set) var labels: [PastLabel<ProposedLabel>] = []
-    private let now = wallClockMicroseconds()
+    private let now: Int64
 
-    init(parser: TransactionParser) { self.parser = parser }
+    init(parser: TransactionParser, now: Int64) { (self.parser, self.now) = (parser, now) }
 
     mutating func read(_ body: UnsafeRawBufferPointer) throws(Problem) {
         var faults: [InputFault] = []
@@ -74,7 +74,7 @@ private struct ImportLines {
         guard document.members.contains(where: { $0.name == "label" }) else { return false }
         var fields = DocumentFields(document)
         let id = fields.transactionID()
-        let label = fields.label(of: id)
+        let label = fields.label(of: id, arrivingAt: now)
         let faults = fields.allFaults
         guard faults.isEmpty, let label else { throw .fields(faults) }
         guard fields.optionalString("labelled_at") != nil else { throw Self.required("labelled_at") }

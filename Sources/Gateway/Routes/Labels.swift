@@ -10,13 +10,15 @@ extension Responder {
     func postLabel(_ request: Request) async throws -> Reply {
         let id = try request.transactionID()
         var fields = try DocumentFields(request.body)
-        let label = fields.label(of: id)
+        let label = fields.label(of: id, arrivingAt: backend.nowMicroseconds)
         try fields.finish()
-        let (statuses, logIndex) = try await send([label!])
-        guard let status = statuses.first, status != .unknownTransaction else {
+        let (outcomes, logIndex) = try await send([label!])
+        guard let outcome = outcomes.first, outcome != .unknownTransaction else {
             throw Problem(.notFound, "there is no transaction \(id)")
         }
-        return try .json(LabelAnswer(transactionID: "\(id)", status: status, logIndex: logIndex))
+        var answer = LabelAnswer(transactionID: "\(id)", status: LabelStatus(outcome), logIndex: logIndex)
+        if outcome == .outdated { answer.outdated = true }
+        return try .json(answer)
     }
 
     /// Takes valid labels even if other lines have faults.
@@ -30,8 +32,11 @@ extension Responder {
         var index: UInt64?
         for start in stride(from: 0, to: labels.count, by: Coordinator.labelsPerRequest) {
             let part = labels[start..<min(labels.count, start + Coordinator.labelsPerRequest)]
-            let (statuses, logIndex) = try await send(part.map(\.label))
-            for (place, status) in zip(part.map(\.place), statuses) { results[place].status = status }
+            let (outcomes, logIndex) = try await send(part.map(\.label))
+            for (place, outcome) in zip(part.map(\.place), outcomes) {
+                results[place].status = LabelStatus(outcome)
+                if outcome == .outdated { results[place].outdated = true }
+            }
             index = logIndex
         }
         return LabelResults(results, logIndex: index)
@@ -54,7 +59,7 @@ extension Responder {
                     var fields = DocumentFields(try StrictDocument.read(line, maxBytes: 4096))
                     let id = fields.transactionID()
                     result.transactionID = id.map { "\($0)" }
-                    let label = fields.label(of: id)
+                    let label = fields.label(of: id, arrivingAt: backend.nowMicroseconds)
                     guard fields.allFaults.isEmpty, let label else { throw .fields(fields.allFaults) }
                     result.status = .unknownTransaction
                     labels.append((results.count, label))
@@ -68,9 +73,9 @@ extension Responder {
         return (results, labels)
     }
 
-    private func send(_ labels: [ProposedLabel]) async throws -> (statuses: [LabelStatus], logIndex: UInt64) {
+    private func send(_ labels: [ProposedLabel]) async throws -> (outcomes: [LabelOutcome], logIndex: UInt64) {
         let answer = try await ledger.label(labels)
-        detectionMetrics.count(answer.statuses, of: labels)
+        detectionMetrics.count(answer.outcomes.map(LabelStatus.init), of: labels)
         return answer
     }
 
@@ -100,17 +105,20 @@ extension DocumentFields {
     }
 
     /// Nil if a fault was added.
-    mutating func label(of id: TransactionID?) -> ProposedLabel? {
+    mutating func label(of id: TransactionID?, arrivingAt now: Int64) -> ProposedLabel? {
         let verdict: Verdict? = string("label").flatMap { name in
             Verdict(name: name) ?? fault("label", "must be \"fraud\" or \"legitimate\"")
         }
         let time = optionalTime("labelled_at")
+        if let time, let reason = Transaction.fault(ofTime: time, of: "label", arrivingAt: now) {
+            note("labelled_at", reason)
+        }
         let source = optionalString("source", maxLength: ProposedLabel.maximumSourceLength)
         if let source, !ProposedLabel.isValid(source: source) {
             return fault("source", "must not hold control characters")
         }
         guard let id, let verdict else { return nil }
         return ProposedLabel(
-            id: id, verdict: verdict, source: source ?? "api", labelledAtMicroseconds: time ?? wallClockMicroseconds())
+            id: id, verdict: verdict, source: source ?? "api", labelledAtMicroseconds: time ?? ProposedLabel.undated)
     }
 }

@@ -61,14 +61,29 @@ extension Responder {
             fields.optionalNames("entries", count: 0...10_000, maxLength: ListedValue.maximumLength) ?? []
         let (reason, until) = fields.entryDetails()
         try fields.finish()
+        try await noteRemovals(from: try request.name(), keeping: entries, request)
         return try await changeVersion(
             .putList(
                 try request.name(), kind: kind!, description: description, entries: entries, reason: reason,
                 until: until), request)
     }
 
+    /// The audit record of a request that replaces or deletes a list names the customers that it takes off.
+    private func noteRemovals(from name: String, keeping kept: [String], _ request: Request) async throws {
+        guard let notes = request.notes else { return }
+        do {
+            let page = try await ledger.list(
+                name, offset: 0, limit: DetectionRegistry.valuesKept, consistency: .linearizable)
+            notes.name(entries: Array(Set(page.entries.map(\.value)).subtracting(kept)), of: page.list.kind)
+        } catch {
+            // The request may make the list.
+            guard case .notFound = error else { throw error }
+        }
+    }
+
     func deleteList(_ request: Request) async throws -> Reply {
         let name = try request.name()
+        try await noteRemovals(from: name, keeping: [], request)
         return try await perform(.deleteList(name), if: try request.precondition(), request) { receipt in
             guard receipt.changed else { throw Problem(.notFound, "there is no list \"\(name)\"") }
             return try .json(receipt)

@@ -51,8 +51,11 @@ extension Responder {
         let position = try request.query.value("after", OutboxPosition.fault) { OutboxPosition(sentBack: $0) }
         let limit = try request.query.limit(upTo: 100, default: 20)
         let page = try await ledger.deadLetters(after: position ?? .start, limit: limit)
-        for case .transaction(_, let payment) in page.records.map(\.content) {
-            request.notes?.name(.user, [payment.userID])
+        for letter in page.records {
+            switch letter.content {
+            case .transaction(_, let payment): request.notes?.name(.user, [payment.userID])
+            case .raw(let record): request.notes?.name(.user, record.possibleUsers().filter { !$0.isEmpty })
+            }
         }
         var json = JSONWriter(capacity: 64 + page.records.count * 512)
         json.object { json in

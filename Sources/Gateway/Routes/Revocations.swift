@@ -21,7 +21,7 @@ extension Responder {
     }
 
     func revoke(_ request: Request) async throws -> Reply {
-        let now = wallClockMicroseconds()
+        let now = backend.nowMicroseconds
         var fields = try DocumentFields(request.body)
         let token = fields.optionalString("token")?.filter { !$0.isWhitespace }
         let named = [fields.target(.token, "token_id"), fields.target(.subject, "subject")].compactMap { $0 }

@@ -12,7 +12,7 @@ extension Responder {
     func postTransaction(_ request: Request) async throws -> Reply {
         let key = try request.idempotencyKey()
         let preferences = Preferences(request.list(.prefer))
-        let now = wallClockMicroseconds()
+        let now = backend.nowMicroseconds
         let submitted = try request.body.withUnsafeReadableBytes { body throws(Problem) in
             do throws(TransactionParserError) {
                 return try parser.parse(body, nowMicroseconds: now)
@@ -38,7 +38,7 @@ extension Responder {
         let key = try request.idempotencyKey()
         let preferences = Preferences(request.list(.prefer))
         let receipt = try await batch { [self] in
-            let now = wallClockMicroseconds()
+            let now = backend.nowMicroseconds
             let transactions = try request.body.withUnsafeReadableBytes { body throws(Problem) in
                 do throws(TransactionBatchError) {
                     return try batchParser.parse(body, nowMicroseconds: now)

@@ -25,6 +25,7 @@ public struct DataLifecycle: Sendable, Equatable {
     /// The number of the purge that is due on all nodes; zero: none.
     public private(set) var purge: UInt64 = 0
     private var reports: [NodeReport] = []
+    var unread = UnreadErasures()
 
     public init() {}
 
@@ -84,7 +85,7 @@ public struct DataLifecycle: Sendable, Equatable {
             guard let hold = hold(of: keys) else { return holds.count < Self.holdsKept ? .changed : .tooManyHolds }
             return hold.reason == reason ? .unchanged : .changed
         case .release(let keys): return hold(of: keys) == nil ? .unchanged : .changed
-        case .erase(let request, let keys, _):
+        case .erase(let request, let keys, _, _):
             if erasures.contains(where: { $0.request == request }) { return .unchanged }
             return hold(of: keys) == nil ? .changed : .held
         case .erasuresBackedUp(let number): return number > erasuresBackedUp ? .changed : .unchanged
@@ -112,7 +113,7 @@ public struct DataLifecycle: Sendable, Equatable {
                 LegalHold(
                     userKeys: keys, sealedUser: sealedUser, reason: reason, author: author, timeMicroseconds: time))
         case .release(let keys): removeHolds(of: keys)
-        case .erase(let request, let keys, let payments):
+        case .erase(let request, let keys, let payments, _):
             removeHolds(of: keys)
             (deletions, purge) = (deletions + 1, purge + 1)
             let erasure = Erasure(

@@ -7,23 +7,47 @@ extension DeadLetter {
     /// Whether it is a record of this user, as far as anybody can know of a record that could not be read.
     ///
     /// The record's key or its `user_id` decides. If it has no `user_id`, any text or word in it may be the id.
+    ///
+    /// - Parameter readsUTF16: false for an erasure of version 0.2.
     package func concerns(
-        _ userKeys: [UInt64], in partition: StreamPartition, _ sealer: Sealer, _ blindIndex: BlindIndex
+        _ userKeys: [UInt64], in partition: StreamPartition, _ sealer: Sealer, _ blindIndex: BlindIndex,
+        readsUTF16: Bool = true
     ) -> Bool {
+        users(in: partition, sealer, blindIndex, readsUTF16: readsUTF16).contains(where: userKeys.contains)
+    }
+
+    /// The keyed hashes of all ids that may be its user's.
+    private func users(
+        in partition: StreamPartition, _ sealer: Sealer, _ blindIndex: BlindIndex, readsUTF16: Bool
+    ) -> [UInt64] {
         if let transactionID {
             let plain = try? sealer.open(content, associatedData: transactionID.withBigEndianBytes(Array.init))
             let event = try? plain?.withUnsafeBytes { try TransactionBody.decodeEvent($0) }
-            return event.map { userKeys.contains($0.userKey) } ?? false
+            return event.map { [$0.userKey] } ?? []
         }
         guard let record = try? DeadLetterContent(opening: content, at: offset, of: partition, sealer) else {
-            return false
+            return []
         }
-        let key = String(decoding: record.key ?? [], as: UTF8.self)
         // An envelope has the hash as its key.
-        if key.utf8.count == 16, let hash = UInt64(key, radix: 16), userKeys.contains(hash) { return true }
-        return ([key] + Self.possibleUsers(in: record.value ?? [])).contains {
-            userKeys.contains(blindIndex.index($0.inNormalForm, in: .user))
+        let hash = record.key.flatMap { $0.count == 16 ? UInt64(String(decoding: $0, as: UTF8.self), radix: 16) : nil }
+        let texts = record.possibleUsers(readsUTF16: readsUTF16)
+        return (hash.map { [$0] } ?? []) + texts.map { blindIndex.index($0.inNormalForm, in: .user) }
+    }
+
+    /// The text of UTF-16 or UTF-32 that has a byte order mark or begins with ASCII; nil for other bytes.
+    fileprivate static func text(inWideEncoding bytes: [UInt8]) -> String? {
+        for (width, isBigEndian) in [(4, false), (4, true), (2, false), (2, true)] {
+            func unit(_ place: Int) -> UInt32 {
+                let own = bytes[place * width..<(place + 1) * width]
+                return (isBigEndian ? Array(own) : own.reversed()).reduce(0) { $0 << 8 | UInt32($1) }
+            }
+            let count = bytes.count / width
+            guard count >= 2, (0..<2).allSatisfy({ 1..<0x80 ~= unit($0) }) || unit(0) == 0xFEFF else { continue }
+            let units = (0..<count).map(unit).drop { $0 == 0xFEFF }
+            return width == 4
+                ? String(decoding: units, as: UTF32.self) : String(decoding: units.map { UInt16($0) }, as: UTF16.self)
         }
+        return nil
     }
 
     /// The values of `user_id` in JSON, which may be broken. If there are none, all quoted texts, fields and words.
@@ -54,5 +78,16 @@ extension DeadLetter {
         }
         let named = zip(texts, texts.dropFirst()).filter { $0.0 == "user_id" }.map(\.1)
         return named.isEmpty || value.first(where: { $0 > 0x20 }) != UInt8(ascii: "{") ? texts : named
+    }
+}
+
+extension DeadLetterContent {
+    /// Its key, and what may be a `user_id` in its value.
+    package func possibleUsers(readsUTF16: Bool = true) -> [String] {
+        let (key, value) = (key ?? [], value ?? [])
+        var texts = [String(decoding: key, as: UTF8.self)]
+        if readsUTF16, let wide = DeadLetter.text(inWideEncoding: key) { texts.append(wide) }
+        let wide = readsUTF16 ? DeadLetter.text(inWideEncoding: value) : nil
+        return texts + DeadLetter.possibleUsers(in: wide.map { Array($0.utf8) } ?? value)
     }
 }

@@ -21,12 +21,18 @@ extension LedgerState {
         return take(.lifecycle(timeMicroseconds: time, author: author, change), by: author) { state, undo in
             let outcome = state.lifecycle.outcome(of: change, members: members)
             guard outcome == .changed else { return (outcome, false) }
+            if case .erase(_, _, _, .some) = change, state.hasTooManyErasures { return (.tooManyErasures, false) }
             (undo.lifecycle, undo.outbox, undo.lists) = (state.lifecycle, state.outbox, state.registry.lists)
             undo.approvals = state.approvals
             if case .erase = change { undo.allProfiles = state.profiles }
             let isMade = (try? state.make(change, author: author, timeMicroseconds: time, sealer: sealer)) != nil
             return (isMade ? .changed : .keyMissing, isMade)
         }
+    }
+
+    private var hasTooManyErasures: Bool {
+        let notBackedUp = outbox.backups.log == nil ? 0 : Int(lifecycle.erasureCount) - Int(lifecycle.erasuresBackedUp)
+        return max(notBackedUp, lifecycle.unread.count(given: streams)) >= DataLifecycle.erasuresKept
     }
 
     /// Throws, and changes nothing, if the sealer lacks a key.
@@ -40,9 +46,10 @@ extension LedgerState {
             outbox.reseal(resealer)
             approvals.reseal(resealer)
             lifecycle.reseal(resealer)
-        case .erase(_, let userKeys, _):
+        case .erase(_, let userKeys, _, let unread):
             profiles.removeUsers(userKeys)
-            registry.erase(userKeys)
+            registry.erase(userKeys, withSharedReasons: unread == nil)
+            if let unread { lifecycle.unread.add(userKeys, before: unread, given: streams) }
             approvals.erase(userKeys, at: time)
         default: break
         }
@@ -73,10 +80,16 @@ extension DetectionRegistry {
     }
 
     /// As `RegistryChange.erasing`. Only entries that came together have the same sealed reason.
-    fileprivate mutating func erase(_ userKeys: [UInt64]) {
+    fileprivate mutating func erase(_ userKeys: [UInt64], withSharedReasons: Bool) {
         let entries = lists.values.flatMap { list in userKeys.compactMap { list[$0] } }
         guard !entries.isEmpty else { return }
-        let reasons = entries.compactMap(\.details.reason?.sealed)
+        let reasons = withSharedReasons ? entries.compactMap(\.details.reason?.sealed) : []
         replaceTexts { userKeys.contains($1) || reasons.contains($0) ? [] : $0 }
+        for list in lists.values.indices {
+            for key in userKeys {
+                guard let entry = lists.values[list][key] else { continue }
+                lists.values[list].values[key]?.details = entry.details.replacingText { _, _ in [] }
+            }
+        }
     }
 }

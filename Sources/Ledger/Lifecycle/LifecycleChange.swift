@@ -13,7 +13,9 @@ public enum LifecycleChange: Sendable, Equatable {
     case expire(Expiry)
     case hold(userKeys: [UInt64], sealedUser: [UInt8], reason: String)
     case release(userKeys: [UInt64])
-    case erase(request: UInt64, userKeys: [UInt64], payments: UInt64)
+    /// - Parameter unread: where the streams ended when it was requested; the user's records before that are dropped when
+    ///   they are read. Nil marks an erasure of version 0.2, which all nodes must make as that version does.
+    case erase(request: UInt64, userKeys: [UInt64], payments: UInt64, unread: [StreamEnd]? = nil)
     case erasuresBackedUp(through: UInt64)
     /// Changes nothing. A node that purges needs an entry in the new segment of its log.
     case beginPurge
@@ -24,13 +26,19 @@ public enum LifecycleChange: Sendable, Equatable {
         switch self {
         case .reseal(let step): Int(step.rows)
         case .expire(let expiry): if case .rows(_, _, let count) = expiry.scope { Int(count) } else { 1 }
-        case .erase(_, _, let payments): Int(clamping: payments)
+        case .erase(_, _, let payments, _): Int(clamping: payments)
         default: 0
         }
     }
 
     /// At most as many as it encodes to.
-    public var byteCount: Int { if case .expire(let expiry) = self { 128 + 8 * expiry.heldUsers.count } else { 2_048 } }
+    public var byteCount: Int {
+        switch self {
+        case .expire(let expiry): 128 + 8 * expiry.heldUsers.count
+        case .erase(_, _, _, let unread?): 128 + 400 * unread.count
+        default: 2_048
+        }
+    }
 }
 
 /// What became of a change. Final once the entry that carries it is committed.
@@ -43,6 +51,8 @@ public enum LifecycleOutcome: UInt8, Sendable, ByteCodable {
     case tooManyHolds
     /// A member has not reported the key.
     case keyMissing
+    /// So many erasures wait for the backup or for a stream that another one would push one out. From version 0.3 on.
+    case tooManyErasures
 }
 
 /// Reseals a range of rows. Every node computes the same bytes, so the entry does not carry them.
@@ -147,6 +157,8 @@ extension LifecycleChange {
     private enum Tag: UInt8, ByteCodable {
         case activateKey = 1
         case reseal, finishResealing, setRetention, expire, hold, release, erase, erasuresBackedUp, beginPurge, report
+        /// From version 0.3 on.
+        case eraseWithUnread
     }
 
     public func encode(into writer: inout ByteWriter) {
@@ -183,11 +195,12 @@ extension LifecycleChange {
         case .release(let keys):
             writer.write(Tag.release.rawValue)
             writer.writeArray(keys)
-        case .erase(let request, let keys, let payments):
-            writer.write(Tag.erase.rawValue)
+        case .erase(let request, let keys, let payments, let unread):
+            writer.write((unread == nil ? Tag.erase : .eraseWithUnread).rawValue)
             writer.write(request)
             writer.writeArray(keys)
             writer.write(payments)
+            if let unread { writer.writeArray(unread) }
         case .erasuresBackedUp(let number):
             writer.write(Tag.erasuresBackedUp.rawValue)
             writer.write(number)
@@ -222,6 +235,10 @@ extension LifecycleChange {
         case .release: self = .release(userKeys: try reader.readUserKeys())
         case .erase:
             self = .erase(request: try reader.read(), userKeys: try reader.readUserKeys(), payments: try reader.read())
+        case .eraseWithUnread:
+            self = .erase(
+                request: try reader.read(), userKeys: try reader.readUserKeys(), payments: try reader.read(),
+                unread: try reader.readArray(of: StreamEnd.self, atMost: StreamOffsets.partitionsKept))
         case .erasuresBackedUp: self = .erasuresBackedUp(through: try reader.read())
         case .beginPurge: self = .beginPurge
         case .report: self = .report(try NodeReport(from: &reader))

@@ -89,9 +89,14 @@ extension RegistryChange {
 
     /// Without the ids of an erased user, and without a reason that was given for that user. The hashes stay, so a list
     /// goes on matching.
-    package func erasing(_ userKeys: [UInt64]) -> RegistryChange {
+    ///
+    /// - Parameter withSharedReasons: also without a reason that was given for other entries too, as in version 0.2.
+    package func erasing(_ userKeys: [UInt64], withSharedReasons: Bool) -> RegistryChange {
         guard listedValues.contains(where: { userKeys.contains($0.key) }) else { return self }
-        return replacingTexts(ofValues: { userKeys.contains($1) ? [] : $0 }, ofReason: { _, _ in [] })
+        let keepsReason =
+            !withSharedReasons && listedValues.contains { !userKeys.contains($0.key) && !$0.sealed.isEmpty }
+        return replacingTexts(
+            ofValues: { userKeys.contains($1) ? [] : $0 }, ofReason: { sealed, _ in keepsReason ? sealed : [] })
     }
 
     private func replacingTexts(ofValues value: TextReplacement, ofReason reason: TextReplacement) -> RegistryChange {

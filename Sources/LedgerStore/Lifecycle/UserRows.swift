@@ -56,17 +56,19 @@ extension PostgresConnection {
     }
 
     fileprivate func deadLetters(
-        of userKeys: [UInt64], after position: OutboxPosition, _ links: LinkReader
+        of userKeys: [UInt64], after position: OutboxPosition, _ links: LinkReader, readsUTF16: Bool = true
     ) throws(PostgresError) -> (letters: [StoredDeadLetter], next: OutboxPosition?) {
         let page = try deadLetters(after: position, limit: LedgerStore.deadLetterPageLimits.upperBound)
         let letters = page.letters.filter {
-            $0.letter.concerns(userKeys, in: $0.partition, links.sealer, links.blindIndex)
+            $0.letter.concerns(userKeys, in: $0.partition, links.sealer, links.blindIndex, readsUTF16: readsUTF16)
         }
         return (letters, page.hasMore ? page.letters.last?.position : nil)
     }
 
     /// In the applier's transaction. Returns the number of deleted payments.
-    func erase(_ userKeys: [UInt64], _ links: inout LinkReader) throws(PostgresError) -> Int {
+    func erase(
+        _ userKeys: [UInt64], asInVersion version: ClusterVersion, _ links: inout LinkReader
+    ) throws(PostgresError) -> Int {
         var deleted = 0
         while true {
             var user = FilteredQuery()
@@ -87,7 +89,7 @@ extension PostgresConnection {
 
         var position: OutboxPosition? = .start
         while let after = position {
-            let page = try deadLetters(of: userKeys, after: after, links)
+            let page = try deadLetters(of: userKeys, after: after, links, readsUTF16: version >= .v0_3)
             for letter in page.letters {
                 try query(
                     "DELETE FROM dead_letters WHERE (log_index, position) = ($1, $2)",
@@ -96,7 +98,7 @@ extension PostgresConnection {
             position = page.next
         }
         try forEachListChange { (index, change) throws(PostgresError) in
-            let erased = change.erasing(userKeys)
+            let erased = change.erasing(userKeys, withSharedReasons: version < .v0_3)
             guard erased != change else { return }
             try query(
                 "UPDATE detection_changes SET change = $2 WHERE log_index = $1",

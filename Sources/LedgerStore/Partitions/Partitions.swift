@@ -126,10 +126,7 @@ extension PostgresConnection {
 
     /// In two steps, because `CREATE TABLE … PARTITION OF` would wait for a backup's lock.
     func create(_ partition: Partition) throws(PostgresError) {
-        func literal(_ id: UInt128) -> String {
-            let digits = String(id, radix: 16)
-            return "'\(String(repeating: "0", count: 32 - digits.utf8.count))\(digits)'"
-        }
+        func literal(_ id: UInt128) -> String { "'\(uuidDigits(id))'" }
         let end = partition.ids.upperBound == .max ? "MAXVALUE" : literal(partition.ids.upperBound + 1)
         try execute(
             """

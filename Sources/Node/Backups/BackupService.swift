@@ -4,6 +4,7 @@ import Basics
 import Coordinator
 import Gateway
 import Ledger
+import LedgerStore
 import Logging
 import Raft
 import Replica
@@ -30,12 +31,15 @@ final class BackupService: Service {
     private let replica: Replica
     private let coordinator: Coordinator
     private let members: MembershipManager
+    private let scrubber: Scrubber
+    /// The last witness that had another digest.
+    private let dissenter = Mutex<NodeID?>(nil)
     private let logger: Logger
 
     /// Nil without a target. Works while the target is away.
     init?(
         _ configuration: NodeConfiguration, at path: String, core: NodeCore, members: MembershipManager,
-        sealer: Sealer, logger: Logger
+        scrubber: Scrubber, sealer: Sealer, logger: Logger
     ) throws {
         guard let settings = configuration.backup else { return nil }
         self.settings = settings
@@ -45,6 +49,7 @@ final class BackupService: Service {
         (replica, coordinator) = (core.replica, core.coordinator)
         shipper = LogShipper(archive, settings, replica: replica, coordinator: coordinator, logger: logger)
         self.members = members
+        self.scrubber = scrubber
         self.sealer = sealer
         self.logger = logger
     }
@@ -135,7 +140,7 @@ final class BackupService: Service {
         _ job: BackupProgress.Job, firstRetry: Duration, _ work: @escaping @Sendable () async throws -> Void
     ) async {
         func isDue(_ progress: BackupProgress) -> Bool {
-            isAssigned && settings.isDue(job, progress, nowMicroseconds: wallClockMicroseconds())
+            isAssigned && settings.isDue(job, progress, nowMicroseconds: coordinator.clock.now)
         }
         var retry = firstRetry
         while await Self.pause() {
@@ -162,18 +167,38 @@ final class BackupService: Service {
         guard let log = coordinator.backups.log else { return }
         try await onOwnThread("backup-full") { [archive] in try archive.checkEnd(at: log) }
         let sealingKeyID = sealer.keyID
-        let writer = FullBackupWriter(archive, nowMicroseconds: wallClockMicroseconds())
+        let writer = FullBackupWriter(archive, nowMicroseconds: coordinator.clock.now)
         let pace = Pace(bytesPerSecond: settings.bytesPerSecond)
         var isExported = false
         defer { if !isExported { _ = DedicatedThread(name: "backup-full") { try? writer.abandon() } } }
-        let (snapshot, digest) = try await coordinator.exportBackup(pace: pace) { try writer.append($0) }
+        let (exchange, start) = (scrubber.exchange, ContinuousClock.now)
+        let (point, witness) = try await exchange.witnessedPoint(
+            of: coordinator, bytesPerSecond: settings.bytesPerSecond, dissenter: dissenter.withLock { $0 })
+        let (snapshot, digest) = try await coordinator.exportBackup(of: point, pace: pace) { try writer.append($0) }
+        var confirmedBy: UInt64?
+        // The witness reads half as much as this node.
+        let deadline = ContinuousClock.now + (.now - start) + .seconds(60)
+        if let witness,
+            let second = try await exchange.digest(of: witness, at: snapshot.appliedIndex, deadline: deadline)
+        {
+            guard second == digest else {
+                dissenter.withLock { $0 = witness }
+                try await scrubber.compareAll()
+                throw BackupError("node \(witness.number) has another digest at entry \(snapshot.appliedIndex)")
+            }
+            confirmedBy = witness.number
+        }
+        try coordinator.checkTables()
         isExported = true
-        let full = try await onOwnThread("backup-full") { [self] in
+        let full = try await onOwnThread("backup-full") { [self, confirmedBy] in
             try writer.finish(
-                snapshot, digest: digest, log: log, sealingKeyID: sealingKeyID, capacities: configuration.capacities)
+                snapshot, digest: digest, confirmedBy: confirmedBy, log: log, sealingKeyID: sealingKeyID,
+                capacities: configuration.capacities)
         }
         try await coordinator.note(.succeeded(.full, chain: log.chain, index: full.index))
-        logger.info("full backup written", metadata: ["index": "\(full.index)", "bytes": "\(full.bytes)"])
+        logger.info(
+            "full backup written",
+            metadata: ["index": "\(full.index)", "bytes": "\(full.bytes)", "confirmed": "\(confirmedBy != nil)"])
     }
 
     /// After each full backup, and beside the next one: a week of log files takes long to delete.
@@ -181,11 +206,13 @@ final class BackupService: Service {
         var last: BackupProgress.Success?
         while let retention = settings.retention, await Self.pause() {
             let full = coordinator.backups.successes[.full]
+            // The age of a backup must not depend on one clock.
+            guard coordinator.clock.standing == .agreed else { continue }
             defer { last = full }
             guard isAssigned, full != last else { continue }
             do {
-                try await onOwnThread("backup-prune") { [archive] in
-                    try archive.prune(retention, nowMicroseconds: wallClockMicroseconds())
+                try await onOwnThread("backup-prune") { [archive, coordinator] in
+                    try archive.prune(retention, nowMicroseconds: coordinator.clock.now)
                 }
             } catch {
                 logger.warning("old backups are not deleted", metadata: ["error": "\(error)"])
@@ -264,13 +291,13 @@ final class BackupService: Service {
 
     /// What has never succeeded is as old as this process.
     func registerMetrics(in registry: PrometheusRegistry) {
-        let start = wallClockMicroseconds()
+        let start = coordinator.clock.now
         registry.describe("redoubt_backup_log_age_seconds", "Age of the oldest entry that the backup lacks, or 0.")
         registry.describe("redoubt_backup_full_age_seconds", "Time since the last full backup.")
         registry.describe("redoubt_backup_test_age_seconds", "Time since a restore last proved the backup.")
         registry.describe("redoubt_backup_failing", "1 if the last attempt failed, else 0.")
         registry.onCollect { [self, unowned registry] in
-            let (progress, now) = (coordinator.backups, wallClockMicroseconds())
+            let (progress, now) = (coordinator.backups, coordinator.clock.now)
             for job in BackupProgress.Job.allCases {
                 var since = progress.successes[job]?.timeMicroseconds ?? start
                 if job == .log, let chain = progress.log?.chain {

@@ -48,7 +48,7 @@ final class LogShipper: Sendable {
     /// Looks at new entries, and returns whether a shipment is due. To be called a few times a second, from one task.
     func look(isLeading: Bool) -> Bool {
         guard let position = coordinator.backups.log else { return isLeading }
-        let (now, committed) = (wallClockMicroseconds(), coordinator.foldedIndex)
+        let (now, committed) = (coordinator.clock.now, coordinator.foldedIndex)
         var backlog =
             backlog.withLock { $0?.position == position ? $0 : nil }
             ?? Backlog(position: position, seen: LogIndex(position.last))
@@ -105,7 +105,7 @@ final class LogShipper: Sendable {
 
     /// Only a chain that has a file counts, so a target that is away begins none.
     private func beginChain(replacing old: ChainPosition?) throws -> ChainPosition {
-        let (index, now) = (coordinator.foldedIndex.previous, wallClockMicroseconds())
+        let (index, now) = (coordinator.foldedIndex.previous, coordinator.clock.now)
         return try write(after: archive.newChain(after: index, replacing: old, nowMicroseconds: now))
     }
 

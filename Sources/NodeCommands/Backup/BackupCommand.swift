@@ -150,8 +150,13 @@ extension BackupStatus: CommandResult {
 extension ArchiveListing: CommandResult {
     package var text: String {
         let table = TextTable.text(
-            ["ENTRY", "TIME", "PAYMENTS", "MB"],
-            fullBackups.map { [$0.index, $0.time, $0.transactions, (Double($0.bytes) / 1e6).rounded(places: 1)] })
+            ["ENTRY", "TIME", "PAYMENTS", "MB", "PROVEN"],
+            fullBackups.map {
+                [
+                    $0.index, $0.time, $0.transactions, (Double($0.bytes) / 1e6).rounded(places: 1),
+                    $0.confirmedBy.map { "by node \($0)" } ?? "no",
+                ]
+            })
         let spans = restorable.map {
             "Restorable from \($0.from.time) (entry \($0.from.index)) to \($0.through.time) (entry \($0.through.index))"
         }

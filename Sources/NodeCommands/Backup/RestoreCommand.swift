@@ -47,10 +47,12 @@ extension RestoreReport: CommandResult {
             + (provenIndex == index
                 ? "" : " The \(index - provenIndex) entries after it have an unbroken chain of hashes.")
         return
-            (warnings.map { "Warning: \($0)" } + [
+            (warnings.map { "Warning: \($0)" } + later + [
                 "Restored cluster \(cluster) at entry \(index) of \(time): \(transactions) payments.",
                 "Digest: \(digest)",
                 proof,
+                confirmedBy.map { "Node \($0) has confirmed the full backup." }
+                    ?? "The full backup is not proven: no second node has confirmed its digest.",
             ] + (erasures == 0 ? [] : ["Later erasures, which were repeated: \(erasures)."])).joined(separator: "\n")
     }
 }

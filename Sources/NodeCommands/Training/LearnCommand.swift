@@ -28,6 +28,11 @@ struct LearnCommand: AsyncParsableCommand {
     @Option(name: .long, help: ArgumentHelp("Learn from so many payments, the latest ones.", valueName: "number"))
     var payments = 500_000
 
+    @Option(
+        name: .long,
+        help: ArgumentHelp("The cluster's time, since 1970; default: this machine's.", valueName: "microseconds"))
+    var time: Int64?
+
     func validate() throws { try check("--payments", payments, in: 1_000...10_000_000) }
 
     func run() async throws {
@@ -64,11 +69,12 @@ struct LearnCommand: AsyncParsableCommand {
         }
     }
 
-    /// The latest payments with their labels, and the latest time of any.
+    /// The latest payments with their labels, and the latest time of any that is not in the future.
     private func samples(_ source: inout StoredHistory) throws -> (TrainingSamples, now: Int64) {
         let first = source.payments - payments
         var samples = TrainingSamples(rules: source.rules, lists: source.lists)
         var replay = HistoryReplay(users: source.users, merchants: source.merchants)
+        let limit = time ?? wallClockMicroseconds()
         var now: Int64 = 0
         try replay.run(
             &source,
@@ -77,10 +83,13 @@ struct LearnCommand: AsyncParsableCommand {
                 if visit.number >= first { samples.append(visit) }
             },
             label: { label, number in
-                now = max(now, label.labelledAtMicroseconds)
-                samples.label(number, label.verdict, atMicroseconds: label.labelledAtMicroseconds)
+                // Version 0.2 took any time. Such a label counts as an old one.
+                let isPossible = label.labelledAtMicroseconds <= limit + PaymentEvent.maximumLeadMicroseconds
+                let time = isPossible ? label.labelledAtMicroseconds : label.payment.occurredAtMicroseconds
+                now = max(now, time)
+                samples.label(number, label.verdict, atMicroseconds: time)
             })
-        return (samples, now)
+        return (samples, min(now, limit))
     }
 }
 

@@ -70,6 +70,7 @@ class Export(PastTest):
         # A batch that is sent again, as after an election, counts as known.
         self.assertEqual(result["payments"] + result["duplicates"], COUNT + 1)
         self.assertEqual(result["labels"] + result["unchanged_labels"], COUNT // 50)
+        self.assertIn(result["frauds"], range(1, COUNT // 50 + 1))
 
         files = [self.folder / f"all.{ending}" for ending in ("ndjson", "csv", "parquet")]
         self.folder.joinpath("all.csv.tmp").touch(0o644)
@@ -164,6 +165,9 @@ class Export(PastTest):
         cluster.redoubt("export", "--output", file)
         result = cluster.redoubt("import", file)
         self.assertEqual((result["payments"], result["duplicates"]), (0, 1))
+        rows = (f"{n},2024-01-02 10:00:{n:02},u{n},7,12.50,{int(n > 0)},2024-01-03 10:00:00" for n in range(60))
+        file.write_text("\n".join(["tx_id,timestamp,customer_id,terminal_id,amount,label,labelled_at", *rows]))
+        self.assertRegex(cluster.run(PROGRAM, "import", file), "say fraud: 59.\nWarning: more than a quarter")
         cluster.redoubt("retention", "set", "--days", 400)
         self.assertIn("retention is on", cluster.refusal("import", file))
 

@@ -2,6 +2,7 @@
 
 import json
 import random
+import shlex
 import shutil
 from contextlib import closing
 from datetime import UTC, datetime, timedelta
@@ -87,11 +88,16 @@ class StoredData(ClusterTest):
 
         self.assertIn("legal hold", cluster.refusal("users", "erase", "ada.lovelace"))
         cluster.redoubt("users", "release", "ada.lovelace")
+        self.assertIn("knew no such customer", cluster.run(PROGRAM, "users", "erase", "Ada.Lovelace", "--wait", 0))
+        self.assertIn("no payments of such a customer", cluster.run(PROGRAM, "users", "hold", "Grace", "--reason", "x"))
+        self.assertTrue(cluster.redoubt("users", "hold", "grace.hopper", "--reason", "case 18")["customer_known"])
+        cluster.redoubt("retention", "set", "--days", 400)
         stream = self.open_stream()
         self.pay("ada.lovelace")
         cluster.script("stop", 3)
         receipt = cluster.redoubt("users", "erase", "ada.lovelace", "--wait", 0)
         self.assertEqual((receipt["payments"], receipt["complete"]), (3, False))
+        self.assertTrue(receipt["customer_known"])
         cluster.script("start", 3)
         eventually("a complete receipt", lambda: cluster.redoubt("users", "receipt", receipt["number"])["complete"])
         self.assertEqual(places_with("ada.lovelace", cluster, keys), set())
@@ -108,7 +114,10 @@ class StoredData(ClusterTest):
         self.assertEqual(cluster.redoubt("rules", "backtest")["processed"], 3)
 
         new, report = self.restore("--to", before)
-        self.assertIn("Later erasures, which were repeated: 1.", report)
+        self.assertIn("Later erasures, which were repeated: 2.", report)
+        self.assertIn("Legal holds that were placed later, and are repeated: 2.", report)
+        self.assertIn("Retention was later set to --days 400", report)
+        self.assertIn("legal hold", new.refusal("users", "erase", "grace.hopper"))
         self.assertEqual(places_with("ada.lovelace", new, keys), set())
         self.assertEqual(len(self.export(new, "grace.hopper")["transactions"]), 2)
         self.assertEqual(new.redoubt("verify")["transactions"], 2)
@@ -152,7 +161,11 @@ class StoredData(ClusterTest):
         policy, stored = ("retention", "set", "--days", 30, "--fraud-days", 60), cluster.stored()
         counts = cluster.redoubt(*policy, "--dry-run")
         self.assertEqual((counts["payments"], counts["kept_by_verdict"], counts["kept_by_hold"]), (3, 1, 1))
-        self.assertEqual(cluster.stored(), stored)
+        in_terminal = shlex.join(map(str, (PROGRAM, *policy)))
+        self.assertIn(
+            "repeat the command with --yes", cluster.run("script", "-qec", in_terminal, "/dev/null", fails=True)
+        )
+        self.assertEqual((cluster.stored(), cluster.redoubt("retention", "show").get("days")), (stored, None))
         cluster.redoubt(*policy)
         eventually("the deletion", lambda: cluster.stored() == stored - 3)
         self.assertTrue(cluster.query(is_dropped))

@@ -131,7 +131,7 @@ class Labels(Resource[Mode]):
     async def add(
         self, transaction_id: str, label: LabelValue, *, labelled_at: datetime | None = None, source: str | None = None
     ) -> LabelReceipt:
-        """Says what a payment has turned out to be. A later label replaces an earlier one."""
+        """Says what a payment has turned out to be. The label with the latest `labelled_at` counts."""
         document = fields_of(Label(transaction_id=transaction_id, label=label, labelled_at=labelled_at, source=source))
         path = f"/transactions/{segment(document.pop('transaction_id'))}/label"
         return await self._cluster.call(Request("POST", path, body=encode(document)), partial(decode, LabelReceipt))

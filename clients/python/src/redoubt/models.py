@@ -162,6 +162,8 @@ class LabelReceipt:
     transaction_id: str
     status: LabelStatus
     log_index: int
+    outdated: bool = False
+    """The label does not count, because the opposite one has a later time."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -173,6 +175,7 @@ class LabelResult:
     status: LabelStatus
     transaction_id: str | None = None
     errors: tuple[FieldError, ...] = ()
+    outdated: bool = False
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

@@ -1,0 +1,74 @@
+package import Basics
+import Ledger
+package import LedgerStore
+package import Raft
+import RaftLog
+import Replica
+import Security
+import Synchronization
+
+/// Where a full backup is made: a copy of the state, and the log from there to the entry of the tables.
+package final class BackupPoint: Sendable {
+    /// Nil: the entry is whichever the database is at.
+    fileprivate let hold: ApplyHold?
+    fileprivate let least: LogIndex
+    /// Handed over, so that the log and this copy of the state are free as soon as the checkpoint is made.
+    fileprivate let copy: Mutex<(hold: LogHold?, fold: CommittedFold)?>
+
+    fileprivate init(hold: ApplyHold?, log: LogHold?, fold: CommittedFold) {
+        self.hold = hold
+        least = fold.index
+        copy = Mutex((log, fold))
+    }
+
+    /// Waits until the database is at the entry.
+    package func reach(within limit: Duration) async throws { try await hold?.reach(within: limit) }
+}
+
+extension Coordinator {
+    /// Throws `ApplyHold.Missed` if this node is beyond the entry.
+    package func backupPoint(at index: LogIndex?) async throws -> BackupPoint {
+        try checkTables()
+        let hold = try index.map { try ApplyHold(store, at: $0, for: .seconds(4)) }
+        let point = BackupPoint(
+            hold: hold, log: retention.hold(after: foldedIndex), fold: try await sequencer.committedFold())
+        guard point.least <= index ?? point.least else { throw ApplyHold.Missed() }
+        return point
+    }
+
+    /// Gives `write` a snapshot whose state is at the same entry as its tables. Returns it with the digest there.
+    package func exportBackup(
+        of point: BackupPoint, pace: Pace, write: @escaping @Sendable ([UInt8]) throws -> Void
+    ) async throws -> (snapshot: LedgerSnapshot, digest: String) {
+        defer { point.hold?.release() }
+        return try await store.exportBackup(atLeast: point.least, pace: pace, write: write) { [self] in
+            try checkpoint(of: point, at: $0, pace: pace)
+        }
+    }
+
+    /// The digest that `exportBackup` would give.
+    package func digest(of point: BackupPoint, pace: Pace) async throws -> String {
+        defer { point.hold?.release() }
+        return try await store.backupDigest(pace: pace) { [self] in try checkpoint(of: point, at: $0, pace: pace) }
+    }
+
+    /// To be called once, when a transaction sees the tables at `applied`.
+    private func checkpoint(of point: BackupPoint, at applied: LogIndex, pace: Pace) throws -> LedgerCheckpoint {
+        point.hold?.release()
+        guard applied == point.hold?.index ?? applied else { throw ApplyHold.Missed() }
+        let log = point.copy.withLock { $0!.hold }
+        defer { withExtendedLifetime(log) {} }
+        var fold = point.copy.withLock { $0.take()!.fold }
+        while fold.index < applied {
+            let entries = try replica.entries(from: fold.index.next, through: applied, maxBytes: 8 << 20)
+            guard !entries.isEmpty else {
+                throw LedgerSnapshotError.interrupted(reason: "the log has yet to catch up with PostgreSQL")
+            }
+            for entry in entries {
+                try fold.state.fold(entry.kind, entry.payload, at: entry.index, sealer: sealer)
+                (fold.term, fold.membership) = (entry.term, entry.outline.membership ?? fold.membership)
+            }
+        }
+        return fold.checkpoint(clusterID: checkpoints.clusterID, pace: pace)
+    }
+}

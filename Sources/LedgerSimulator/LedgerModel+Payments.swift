@@ -1,0 +1,244 @@
+internal import Basics
+internal import Coordinator
+internal import Detection
+internal import Ledger
+internal import RaftSimulator
+
+/// The payments and labels of an entry that the model has not come to yet, in their order.
+struct Stored {
+    var records: ArraySlice<LedgerRecord> = []
+    var labels: ArraySlice<LedgerLabel> = []
+
+    init(_ command: Command?) {
+        switch command {
+        case .transactions(_, let groups, _): records = groups.flatMap(\.records)[...]
+        case .labels(_, let own): labels = own[...]
+        case .past(_, let past): (records, labels) = (past.records[...], past.labels.map(\.label)[...])
+        default: break
+        }
+    }
+
+    func has(_ record: ProposedRecord) -> Bool { records.contains { $0.id == record.id } }
+}
+
+/// Payments, labels and reviews in the model.
+extension LedgerModel {
+    /// That of the payment which has the id. A deleted payment may keep its id for a while, or may not.
+    private func fingerprint(of record: ProposedRecord, _ stored: Stored) -> UInt64? {
+        payments[record.id]?.fingerprint ?? (stored.has(record) ? nil : deleted[record.id]?.fingerprint)
+    }
+
+    /// Returns the payment's decision, which is the detector's and not the model's business.
+    private mutating func store(
+        _ record: ProposedRecord, raisesAlert: Bool, _ stored: inout Stored, _ observed: ObservedTake
+    ) throws(Violation) -> ScoredDecision {
+        guard let row = stored.records.popFirst(), row.id == record.id, row.fingerprint == record.fingerprint else {
+            throw Violation(description: "durability: a new payment is not in the entry: \(record.id)")
+        }
+        if deleted.removeValue(forKey: record.id) != nil { count(Counted.storedAgain) }
+        payments[record.id] = Payment(
+            fingerprint: record.fingerprint, user: record.userKey, occurredAt: record.occurredAtMicroseconds,
+            takenAt: observed.at, alert: raisesAlert && row.decision != .approve ? .new : nil)
+        paymentCount += 1
+        paymentsOfUsers[record.userKey, default: 0] += 1
+        noteChange()
+        return ScoredDecision(decision: row.decision, score: row.score, reasons: row.reasons)
+    }
+
+    /// Throws unless the records are refused if and only if an id belongs to another payment.
+    private func checkReuse(of records: [ProposedRecord], refused: [TransactionID]) throws(Violation) {
+        var seen: [TransactionID: UInt64] = [:]
+        for record in records {
+            let other = (payments[record.id]?.fingerprint ?? seen[record.id]).map { $0 != record.fingerprint }
+            try require(other != true || refused.contains(record.id), "durability: a used id is taken: \(record.id)")
+            if other == nil, deleted[record.id] == nil { seen[record.id] = record.fingerprint }
+        }
+        for id in refused {
+            let known = payments[id]?.fingerprint ?? deleted[id]?.fingerprint ?? seen[id]
+            let own = records.filter { $0.id == id }.map(\.fingerprint)
+            try require(Set(own + [known ?? own[0]]).count > 1, "answer: a payment is refused for its own id: \(id)")
+        }
+    }
+
+    mutating func follow(
+        _ group: ProposedGroup, _ outcome: GroupOutcome, _ stored: inout Stored, _ observed: ObservedTake
+    ) throws(Violation) {
+        count(Counted.answer(outcome.kind))
+        if let stream = group.stream { return try follow(stream, group, outcome, &stored, observed) }
+        let time = observed.take.timeMicroseconds
+        if let first = group.key.flatMap({ keys[$0] }), time - first.acceptedAtMicroseconds < SimulatedTime.day {
+            let isSame = first.fingerprint == group.keyFingerprint
+            let expected: GroupOutcome = isSame ? .duplicateKey(first: first.first, count: first.count) : .keyReused
+            return try require(outcome == expected, "exactly once: a repeated key is answered as \(outcome.kind)")
+        }
+        if case .idReused(let ids) = outcome { return try checkReuse(of: group.records, refused: ids) }
+        try checkReuse(of: group.records, refused: [])
+        var expected: [RecordOutcome] = []
+        for record in group.records {
+            let known = fingerprint(of: record, stored)
+            try require(known ?? record.fingerprint == record.fingerprint, "durability: a payment passes for another")
+            expected.append(
+                known == nil ? .accepted(try store(record, raisesAlert: true, &stored, observed)) : .duplicate)
+        }
+        try require(
+            outcome == .accepted(expected),
+            "exactly once: payments are answered as \(ProposalOutcome.groups([outcome]).summary), "
+                + "not \(ProposalOutcome.groups([.accepted(expected)]).summary)")
+        guard let key = group.key else { return }
+        keys[key] = KnownKey(
+            first: group.records[0].id, count: group.records.count, fingerprint: group.keyFingerprint,
+            acceptedAtMicroseconds: time)
+        noteChange()
+    }
+
+    private mutating func follow(
+        _ stream: StreamOrigin, _ group: ProposedGroup, _ outcome: GroupOutcome, _ stored: inout Stored,
+        _ observed: ObservedTake
+    ) throws(Violation) {
+        let (partition, time) = (stream.range.partition, observed.take.timeMicroseconds)
+        if let next = offsets[partition], next != stream.range.expectedOffset {
+            return try require(outcome, is: .streamRefused(.offsetConflict(next: next)), "streams: the answer")
+        }
+        let erased = unread[partition] ?? [:]
+        func isErased(_ user: UInt64?, at offset: Int64) -> Bool { offset < user.flatMap { erased[$0] } ?? 0 }
+        // The clients note the user of an unreadable record as its detail.
+        var own = stream.deadLetters.map {
+            Letter(partition: partition, offset: $0.offset, user: UInt64($0.detail), at: time)
+        }
+        own.removeAll { isErased($0.user, at: $0.offset) }
+        var (accepted, dropped) = (0, 0)
+        for (record, offset) in zip(group.records, stream.offsets) {
+            let known = fingerprint(of: record, stored)
+            if isErased(record.userKey, at: offset) {
+                count(Counted.droppedUnread)
+                dropped += 1
+            } else if known == nil || payments[record.id] == nil && stored.records.first?.id == record.id {
+                _ = try store(record, raisesAlert: true, &stored, observed)
+                accepted += 1
+            } else if known == record.fingerprint {
+                dropped += 1
+            } else {
+                own.append(Letter(partition: partition, offset: offset, user: record.userKey, at: time))
+            }
+        }
+        let receipt = StreamReceipt(
+            nextOffset: stream.range.nextOffset, accepted: accepted, duplicates: dropped, deadLetters: own.count)
+        try require(outcome, is: .streamed(receipt), "streams: the answer")
+        letters += own.sorted { $0.offset < $1.offset }
+        offsets[partition] = stream.range.nextOffset
+        noteChange()
+    }
+
+    // MARK: Labels and reviews
+
+    /// After a deletion the leader can't know whether its database lacks a payment or has yet to get it. So a request
+    /// may count as earlier than a payment that was taken after it was sent.
+    private func mayMiss(_ id: TransactionID, for number: UInt128) -> Bool {
+        deletions > 0 && payments[id].map { $0.takenAt >= sentAt[number] ?? .max } ?? false
+    }
+
+    func hasUndecidedAlert(_ label: ProposedLabel) -> Bool {
+        guard let payment = payments[label.id], payment.label != nil, !mayMiss(label.id, for: UInt128(label.number))
+        else { return false }
+        return payment.alert?.state == .open || payment.alert?.state == .assigned
+    }
+
+    private mutating func label(_ id: TransactionID, _ verdict: Verdict, at time: Int64) -> LabelOutcome {
+        let before = payments[id]?.label?.verdict
+        payments[id]?.label = (verdict, time)
+        noteChange()
+        return before == nil ? .accepted : before == verdict ? .unchanged : .changed
+    }
+
+    mutating func answer(
+        _ label: ProposedLabel, _ given: LabelOutcome, _ stored: inout Stored, _ observed: ObservedTake
+    ) -> LabelOutcome {
+        if let first = labelAnswers[label.number] {
+            let isRecent = labelCount - first.place < memories.labels / 2
+            if isRecent || given == first.outcome && stored.labels.first?.number != label.number {
+                return first.outcome
+            }
+        }
+        guard let payment = payments[label.id],
+            given != .unknownTransaction || !mayMiss(label.id, for: UInt128(label.number))
+        else { return .unknownTransaction }
+        var time = label.labelledAtMicroseconds
+        let countsByTime = version >= .v0_3 && time != ProposedLabel.undated
+        if time == ProposedLabel.undated { time = max(observed.take.timeMicroseconds, payment.label?.at ?? 0) }
+        if let latest = payment.label {
+            if latest.verdict == label.verdict, !countsByTime || time <= latest.at { return .unchanged }
+            if countsByTime, time < latest.at { return .outdated }
+        }
+        let outcome = self.label(label.id, label.verdict, at: time)
+        _ = stored.labels.popFirst()
+        labelCount += 1
+        labelAnswers[label.number] = (outcome, labelCount)
+        return outcome
+    }
+
+    mutating func answer(_ review: ProposedReview, _ given: ReviewOutcome, _ observed: ObservedTake) -> ReviewOutcome {
+        guard let payment = payments[review.id], let alert = payment.alert,
+            given != .unknownAlert || !mayMiss(review.id, for: review.number)
+        else { return .unknownAlert }
+        if alert.lastReview == review.number { return .repeated(alert) }
+        if let expected = review.expecting, expected != alert.revision { return .conflict(alert) }
+        var (state, assignee, verdict) = (alert.state, alert.assignee, Verdict?.none)
+        switch review.action {
+        case .assign(let name): (state, assignee) = (name == nil ? .open : .assigned, name)
+        case .confirm: (state, verdict) = (.confirmed, .fraud)
+        case .dismiss: (state, verdict) = (.dismissed, .legitimate)
+        case .note: break
+        }
+        let after = AlertStanding(
+            state: state, assignee: assignee, revision: alert.revision + 1, lastReview: review.number)
+        payments[review.id]?.alert = after
+        noteChange()
+        guard let verdict else { return .reviewed(after, label: nil) }
+        guard verdict != payment.label?.verdict else { return .reviewed(after, label: .unchanged) }
+        let time = max(observed.take.timeMicroseconds, payment.label?.at ?? 0)
+        return .reviewed(after, label: label(review.id, verdict, at: time))
+    }
+
+    // MARK: Imports
+
+    /// Every import of the clients has a label.
+    mutating func follow(_ past: ProposedPast, _ outcome: PastOutcome, _ observed: ObservedTake) throws(Violation) {
+        try checkReuse(of: past.records, refused: outcome.reused)
+        guard outcome.reused.isEmpty else {
+            return try require(observed.take.command == nil, "import: a refused batch has an entry")
+        }
+        let number = UInt128(past.labels[0].label.number)
+        var (stored, expected) = (Stored(observed.take.command), PastOutcome())
+        let own = Set(stored.records.map(\.id))
+        let absent = past.labels.count { one in
+            payments[one.label.id] == nil
+                && !past.records.prefix(one.after).contains { $0.id == one.label.id && own.contains($0.id) }
+        }
+        var missed = outcome.unknownLabels - absent
+        for step in PastStep.all(payments: past.records.count, labels: past.labels) {
+            switch step {
+            case .payment(let place):
+                let record = past.records[place]
+                let wasDeleted = version >= .v0_3 && deleted[record.id]?.at ?? .max < sentAt[number] ?? 0
+                guard wasDeleted || fingerprint(of: record, stored) == nil else { continue }
+                _ = try store(record, raisesAlert: false, &stored, observed)
+                expected.payments += 1
+            case .label(let place):
+                let label = past.labels[place].label
+                let isMissed = missed > 0 && !own.contains(label.id) && mayMiss(label.id, for: number)
+                guard let payment = payments[label.id], !isMissed || stored.labels.first?.id == label.id else {
+                    expected.unknownLabels += 1
+                    if isMissed { missed -= 1 }
+                    continue
+                }
+                guard label.labelledAtMicroseconds > payment.label?.at ?? .min,
+                    label.verdict != payment.label?.verdict || version >= .v0_3
+                else { continue }
+                _ = self.label(label.id, label.verdict, at: label.labelledAtMicroseconds)
+                _ = stored.labels.popFirst()
+                expected.labels += 1
+            }
+        }
+        try require(outcome, is: expected, "import: the answer")
+    }
+}

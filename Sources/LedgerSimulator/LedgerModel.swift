@@ -1,0 +1,184 @@
+internal import Basics
+internal import Coordinator
+internal import Detection
+internal import Ledger
+internal import RaftSimulator
+
+/// What the ledger must answer and hold, said plainly: it forgets nothing, undoes nothing, and has no database.
+///
+/// Where the product may do either of two things, the model looks at which it did. That is so for the id of a deleted
+/// payment, the number of an old label, and a payment that was stored while a request about it was under way.
+struct LedgerModel {
+    struct Payment {
+        let fingerprint: UInt64
+        let user: UInt64
+        let occurredAt: Int64
+        let takenAt: Microseconds
+        var label: (verdict: Verdict, at: Int64)?
+        var alert: AlertStanding?
+    }
+
+    /// Where a dead letter is from, whose it is, and when it was taken.
+    struct Letter {
+        let partition: StreamPartition
+        let offset: Int64
+        let user: UInt64?
+        let at: Int64
+    }
+
+    let memories: LedgerConfiguration
+    let sentAt: [UInt128: Microseconds]
+    let count: (String) -> Void
+    var settings = ModelSettings()
+    var version = ClusterVersion.v0_1
+    var payments: [TransactionID: Payment] = [:]
+    var deleted: [TransactionID: (fingerprint: UInt64, at: Microseconds)] = [:]
+    var deletions = 0
+    var letters: [Letter] = []
+    var offsets: [StreamPartition: Int64] = [:]
+    /// The erased users, and the offset at which their records count again.
+    var unread: [StreamPartition: [UInt64: Int64]] = [:]
+    var keys: [IdempotencyKey: KnownKey] = [:]
+    /// By the labels' numbers, with their places in the order of all stored labels.
+    var labelAnswers: [UInt64: (outcome: LabelOutcome, place: Int)] = [:]
+    var labelCount = 0
+    var paymentCount: UInt64 = 0
+    /// Since each user's last erasure.
+    var paymentsOfUsers: [UInt64: Int64] = [:]
+    /// Counts the changes of the above.
+    private(set) var changes = 0
+
+    init(_ memories: LedgerConfiguration, sentAt: [UInt128: Microseconds], count: @escaping (String) -> Void) {
+        (self.memories, self.sentAt, self.count) = (memories, sentAt, count)
+    }
+
+    mutating func noteChange() { changes += 1 }
+
+    /// Does what the proposal asks, and throws unless the leader has come to the same.
+    mutating func follow(_ observed: ObservedTake) throws(Violation) {
+        let take = observed.take
+        try require(
+            take.timeMicroseconds <= observed.trueTime + 2 * ClusterClock.toleranceMicroseconds,
+            "time: the cluster's time is ahead by \(take.timeMicroseconds - observed.trueTime) µs")
+        let before = (changes, settings)
+        switch (take.proposal, take.outcome) {
+        case (.groups(let groups), .groups(let outcomes)):
+            var stored = Stored(take.command)
+            for (group, outcome) in zip(groups, outcomes) { try follow(group, outcome, &stored, observed) }
+            try require(stored.records.isEmpty, "exactly once: the entry has a payment that nobody asked for")
+        case (.labels(let labels), .labels(let outcomes)):
+            var stored = Stored(take.command)
+            for (label, outcome) in zip(labels, outcomes) {
+                try require(outcome, is: answer(label, outcome, &stored, observed), "labels: the answer")
+                if outcome == .outdated { count(Counted.answer("outdated")) }
+            }
+        case (.reviews(let reviews), .reviews(let outcomes)):
+            for (review, outcome) in zip(reviews, outcomes) {
+                try require(outcome, is: answer(review, outcome, observed), "alerts: the answer to a review")
+            }
+        case (.past(let past), .past(let outcome)): try follow(past, outcome, observed)
+        case (.lifecycle(_, let change), .lifecycle(let outcome)): try follow(change, outcome, observed)
+        case (.stream(_, let change, let onlyIfUnknown), .stream):
+            if !onlyIfUnknown || offsets[change.partition] == nil { move(change) }
+        case (.upgrade(_, let wanted), .nothing):
+            if wanted > version { noteChange() }
+            version = max(version, wanted)
+        default: try settings.follow(observed)
+        }
+        try require(
+            take.command != nil || before == (changes, settings), "durability: a change is answered and has no entry")
+    }
+
+    private mutating func move(_ change: StreamChange) {
+        let (before, after) = (offsets[change.partition], change.position?.nextOffset)
+        if let before, after ?? -1 < before { unread[change.partition] = nil }
+        if before != after { noteChange() }
+        offsets[change.partition] = after
+    }
+
+    // MARK: Deletions
+
+    private mutating func follow(
+        _ change: LifecycleChange, _ outcome: LifecycleOutcome, _ observed: ObservedTake
+    ) throws(Violation) {
+        let time = observed.take.timeMicroseconds
+        switch change {
+        case .erase(let request, let users, _, let ends):
+            let isHeld = users.contains(where: settings.holds.contains)
+            let expected: LifecycleOutcome =
+                settings.erasures.contains(request) ? .unchanged : isHeld ? .held : .changed
+            try require(outcome, is: expected, "erasure: the answer")
+            guard expected == .changed else { return }
+            settings.erasures.insert(request)
+            delete(at: observed.at) { users.contains($0.user) }
+            letters.removeAll { $0.user.map(users.contains) ?? false }
+            for user in users {
+                paymentsOfUsers[user] = nil
+                for end in ends ?? [] {
+                    let before = unread[end.partition]?[user] ?? 0
+                    unread[end.partition, default: [:]][user] = max(before, end.position.nextOffset)
+                }
+            }
+        case .expire(let expiry):
+            guard outcome == .changed else { return }
+            try require(
+                expiry.policy == settings.retention && Set(expiry.heldUsers) == settings.holds,
+                "retention: payments expire by an earlier policy or earlier holds")
+            let (holds, before) = (settings.holds, payments.count)
+            func hasExpired(_ since: Int64, _ days: UInt32) -> Bool { time - since > Int64(days) * SimulatedTime.day }
+            delete(at: observed.at) { payment in
+                let days =
+                    switch payment.label?.verdict {
+                    case nil: expiry.policy.days
+                    case .fraud: expiry.policy.fraudDays
+                    case .legitimate: expiry.policy.legitimateDays
+                    }
+                return hasExpired(payment.occurredAt, days) && !holds.contains(payment.user)
+            }
+            letters.removeAll { hasExpired($0.at, expiry.policy.days) }
+            if payments.count < before { count(Counted.expired) }
+        case .setRetention(let policy): settings.retention = policy
+        case .hold(let users, _, _): settings.holds.formUnion(users)
+        case .release(let users): settings.holds.subtract(users)
+        // `SimulatedHistory` checks the keys. The rest is the nodes' own bookkeeping.
+        case .activateKey, .reseal, .finishResealing, .erasuresBackedUp, .beginPurge, .report: break
+        }
+    }
+
+    private mutating func delete(at time: Microseconds, where isMeant: (Payment) -> Bool) {
+        for (id, payment) in payments where isMeant(payment) {
+            deleted[id] = (payment.fingerprint, time)
+            payments[id] = nil
+        }
+        deletions += 1
+        noteChange()
+    }
+
+    // MARK: Content
+
+    func compare(with state: LedgerState, _ store: MemoryStore) throws(Violation) {
+        try require(store.payments.count, is: payments.count, "content: the number of stored payments")
+        for (id, payment) in payments {
+            let row = store.payments[id]
+            try require(row?.fingerprint, is: payment.fingerprint, "content: the fingerprint of \(id)")
+            try require(row?.label?.verdict, is: payment.label?.verdict, "content: the label of \(id)")
+            try require(row?.label?.labelledAtMicroseconds, is: payment.label?.at, "content: the label's time of \(id)")
+            try require(row?.alert, is: payment.alert, "content: the alert of \(id)")
+        }
+        try require(
+            store.letters.elementsEqual(letters) { ($0.partition, $0.letter.offset) == ($1.partition, $1.offset) },
+            "content: the dead letters are others than they must be")
+        try require(state.transactionCount, is: paymentCount, "exactly once: the state's count of payments")
+        try require(state.clusterVersion, is: version, "content: the cluster's version")
+        for partition in LedgerClients.partitions {
+            try require(state.streams[partition]?.nextOffset, is: offsets[partition], "content: the offset of a stream")
+        }
+        // A smaller memory forgets users.
+        for user in LedgerClients.userKeys where memories.users > 2 * LedgerClients.userKeys.count {
+            try require(
+                state.profiles[user: user]?.count ?? 0, is: paymentsOfUsers[user] ?? 0,
+                "exactly once: the count of payments in a profile")
+        }
+        try settings.compare(with: state)
+    }
+}

@@ -1,0 +1,125 @@
+internal import Basics
+internal import Coordinator
+internal import Detection
+internal import Ledger
+
+/// The model's rules, lists, approvals, revocations, webhooks, holds and audit log.
+///
+/// It does what a request asks unless the request is refused or held, and checks that there was a reason for either.
+struct ModelSettings: Equatable {
+    /// A change that waits for a second person; without a change it ends four eyes.
+    struct Request: Equatable {
+        let author: String
+        let change: RegistryChange?
+    }
+
+    var retention: RetentionPolicy?
+    var holds: Set<UInt64> = []
+    var erasures: Set<UInt64> = []
+    private var rules: String?
+    /// The entries of each list, with their ends.
+    private var lists: [String: [UInt64: Int64]] = [:]
+    private var needsApproval = false
+    private var requests: [UInt64: Request] = [:]
+    private var revoked: Set<Revocation.Target> = []
+    private var webhooks: [String: String] = [:]
+    private var auditRecords: UInt64 = 0
+    private var auditSequences: [UInt64: UInt64] = [:]
+
+    mutating func follow(_ observed: ObservedTake) throws(Violation) {
+        switch (observed.take.proposal, observed.take.outcome) {
+        case (.change("redoubt", .removeFromList(let name, let keys), _), .change):
+            let latest = observed.trueTime + ClusterClock.toleranceMicroseconds
+            try require(
+                keys.allSatisfy { lists[name]?[$0] ?? .max <= latest }, "time: an entry of a list ends too early")
+            make(.removeFromList(name: name, keys: keys))
+        case (.change(_, let change, _), .change(let outcome)):
+            let before = self
+            let isPossible = make(change)
+            let isRefused = if case .refused = outcome { true } else { false }
+            try require(isRefused != isPossible, "answer: a change is answered as \(outcome)")
+            try require(!needsApproval || self == before, "four eyes: a change is made without a second person")
+        case (.change(let author, let change, _), .access(let outcome)): try hold(change, by: author, outcome)
+        case (.access(let author, let change), .access(let outcome)): try follow(change, by: author, outcome)
+        case (.outbox(_, let changes, _), .outbox(let outcomes)):
+            for (change, outcome) in zip(changes, outcomes) {
+                switch change {
+                case .putWebhook(let name, let url, _, _, _, _): webhooks[name] = url
+                case .removeWebhook(let name):
+                    let wasThere = webhooks.removeValue(forKey: name) != nil
+                    try require(outcome == .changed, is: wasThere, "answer: whether a webhook was removed")
+                default: break
+                }
+            }
+        case (.audit(let batch), .nothing):
+            guard batch.id.sequence > auditSequences[batch.id.source] ?? 0 else { return }
+            auditSequences[batch.id.source] = batch.id.sequence
+            auditRecords += UInt64(batch.records.count)
+        case (.verification, .nothing): break
+        default: throw Violation(description: "answer: a request gets an answer of another kind")
+        }
+    }
+
+    /// False if it concerns a list that is not there.
+    @discardableResult
+    private mutating func make(_ change: RegistryChange) -> Bool {
+        switch change {
+        case .putRules(let text, _, _, _): rules = text
+        case .putList(let name, _, _, let values, let details):
+            let before = lists[name] ?? [:]
+            lists[name] = values.reduce(into: [:]) { $0[$1.key] = details.until ?? before[$1.key] ?? .max }
+        case .addToList(let name, let values, let details):
+            guard let before = lists[name] else { return false }
+            for value in values { lists[name]?[value.key] = details.until ?? before[value.key] ?? .max }
+        case .removeFromList(let name, let keys):
+            for key in keys { lists[name]?[key] = nil }
+            return lists[name] != nil
+        case .deleteList(let name): lists[name] = nil
+        default: break
+        }
+        return true
+    }
+
+    private mutating func hold(_ change: RegistryChange?, by author: String, _ outcome: AccessOutcome) throws(Violation)
+    {
+        guard case .held(let id, let isNew) = outcome else {
+            return try require(!needsApproval && change == nil, "four eyes: a request is answered as \(outcome)")
+        }
+        try require(needsApproval, "four eyes: a change is held while they are off")
+        if isNew { requests[id] = Request(author: author, change: change) }
+    }
+
+    private mutating func follow(_ change: AccessChange, by author: String, _ outcome: AccessOutcome) throws(Violation)
+    {
+        switch change {
+        case .revoke(let revocation): revoked.insert(revocation.target)
+        case .lift(let target): revoked.remove(target)
+        case .requireApprovals: needsApproval = true
+        case .request(let change, _, _): try hold(change, by: author, outcome)
+        case .close(let id, let action, _, _):
+            guard outcome == .changed else { return }
+            guard let request = requests.removeValue(forKey: id) else {
+                throw Violation(description: "four eyes: a request is closed twice")
+            }
+            try require(action != .approve || author != request.author, "four eyes: one person approves alone")
+            guard action == .approve || action == .emergency else { return }
+            if let change = request.change { make(change) } else { needsApproval = false }
+        case .expire: break
+        }
+    }
+
+    func compare(with state: LedgerState) throws(Violation) {
+        try require(state.lifecycle.retention, is: retention, "content: the retention policy")
+        try require(Set(state.lifecycle.heldUsers), is: holds, "content: the set of holds")
+        try require(state.lifecycle.erasureCount, is: UInt64(erasures.count), "content: the number of erasures")
+        if let rules { try require(state.registry.activeRulesText, is: rules, "content: the text of the rules") }
+        for name in LedgerClients.lists {
+            let keys = state.registry.list(name).map { Set($0.page(offset: 0, limit: 100).map(\.value.key)) }
+            try require(keys, is: lists[name].map { Set($0.keys) }, "content: the set of a list's entries")
+        }
+        try require(state.approvals.isRequired, is: needsApproval, "content: the setting of four eyes")
+        try require(Set(state.revocations.all.map(\.target)), is: revoked, "content: the set of revocations")
+        try require(state.outbox.webhooks.mapValues(\.url), is: webhooks, "content: the set of webhooks")
+        try require(state.audit.count, is: auditRecords, "content: the length of the audit log")
+    }
+}

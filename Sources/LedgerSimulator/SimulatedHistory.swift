@@ -1,0 +1,129 @@
+internal import Basics
+internal import Coordinator
+internal import Ledger
+internal import Raft
+internal import RaftLog
+internal import RaftSimulator
+internal import Security
+
+/// A leader's take, with what only the simulation knows.
+final class ObservedTake {
+    let take: Take
+    let at: Microseconds
+    let trueTime: Int64
+    /// The takes after it that changed nothing, and count if it does.
+    var reads: [ObservedTake] = []
+
+    init(_ take: Take, at: Microseconds, trueTime: Int64) { (self.take, self.at, self.trueTime) = (take, at, trueTime) }
+}
+
+/// All that has happened to a simulated ledger. After the end it is replayed on the model.
+final class SimulatedHistory {
+    /// What a client was told.
+    struct Answer {
+        let proposal: Proposal
+        let outcome: ProposalOutcome
+        let index: LogIndex
+        /// The highest index that any client had been told when this one asked.
+        let floor: LogIndex
+    }
+
+    /// The committed entries.
+    private(set) var log: [LogEntry] = []
+    var takes: [LedgerWorkload.Slot: ObservedTake] = [:]
+    /// The takes that changed nothing, by the entry before them.
+    var reads: [LogIndex: [ObservedTake]] = [:]
+    var answers: [LogIndex: [Answer]] = [:]
+    /// When the clients first sent a label or a review, by its number.
+    var sentAt: [UInt128: Microseconds] = [:]
+    /// What nodes have had at some entries. States are encoded.
+    var states: [LogIndex: [[UInt8]]] = [:]
+    private var stores: [LogIndex: [MemoryStore]] = [:]
+
+    func keep(_ entries: [LogEntry]) {
+        for entry in entries where entry.index.rawValue == log.count + 1 { log.append(entry) }
+    }
+
+    func keep(_ state: LedgerState, _ store: MemoryStore) {
+        states[state.applied, default: []].append(state.encode())
+        stores[store.applied, default: []].append(store)
+    }
+
+    /// Beside the model runs a follower that never led, undid or restarted. Every node must have had its bytes.
+    func check(_ memories: LedgerConfiguration, count: @escaping (String) -> Void) throws {
+        var model = LedgerModel(memories, sentAt: sentAt, count: count)
+        var (state, store, sealer) = (LedgerState(configuration: memories), MemoryStore(), Sealer(Keys.ring))
+        var given: [String: [ProposalOutcome]] = [:]
+        for entry in log {
+            var observed = reads[entry.index] ?? []
+            if entry.kind == .command {
+                let command = try Command.decode(entry.payload)
+                guard let own = takes[LedgerWorkload.Slot(index: entry.index, term: entry.term)] else {
+                    throw Violation(description: "log: no leader has proposed entry \(entry.index)")
+                }
+                try require(command == own.take.command, "codec: entry \(entry.index) is not what was proposed")
+                try checkSealing(of: command, state)
+                if let name = EntryName(command) { count(Counted.entry(name.rawValue)) }
+                observed = [own] + own.reads + observed
+            }
+            let turns = state.memoryTurns
+            try state.fold(entry.kind, entry.payload, at: entry.index, sealer: sealer)
+            try store.apply(entry, sealer)
+            for (before, after) in zip(turns, state.memoryTurns) where before.mark != after.mark {
+                count(Counted.turn(after.memory))
+            }
+            for one in observed {
+                do { try model.follow(one) } catch {
+                    throw Violation(description: "\(error), in \(one.take.proposal.summary) at entry \(entry.index)")
+                }
+                for (name, part) in zip(one.take.proposal.names, one.take.outcome.parts) {
+                    given[name, default: []].append(part)
+                }
+            }
+            for answer in answers[entry.index] ?? [] { try check(answer, given, model) }
+            if let found = states[entry.index] {
+                let bytes = state.encode()
+                try require(found.allSatisfy { $0 == bytes }, "agreement: the nodes' states differ at \(entry.index)")
+            }
+            if let found = stores[entry.index] {
+                try require(found.allSatisfy { $0 == store }, "agreement: the nodes' tables differ at \(entry.index)")
+            }
+            if entry.kind == .command { try model.compare(with: state, store) }
+        }
+        try require(answers.keys.allSatisfy { $0.rawValue <= log.count }, "durability: an answer names no entry")
+    }
+
+    private func check(_ answer: Answer, _ given: [String: [ProposalOutcome]], _ model: LedgerModel) throws {
+        // A leader refuses that by itself while it doubts the time.
+        guard answer.outcome != .lifecycle(.stale) else { return }
+        for (name, part) in zip(answer.proposal.names, answer.outcome.parts) {
+            try require(
+                given[name]?.contains(part) == true,
+                "durability: no committed entry stands behind the answer to \(name): \(part.summary)")
+        }
+        if case .groups = answer.proposal { return }
+        try require(
+            answer.index >= answer.floor,
+            "freshness: an answer comes from a stale state: \(answer.proposal.summary) at \(answer.index), not \(answer.floor)"
+        )
+        guard case .labels(let labels) = answer.proposal, case .labels(let outcomes) = answer.outcome else { return }
+        for (label, outcome) in zip(labels, outcomes) where outcome == .accepted || outcome == .changed {
+            try require(!model.hasUndecidedAlert(label), "alerts: a label leaves the alert undecided: \(label.id)")
+        }
+    }
+
+    /// After an activation no entry has a payment under an earlier key.
+    private func checkSealing(of command: Command, _ state: LedgerState) throws(Violation) {
+        guard let key = state.lifecycle.rotation?.key else { return }
+        let bodies: [[UInt8]] =
+            switch command {
+            case .transactions(_, let groups, _):
+                groups.flatMap { $0.records.map(\.body) + $0.deadLetters.map(\.content) }
+            case .past(_, let past): past.records.map(\.body) + past.labels.map(\.label.body)
+            case .labels(_, let labels): labels.map(\.body)
+            case .reviews(_, let reviews): reviews.compactMap(\.label?.body) + reviews.compactMap(\.note)
+            default: []
+            }
+        try require(bodies.allSatisfy { KeyID(ofSealed: $0) == key }, "keys: an entry is sealed with an earlier key")
+    }
+}

@@ -1,0 +1,92 @@
+import Ledger
+import Postgres
+
+/// The rows of one table whose first key is in a range. Ids and log indexes rise with time, so that is a piece of
+/// history. The pieces of a table cover all keys, also those that no entry would give a row.
+package struct Piece: Codable, Hashable, Sendable, CustomStringConvertible {
+    /// A piece ends with the key at which it reaches about this size.
+    static let usualBytes = 1 << 20
+
+    package let table: LedgerTable
+    package let keys: ClosedRange<UInt128>
+
+    package init(table: LedgerTable, keys: ClosedRange<UInt128> = 0...UInt128.max) {
+        self.table = table
+        self.keys = keys
+    }
+
+    /// The first key of the table's next piece; nil after the last one.
+    package var next: UInt128? { keys.upperBound == .max ? nil : keys.upperBound + 1 }
+
+    /// The first and the last key, for people.
+    package var ends: (from: String, to: String) {
+        func words(_ value: UInt128) -> String {
+            table == .transactions ? "\(TransactionID(rawValue: value))" : table.pieceKey?.text(value) ?? ""
+        }
+        return (
+            keys.lowerBound == 0 ? "the first" : words(keys.lowerBound),
+            next == nil ? "the last" : words(keys.upperBound)
+        )
+    }
+
+    package var description: String {
+        "the table \(table.rawValue)"
+            + (table.pieceKey.map { ", \($0.rawValue) from \(ends.from) to \(ends.to)" } ?? "")
+    }
+
+    /// Selects the rows, in SQL.
+    var condition: String {
+        guard let key = table.pieceKey else { return "true" }
+        let from = keys.lowerBound == 0 ? "true" : "\(key.rawValue) >= '\(key.text(keys.lowerBound))'"
+        return next == nil ? from : "\(from) AND \(key.rawValue) <= '\(key.text(keys.upperBound))'"
+    }
+}
+
+extension LedgerTable {
+    fileprivate enum PieceKey: String {
+        case id, key
+        case logIndex = "log_index"
+
+        func text(_ value: UInt128) -> String { self == .logIndex ? "\(value)" : uuidDigits(value) }
+    }
+
+    /// Nil if the table is small enough to be one piece.
+    fileprivate var pieceKey: PieceKey? {
+        switch self {
+        case .transactions: .id
+        case .idempotencyKeys: .key
+        case .streamOffsets: nil
+        case .labels, .detectionChanges, .deadLetters, .alerts, .alertReviews, .auditLog: .logIndex
+        }
+    }
+
+    /// About the size of a row, in SQL. For the large tables it needs nothing but their index.
+    fileprivate var rowBytes: String {
+        switch self {
+        case .transactions: "400"
+        case .idempotencyKeys, .labels, .streamOffsets, .alerts: "150"
+        case .detectionChanges: "150 + octet_length(change)"
+        case .deadLetters: "300 + octet_length(content)"
+        case .alertReviews: "150 + coalesce(octet_length(note), 0)"
+        case .auditLog: "150 + octet_length(records)"
+        }
+    }
+}
+
+extension PostgresConnection {
+    /// The piece of usual size that begins with this key.
+    func piece(of table: LedgerTable, from first: UInt128) throws(PostgresError) -> Piece {
+        let rest = Piece(table: table, keys: first...UInt128.max)
+        guard let key = table.pieceKey else { return rest }
+        let last = try query(
+            """
+            SELECT \(key.rawValue) FROM (
+                SELECT \(key.rawValue), sum(\(table.rowBytes)) OVER (ORDER BY \(key.rawValue) ROWS UNBOUNDED PRECEDING) total
+                FROM \(table.rawValue) WHERE \(rest.condition)
+            ) t WHERE total >= \(Piece.usualBytes) LIMIT 1
+            """)
+        guard last.rowCount > 0 else { return rest }
+        let end = key == .logIndex ? UInt128(clamping: try last.int8(0, 0)) : try last.uuid(0, 0)
+        return Piece(table: table, keys: first...end)
+    }
+}

@@ -1,0 +1,117 @@
+import Basics
+import Postgres
+import Raft
+import Security
+
+/// What a database holds of a piece, at one entry.
+package struct PieceContent: Sendable {
+    /// SHA-256 over `rows`.
+    package let digest: String
+    package let byteCount: Int
+    /// In their order, in PostgreSQL's binary COPY format; empty unless they were asked for.
+    package let rows: [UInt8]
+}
+
+extension LedgerStore {
+    /// The piece of usual size that begins with this key.
+    package func piece(of table: LedgerTable, from first: UInt128) async throws -> Piece {
+        try await scrubPool.run { try $0.piece(of: table, from: first) }
+    }
+
+    /// Reads a piece at an entry that the hold has reached. The applier goes on as soon as the reading has begun.
+    package func content(of piece: Piece, at hold: ApplyHold, keepsRows: Bool = false) async throws -> PieceContent {
+        try await scrubPool.run { connection in
+            try connection.beginReading(piece.table.rawValue)
+            try connection.checkIndex(of: hold)
+            hold.release()
+            let content = try connection.content(of: piece, keepsRows: keepsRows)
+            try connection.rollBack()
+            return content
+        }
+    }
+
+    /// Replaces a piece by the rows that another node had at the entry of the hold. `rebuildDerivedTables` must follow.
+    ///
+    /// Returns whether the piece has this digest now. It lacks a row if a wrong row of another piece has its unique key.
+    package func replace(_ piece: Piece, by rows: [UInt8], digest: String, at hold: ApplyHold) async throws -> Bool {
+        try await scrubPool.run { connection in
+            let (table, columns) = (piece.table.rawValue, piece.table.columnList)
+            try connection.begin()
+            try connection.execute("LOCK TABLE \(table) IN EXCLUSIVE MODE")
+            try connection.checkIndex(of: hold)
+            try connection.execute("CREATE TEMPORARY TABLE repaired (LIKE \(table)) ON COMMIT DROP")
+            var extent = PaymentExtent()
+            try rows.withUnsafeBytes { bytes in
+                var unsent = Optional(bytes)
+                _ = try connection.copyIn(
+                    "COPY repaired (\(columns)) FROM STDIN (FORMAT binary)", pieces: { unsent.take() })
+                if piece.table == .transactions { extent.add(copyData: bytes) }
+            }
+            var partitions = try Partitions(connection)
+            try partitions.add(for: extent, connection)
+            try partitions.noteDays(of: extent, connection)
+            try connection.execute(
+                """
+                DELETE FROM \(table) WHERE \(piece.condition);
+                INSERT INTO \(table) (\(columns)) SELECT \(columns) FROM repaired ON CONFLICT DO NOTHING
+                """)
+            let isEqual = try connection.content(of: piece, keepsRows: false).digest == digest
+            try connection.commit()
+            return isEqual
+        }
+    }
+
+    /// Counts the payments again, and has the tables for searches filled again as after a snapshot. No entry is applied
+    /// while the payments are counted.
+    package func rebuildDerivedTables() async throws {
+        signal.update { $0.wantsRebuild = true }
+        while signal.withLock({ $0.wantsRebuild }) {
+            if let error = progress.finalError { throw error }
+            try await Task.sleep(for: .milliseconds(20))
+        }
+    }
+}
+
+extension PostgresConnection {
+    fileprivate func checkIndex(of hold: ApplyHold) throws {
+        guard try query("SELECT applied_index FROM ledger").index(0, 0) == hold.index else { throw ApplyHold.Missed() }
+    }
+
+    fileprivate func content(of piece: Piece, keepsRows: Bool) throws(PostgresError) -> PieceContent {
+        let (table, hash) = (piece.table, SHA256Stream())
+        var (byteCount, rows) = (0, [UInt8]())
+        _ = try copyOut(
+            """
+            COPY (SELECT \(table.columnList) FROM \(table.rawValue) WHERE \(piece.condition) ORDER BY \(table.order)) \
+            TO STDOUT (FORMAT binary)
+            """
+        ) { row in
+            hash.update(row)
+            byteCount += row.count
+            if keepsRows { rows += row }
+        }
+        return PieceContent(digest: hash.finish().description, byteCount: byteCount, rows: rows)
+    }
+}
+
+extension ApplySession {
+    mutating func rebuildDerivedTables() throws(PostgresError) {
+        let connection = connection
+        position.transactions = try connection.transaction { () throws(PostgresError) in
+            try connection.execute("SET LOCAL synchronous_commit = local; DELETE FROM payment_days")
+            let counted = try connection.query(
+                """
+                WITH days AS (
+                    SELECT \(UserIndex.day) AS day, min(id::text COLLATE "C")::uuid AS first_id,
+                        max(id::text COLLATE "C")::uuid AS last_id, count(*) AS payments
+                    FROM transactions GROUP BY 1
+                ), noted AS (INSERT INTO payment_days SELECT day, first_id, last_id FROM days)
+                UPDATE ledger SET transactions = (SELECT coalesce(sum(payments), 0) FROM days) RETURNING transactions
+                """)
+            let schema = try LedgerSchema.emptyDerivedTables(connection)
+            _ = try LedgerSchema.raise(connection, from: schema, to: schema)
+            return Int(try counted.int8(0, 0))
+        }
+        partitions = try Partitions(connection)
+    }
+}

@@ -1,0 +1,47 @@
+internal import Basics
+internal import Coordinator
+internal import Ledger
+internal import Logging
+internal import Raft
+internal import Replica
+internal import Synchronization
+
+/// Notes in the replicated state that the cluster has no backups any more, so that erasures and new keys do not wait for
+/// them. One node that lacks the target is not enough: its configuration may be wrong, or may not be updated yet.
+final class BackupsEnd: Sendable {
+    private let node: NodeID
+    private let hasTarget: Bool
+    private let replica: Replica
+    private let coordinator: Coordinator
+    private let logger: Logger
+    /// When each member last said that it has no target.
+    private let withoutTarget = Mutex<[NodeID: ContinuousClock.Instant]>([:])
+
+    init(node: NodeID, hasTarget: Bool, replica: Replica, coordinator: Coordinator, logger: Logger) {
+        self.node = node
+        self.hasTarget = hasTarget
+        self.replica = replica
+        self.coordinator = coordinator
+        self.logger = logger
+    }
+
+    /// - Parameter hasTarget: nil if the member does not say.
+    func heard(from member: NodeID, hasTarget: Bool?) {
+        withoutTarget.withLock { said in
+            said = said.filter { .now - $0.value <= MemberVersions.validity }
+            said[member] = hasTarget == false ? .now : nil
+        }
+    }
+
+    /// To be called about once a second.
+    func tick() async {
+        let (overview, said) = (replica.overview.current, withoutTarget.withLock { $0 })
+        guard !hasTarget, coordinator.backups.log != nil, overview.status.leader == node,
+            coordinator.clusterVersion >= .v0_3,
+            overview.membership.members.allSatisfy({ member in
+                member == node || said[member].map { .now - $0 <= MemberVersions.validity } == true
+            }), (try? await coordinator.note(.ended)) != nil
+        else { return }
+        logger.warning("no member has a backup target: the backups end, and those that exist do not learn of erasures")
+    }
+}

@@ -1,0 +1,79 @@
+internal import Basics
+internal import Logging
+internal import PeerTransport
+internal import Raft
+internal import Replica
+internal import Synchronization
+
+/// Compares this node's clock with those of the other members, and keeps the node from leading while it is off.
+final class ClockWatch: Sendable {
+    private let node: NodeID
+    private let clock: ClusterClock
+    private let replica: Replica
+    private let logger: Logger
+    private let wasSound = Atomic(true)
+
+    /// To be made before the node can lead.
+    init(node: NodeID, clock: ClusterClock, replica: Replica, logger: Logger) {
+        self.node = node
+        self.clock = clock
+        self.replica = replica
+        self.logger = logger
+        compare()
+    }
+
+    /// The log has this format once all members know the questions, and a node knows that before it has folded anything.
+    private var isInUse: Bool { replica.isLogNewer(than: .v0_2) }
+
+    private func compare() {
+        guard isInUse else { return }
+        clock.compare(as: node.number, among: replica.overview.current.membership.voters.map(\.number))
+    }
+
+    /// To be called once a second.
+    func tick() async {
+        ask()
+        let standing = clock.standing
+        await replica.setMayLead(!standing.isOff, because: .clock)
+        let problem = standing.problem
+        guard wasSound.exchange(problem == nil, ordering: .relaxed) != (problem == nil) else { return }
+        if let problem {
+            logger.error("\(problem)")
+        } else {
+            logger.notice("this node's clock agrees with the majority")
+        }
+    }
+
+    func askIfUnknown() { if clock.standing == .unknown { ask() } }
+
+    private func ask() {
+        guard isInUse else { return }
+        let question = ClusterMessage.clockQuestion(asked: clock.monotonic()).frame()
+        for member in replica.overview.current.membership.members where member != node {
+            replica.send(question, to: member, over: .control)
+        }
+        compare()
+    }
+
+    func answer(_ member: NodeID, asked: Int64) {
+        replica.send(ClusterMessage.clockAnswer(asked: asked, time: clock.own).frame(), to: member, over: .control)
+    }
+
+    func heard(_ time: Int64, from member: NodeID, asked: Int64) {
+        clock.heard(time, from: member.number, asked: asked)
+        compare()
+    }
+}
+
+extension ClusterClock.Standing {
+    /// In words for an operator; nil if there is none.
+    var problem: String? {
+        switch self {
+        case .agreed, .unknown: nil
+        case .off(let microseconds):
+            "this node's clock is \(abs(microseconds) / 1_000_000) s \(microseconds > 0 ? "ahead of" : "behind") the "
+                + "majority's: the node does not lead until it is corrected"
+        case .disputed: "no majority of the voters' clocks agrees: nothing expires until they are corrected"
+        }
+    }
+}

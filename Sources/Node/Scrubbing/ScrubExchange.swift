@@ -1,0 +1,133 @@
+internal import Coordinator
+package import Foundation
+package import LedgerStore
+internal import Raft
+internal import Replica
+internal import Synchronization
+
+/// What a member asks others about their tables. From version 0.3 on.
+package enum ScrubQuestion: Codable, Equatable, Sendable {
+    /// Where the piece ends that begins with this key.
+    case piece(LedgerTable, first: UInt128)
+    case content(Piece, index: UInt64, wantsRows: Bool)
+    /// Begin the digest of all tables and the state at this entry, which a full backup is to have.
+    case witness(index: UInt64, bytesPerSecond: Int)
+    case witnessed(index: UInt64)
+}
+
+package enum ScrubAnswer: Codable, Equatable, Sendable {
+    case piece(Piece)
+    case digest(String, byteCount: Int = 0, rows: Data? = nil)
+    case working
+    /// The member was beyond the entry, or did not reach it in time. Another entry may do.
+    case missed
+    case unable(reason: String)
+
+    var digest: String? { if case .digest(let digest, _, _) = self { digest } else { nil } }
+    var reason: String? { if case .unable(let reason) = self { reason } else { nil } }
+}
+
+/// Asks members about their tables, and answers them. A node asks itself in the same way.
+final class ScrubExchange: Sendable {
+    /// For a database to reach the entry.
+    static let reachTime = Duration.seconds(2)
+    private static let answerTime = Duration.seconds(10)
+    /// Rows travel in Base64, in one frame.
+    private static let rowBytesMaximum = 11 << 20
+
+    let node: NodeID
+    let replica: Replica
+    private let store: LedgerStore
+    private let witness: Witness
+    private let waiters = Mutex<[UInt64: AsyncStream<ScrubAnswer>.Continuation]>([:])
+
+    init(node: NodeID, core: NodeCore) {
+        self.node = node
+        (replica, store, witness) = (core.replica, core.store, Witness(coordinator: core.coordinator))
+    }
+
+    /// The other members that this node reaches.
+    var others: [NodeID] {
+        let overview = replica.overview.current
+        return overview.membership.members.filter { $0.number != node.number && overview.reachable.contains($0) }
+    }
+
+    /// An entry that no member has applied yet, or the last one of a cluster at rest. Each attempt looks further ahead.
+    func upcomingIndex(attempt: Int) async throws -> LogIndex {
+        let before = replica.lastIndex
+        guard attempt > 0 else { return before }
+        try await Task.sleep(for: .milliseconds(10 << (2 * attempt)))
+        let last = replica.lastIndex
+        return LogIndex(last.rawValue + (last > before ? UInt64(last.distance(from: before)) : 0))
+    }
+
+    static let attempts = 0..<4
+
+    func ask(_ member: NodeID, _ question: ScrubQuestion, within limit: Duration = answerTime) async -> ScrubAnswer {
+        guard member != node else { return await answer(question) }
+        let (id, silence) = (UInt64.random(in: .min ... .max), ScrubAnswer.unable(reason: "it has not answered"))
+        let (answers, waiter) = AsyncStream.makeStream(of: ScrubAnswer.self)
+        waiters.withLock { $0[id] = waiter }
+        let alarm = Task {
+            try await Task.sleep(for: limit)
+            waiter.finish()
+        }
+        defer {
+            alarm.cancel()
+            waiters.withLock { $0[id] = nil }
+        }
+        replica.send(ClusterMessage.scrubQuestion(id: id, question).frame(), to: member) { isSent in
+            if !isSent { waiter.finish() }
+        }
+        return await answers.first { _ in true } ?? silence
+    }
+
+    /// Asks them side by side.
+    func ask(_ members: [NodeID], _ question: @escaping @Sendable (NodeID) -> ScrubQuestion) async -> [NodeID:
+        ScrubAnswer]
+    {
+        await withTaskGroup(of: (NodeID, ScrubAnswer).self) { group in
+            for member in members { group.addTask { (member, await self.ask(member, question(member))) } }
+            return await group.reduce(into: [:]) { $0[$1.0] = $1.1 }
+        }
+    }
+
+    func received(_ answer: ScrubAnswer, id: UInt64) { _ = waiters.withLock { $0[id] }?.yield(answer) }
+
+    func received(_ question: ScrubQuestion, id: UInt64, from member: NodeID) {
+        guard replica.overview.current.membership.contains(member) else { return }
+        Task { replica.send(ClusterMessage.scrubAnswer(id: id, await answer(question)).frame(), to: member) }
+    }
+
+    private func answer(_ question: ScrubQuestion) async -> ScrubAnswer {
+        let progress = store.progress
+        guard progress.state == .ready, progress.obstacle == nil, progress.lag <= Readiness.lagMaximum,
+            replica.overview.current.incomingSnapshot == nil, progress.applied > .zero
+        else { return .unable(reason: "its PostgreSQL is away or behind") }
+        do {
+            switch question {
+            case .piece(let table, let first): return .piece(try await store.piece(of: table, from: first))
+            case .content(let piece, let index, let wantsRows):
+                let hold = try ApplyHold(store, at: LogIndex(index), for: Self.reachTime)
+                try await hold.reach(within: Self.reachTime)
+                let content = try await store.content(of: piece, at: hold, keepsRows: wantsRows)
+                guard content.rows.count <= Self.rowBytesMaximum else {
+                    return .unable(reason: "the rows have more than \(Self.rowBytesMaximum) bytes")
+                }
+                return .digest(content.digest, byteCount: content.byteCount, rows: wantsRows ? Data(content.rows) : nil)
+            case .witness(let index, let bytesPerSecond):
+                try await witness.begin(at: LogIndex(index), bytesPerSecond: bytesPerSecond)
+                return .working
+            case .witnessed(let index): return witness.answer(at: LogIndex(index))
+            }
+        } catch is ApplyHold.Missed {
+            return .missed
+        } catch LedgerStoreError.notAppliedInTime(let index, let applied) {
+            // The entry may not exist yet.
+            let isBehind = applied < min(index, replica.overview.current.clusterCommit ?? index)
+            return isBehind ? .unable(reason: "its PostgreSQL is behind") : .missed
+        } catch {
+            return .unable(reason: "\(error)")
+        }
+    }
+}

@@ -1,0 +1,152 @@
+internal import API
+internal import Basics
+internal import Coordinator
+internal import Gateway
+internal import LedgerStore
+internal import Logging
+internal import Metrics
+internal import Raft
+internal import Replica
+internal import ServiceLifecycle
+internal import Synchronization
+
+/// Compares the members' tables piece by piece, again and again. The leader asks, and tells all members the outcome.
+final class Scrubber: Service {
+    struct Failure: Error, CustomStringConvertible {
+        let description: String
+        init(_ description: String) { self.description = description }
+    }
+
+    let exchange: ScrubExchange
+    let damageReport: DamageReport
+    private let coordinator: Coordinator
+    private let limits: NodeConfiguration.Limits
+    private let logger: Logger
+    private let state: Mutex<(schedule: ScrubSchedule, comparedAt: ContinuousClock.Instant)>
+
+    init(
+        node: NodeID, core: NodeCore, limits: NodeConfiguration.Limits, directory: DataDirectory, history: History,
+        logger: Logger
+    ) {
+        exchange = ScrubExchange(node: node, core: core)
+        damageReport = DamageReport(node: node, core: core, directory: directory, history: history, logger: logger)
+        coordinator = core.coordinator
+        self.limits = limits
+        self.logger = logger
+        state = Mutex((ScrubSchedule(rest: .seconds(limits.scrubRestSeconds), now: .now), .now))
+    }
+
+    /// False while a member may not know the questions, or there is nobody to ask.
+    var isInUse: Bool {
+        coordinator.clusterVersion >= .v0_3 && exchange.replica.overview.current.membership.members.count > 1
+    }
+
+    func run() async {
+        await cancelWhenGracefulShutdown { [self] in
+            while await sleepUntilNext(.seconds(1)) {
+                while isInUse, exchange.replica.overview.status.leader == exchange.node, !Task.isCancelled,
+                    let (table, first) = state.withLock({ $0.schedule.next(now: .now) })
+                {
+                    do {
+                        let piece = try await piece(of: table, from: first, at: [exchange.node])
+                        guard try await compare(piece, isScheduled: true).digests.count > 1 else {
+                            throw Failure("no second member has answered")
+                        }
+                    } catch {
+                        logger.debug("a piece is not compared", metadata: ["table": "\(table)", "reason": "\(error)"])
+                        state.withLock { $0.schedule.postpone(table, now: .now) }
+                    }
+                }
+            }
+        }
+    }
+
+    /// Compares all tables now, at the pace of background work. Throws if that leaves this node's tables in doubt. What
+    /// no second member answers for passes, or a cluster could not replace a node while another one's PostgreSQL is away.
+    func compareAll() async throws {
+        func check() throws {
+            if let problem = damageReport.problem { throw Failure(problem.detail) }
+        }
+        // It may be settled by now.
+        if let piece = damageReport.dispute?.piece { _ = try await compare(piece, isScheduled: false) }
+        try check()
+        guard isInUse else { return }
+        for table in LedgerTable.allCases {
+            var first: UInt128? = 0
+            while let key = first {
+                let piece = try await piece(of: table, from: key, at: [exchange.node])
+                var comparison = try await compare(piece, isScheduled: false)
+                for _ in 0..<3 where comparison.digests.count < 2 && exchange.others.count > 1 {
+                    try await Task.sleep(for: .seconds(1))
+                    comparison = try await compare(piece, isScheduled: false)
+                }
+                // This outcome is new, also right after a repair.
+                if comparison.standing(of: exchange.node.number) == .differs { try damageReport.mark(piece) }
+                guard comparison.digests.count > 1 else {
+                    return logger.warning("no second member can compare its tables with this node's")
+                }
+                try check()
+                first = piece.next
+            }
+        }
+    }
+
+    /// As the first of these members sees it that answers.
+    func piece(of table: LedgerTable, from first: UInt128, at members: [NodeID]) async throws -> Piece {
+        for member in members {
+            if case .piece(let piece) = await exchange.ask(member, .piece(table, first: first)) { return piece }
+        }
+        throw Failure("no PostgreSQL that is needed is up to date")
+    }
+
+    /// Returns when the pace allows the next piece.
+    func compare(_ piece: Piece, isScheduled: Bool) async throws -> Comparison {
+        var answers: [NodeID: ScrubAnswer] = [:]
+        for attempt in ScrubExchange.attempts {
+            let index = try await exchange.upcomingIndex(attempt: attempt).rawValue
+            answers = await exchange.ask(exchange.others + [exchange.node]) { _ in
+                .content(piece, index: index, wantsRows: false)
+            }
+            guard answers.values.contains(.missed) else { break }
+        }
+        let voters = exchange.replica.overview.current.membership.voters
+        let comparison = Comparison(piece, digests: answers.compactMapValues(\.digest), voters: voters)
+        guard comparison.digests.count > 1 else { return comparison }
+        let message = ClusterMessage.comparison(comparison, isScheduled: isScheduled).frame()
+        for member in exchange.others { exchange.replica.send(message, to: member) }
+        heard(comparison, isScheduled: isScheduled)
+        if case .digest(_, let bytes, _) = answers[exchange.node] {
+            let rate = isScheduled ? limits.scrubBytesPerSecond : limits.backgroundBytesPerSecond
+            try await Task.sleep(for: .seconds(Double(bytes) / Double(rate)))
+        }
+        return comparison
+    }
+
+    func heard(_ comparison: Comparison, isScheduled: Bool) {
+        let isOwn = comparison.standing(of: exchange.node.number) != nil
+        state.withLock { state in
+            if isScheduled { state.schedule.compared(comparison.piece, now: .now) }
+            if isOwn { state.comparedAt = .now }
+        }
+        if isOwn, isScheduled, comparison.piece.next == nil {
+            Counter(label: "redoubt_scrub_passes_total", dimensions: [("table", comparison.piece.table.rawValue)])
+                .increment()
+        }
+        damageReport.note(comparison)
+    }
+
+    func registerMetrics(in registry: PrometheusRegistry) {
+        registry.describe("redoubt_scrub_age_seconds", "Time since a piece of this node's tables was compared, or 0.")
+        registry.describe("redoubt_scrub_passes_total", "Comparisons of a table that have come to its last piece.")
+        registry.describe(
+            "redoubt_differing_piece", "1 for the first piece in which this node differs from the majority.")
+        registry.onCollect { [self, unowned registry] in
+            let isInUse = isInUse
+            let age = state.withLock { state in
+                if !isInUse { state.comparedAt = .now }
+                return .now - state.comparedAt
+            }
+            registry.gauge("redoubt_scrub_age_seconds").set(age.components.seconds)
+        }
+    }
+}

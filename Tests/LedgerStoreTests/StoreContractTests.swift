@@ -1,0 +1,58 @@
+import Ledger
+import LedgerSimulator
+import LedgerStore
+import Postgres
+import PostgresFixture
+import Raft
+import RaftLog
+import RaftSimulator
+import Synchronization
+import TestSupport
+import Testing
+
+import class Security.Sealer
+
+@Suite struct `The simulator's stand-in for the store` {
+    /// The committed entries of a simulated cluster.
+    private func entries(seed: UInt64) -> [LogEntry] {
+        let found = Found()
+        let subject = Subject.ledger { entries in found.entries.withLock { $0 = entries } }
+        #expect(Simulation.run(subject.plan(seed), of: subject).failure == nil)
+        return found.entries.withLock { $0 }
+    }
+
+    private final class Found: Sendable {
+        let entries = Mutex<[LogEntry]>([])
+    }
+
+    @Test(arguments: seeds(4) as [UInt64]) func `answers every look-up as PostgreSQL does`(seed: UInt64) async throws {
+        let (log, sealer, database) = (TestLog(), Sealer(Keys.ring), try SharedPostgres.get().makeDatabase())
+        let store = try openStore(database, log, keys: Keys.ring)
+        defer { store.close() }
+        let (entries, admin) = (entries(seed: seed), try connect(database))
+        var standIn = MemoryStore()
+        var (ids, keys, time) = ([TransactionID](), [IdempotencyKey](), Int64(0))
+        for entry in entries {
+            _ = log.append(kind: entry.kind, payload: entry.payload)
+            try standIn.apply(entry, sealer)
+            let command = entry.kind == .command ? try Command.decode(entry.payload) : nil
+            time = command?.timeMicroseconds ?? time
+            if case .transactions(_, let groups, _) = command {
+                ids += groups.flatMap { $0.records.map(\.id) }
+                keys += groups.compactMap(\.key?.key)
+            }
+            if case .past(_, let past) = command { ids += past.records.map(\.id) }
+            guard entry.index.rawValue.isMultiple(of: 20) || entry.index == entries.last?.index else { continue }
+            try await store.applyAll(log)
+            let (real, own) = (try await store.lookUp(ids: ids, keys: keys), standIn.lookUp(ids: ids, keys: keys))
+            // PostgreSQL deletes the others when it likes.
+            func live(_ known: KnownDuplicates) -> [IdempotencyKey: KnownKey] {
+                known.keys.filter { time - $0.value.acceptedAtMicroseconds < IdempotencyKey.lifetimeMicroseconds }
+            }
+            try #require(real.ids == own.ids && live(real) == live(own) && real.through == own.through)
+            try #require(try await store.payments(ids, atLeast: entry.index, deadline: soon) == standIn.payments(ids))
+            try #require(try admin.query("TABLE dead_letters").rowCount == standIn.deadLetterCount)
+        }
+        #expect(!entries.isEmpty)
+    }
+}

@@ -1,0 +1,47 @@
+import LedgerStore
+import Node
+import Raft
+import Testing
+
+@Suite struct `A comparison of a piece` {
+    /// A letter for the digest of each of the nodes 1, 2 …; `-` for no answer. Those after the voters are learners.
+    private func comparison(_ digests: String, voters: Int = 3) -> Comparison {
+        let answers = digests.enumerated().filter { $1 != "-" }.map { (NodeID(UInt64($0 + 1)), String($1)) }
+        return Comparison(
+            Piece(table: .transactions, keys: 1 << 100...UInt128.max - 1),
+            digests: Dictionary(uniqueKeysWithValues: answers), voters: (1...voters).map { NodeID(UInt64($0)) })
+    }
+
+    @Test(arguments: [
+        ("aaa", 3, "==="), ("aba", 3, "=x="), ("aa-", 3, "== "), ("ab-", 3, "?? "), ("abc", 3, "???"),
+        ("a--", 3, "   "),
+        ("ab-b", 3, "?? ?"), ("aaab", 3, "===x"), ("aab--", 5, "???  "), ("aa---", 5, "==   "), ("ab", 1, "=x"),
+    ])
+    func `blames a node only for a majority of the voters`(digests: String, voters: Int, standings: String) {
+        let marks: [Comparison.Standing?: String] = [.equal: "=", .differs: "x", .disputed: "?", nil: " "]
+        let found = (1...digests.count).map { marks[comparison(digests, voters: voters).standing(of: UInt64($0))]! }
+        #expect(found.joined() == standings)
+    }
+
+    @Test func `travels between nodes`() throws {
+        let message = ClusterMessage.comparison(comparison("aba"), isScheduled: true)
+        #expect(try ClusterMessage.decode(Array(message.frame().dropFirst(2))) == message)
+    }
+}
+
+@Suite struct `The schedule of comparisons` {
+    @Test func `lets the tables take turns, and rest after their last piece`() throws {
+        var now = ContinuousClock.now
+        var schedule = ScrubSchedule(rest: .seconds(30), now: now)
+        #expect(schedule.next(now: now + .seconds(29)) == nil)
+        now += .seconds(30)
+        var compared: [String] = []
+        while let (table, first) = schedule.next(now: now) {
+            compared.append("\(table.rawValue) \(first)")
+            let isLast = table != .transactions || first == 20
+            schedule.compared(Piece(table: table, keys: first...(isLast ? .max : first + 9)), now: now)
+        }
+        #expect(compared == LedgerTable.allCases.map { "\($0.rawValue) 0" } + ["transactions 10", "transactions 20"])
+        #expect(try #require(schedule.next(now: now + .seconds(30))).first == 0)
+    }
+}

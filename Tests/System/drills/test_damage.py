@@ -1,0 +1,110 @@
+"""Rows that somebody changes in one PostgreSQL, and keys that get lost."""
+
+import os
+import signal
+import subprocess
+
+from clusters import NODES, Cluster, ClusterTest
+from programs import REPOSITORY, only_full
+from waiting import eventually
+
+CHANGE = "UPDATE transactions SET score = 0.125 WHERE id = (SELECT id FROM transactions ORDER BY id LIMIT 1)"
+
+
+def is_ready(cluster: Cluster, node: int) -> bool:
+    return cluster.request("GET", "/health/ready", node=node)[0] == 200
+
+
+def problems(cluster: Cluster, node: int) -> list[str]:
+    return [problem["detail"] for problem in cluster.ask("GET", "/cluster", node=node).get("problems", [])]
+
+
+class Damage(ClusterTest):
+    def up(self, rest: int, *options: object) -> Cluster:
+        cluster = self.cluster(limits={"scrub_rest_seconds": rest})
+        cluster.script("up", "--no-sample", *options)
+        self.payment = min(cluster.pay(3_000))
+        cluster.digest()
+        return cluster
+
+    def test_a_leader_with_a_changed_row_leaves_the_service_until_it_is_repaired(self) -> None:
+        cluster = self.up(1)
+        node = cluster.leader()
+        reader = cluster.environment["REDOUBT_READERS"].split()[node - 1]
+        self.assertEqual(cluster.run("psql", reader, "-XAtc", "SELECT count(*) FROM transactions"), "3000\n")
+        self.assertIn("permission denied", cluster.run("psql", reader, "-Xc", CHANGE, fails=True))
+        with cluster.load():
+            cluster.query(CHANGE, node)
+            eventually("the finding", lambda: not is_ready(cluster, node))
+            eventually("another leader", lambda: cluster.leader() != node)
+            self.assertRegex(problems(cluster, node)[0], "the table transactions, id from the first to txn_")
+            self.assertIn('redoubt_differing_piece{from="the first",table="transactions"', self.metrics(cluster, node))
+            self.assertEqual(cluster.request("GET", f"/transactions/{self.payment}", node=node)[0], 503)
+            self.assertEqual(cluster.request("POST", "/cluster/snapshot", node=node)[0], 503)
+            self.assertTrue(all(is_ready(cluster, other) for other in NODES if other != node))
+            cluster.shell(f"stop_node {node}; start_node {node}")
+            eventually("the restart", lambda: self.answers(cluster, node))
+            self.assertEqual(len(problems(cluster, node)), 1)
+
+            repair = cluster.redoubt("cluster", "repair", node)
+            self.assertEqual((repair["state"], repair["replaced_pieces"]), ("done", 1))
+            eventually("the node", lambda: is_ready(cluster, node))
+        self.assertNotEqual(cluster.ask("GET", f"/transactions/{self.payment}", node=node)["score"], 0.125)
+
+    def metrics(self, cluster: Cluster, node: int) -> str:
+        return cluster.ask("GET", "/metrics", node=node)
+
+    def answers(self, cluster: Cluster, node: int) -> bool:
+        try:
+            return bool(cluster.ask("GET", "/cluster", node=node).get("leader"))
+        except OSError:
+            return False
+
+    @only_full
+    def test_a_changed_row_gets_into_no_backup(self) -> None:
+        cluster = self.up(86_400, "--backup", self.target)
+        cluster.wait_for("full")
+        node = cluster.redoubt("backup", "status")["node"]
+        cluster.query(CHANGE, node)
+        index = cluster.ask("POST", "/cluster/backup")["index"]
+        eventually("the finding", lambda: not is_ready(cluster, node))
+        cluster.wait_for("full", index)
+        newest = cluster.redoubt("backup", "list")["full_backups"][-1]
+        self.assertIn(newest["confirmed_by"], set(NODES) - {node})
+        cluster.redoubt("cluster", "repair", node)
+        index, digest = cluster.digest()
+        cluster.wait_for("log", index)
+        self.assertEqual(cluster.restored_digest(index), digest)
+
+    @only_full
+    def test_a_changed_row_is_not_copied_to_a_replaced_node(self) -> None:
+        cluster = self.up(86_400)
+        # The log is gone after an erasure, so a new node needs a snapshot.
+        self.assertTrue(cluster.redoubt("users", "erase", "nobody")["complete"])
+        bad = cluster.leader()
+        good, lost = (node for node in NODES if node != bad)
+        cluster.query(CHANGE, bad)
+        command = [REPOSITORY / "cluster/replace", str(lost)]
+        replacement = subprocess.Popen(
+            command, env=cluster.environment, stdout=subprocess.DEVNULL, start_new_session=True
+        )
+        self.addCleanup(lambda: replacement.poll() is None and os.killpg(replacement.pid, signal.SIGKILL))
+        dispute = eventually("the dispute", lambda: problems(cluster, good))
+        self.assertIn("no majority shows which is right", dispute[0])
+        self.assertIn("--from", cluster.refusal("cluster", "repair", bad))
+        cluster.redoubt("cluster", "repair", bad, "--from", good)
+        eventually("the replacement", lambda: replacement.poll() is not None)
+        self.assertEqual((replacement.returncode, problems(cluster, good)), (0, []))
+        changed = [cluster.query("SELECT count(*) FROM transactions WHERE score = 0.125", node) for node in NODES]
+        self.assertEqual(changed, [b"0\n"] * 3)
+
+    @only_full
+    def test_no_new_key_is_made_where_there_is_data(self) -> None:
+        cluster = self.up(30)
+        cluster.script("down")
+        key = (cluster.keys / "sealing.key").rename(self.folder / "sealing.key")
+        self.assertIn("sealing.key is missing, and this cluster has used it", cluster.script("up", fails=True))
+        self.assertFalse((cluster.keys / "sealing.key").exists())
+        key.rename(cluster.keys / "sealing.key")
+        cluster.script("up", "--no-sample")
+        self.assertEqual(cluster.ask("GET", f"/transactions/{self.payment}")["currency"], "EUR")
