@@ -262,3 +262,104 @@ tests:
           - { labels: '{alertname="RedoubtFullBackupOld"}', value: 1 }
           - { labels: '{alertname="RedoubtBackupUnproven"}', value: 1 }
           - { labels: '{alertname="RedoubtPaused"}', value: 1 }
+
+  - name: a wrong clock
+    interval: 10s
+    input_series:
+      - { series: 'redoubt_problem{node="2",kind="clock"}', values: "0x6 1x30" }
+    alert_rule_test:
+      - { eval_time: 1m, alertname: RedoubtClockWrong, exp_alerts: [] }
+      - eval_time: 3m
+        alertname: RedoubtClockWrong
+        exp_alerts:
+          - exp_labels: { severity: critical, node: "2", kind: "clock" }
+            exp_annotations:
+              summary: The clock of node 2 does not agree with the majority's.
+              description: "`redoubt cluster status` says by how much. Check NTP on all nodes."
+
+  - name: a node that differs
+    interval: 10s
+    input_series:
+      - { series: 'redoubt_differing_piece{node="2",table="labels",from="7",to="90"}', values: "0x12 1x30" }
+    alert_rule_test:
+      - { eval_time: 1m, alertname: RedoubtNodeDiffers, exp_alerts: [] }
+      - eval_time: 3m
+        alertname: RedoubtNodeDiffers
+        exp_alerts:
+          - exp_labels: { severity: critical, node: "2", table: "labels", from: "7", to: "90" }
+            exp_annotations:
+              summary: Node 2 differs in labels, from 7 to 90.
+              description: It is out of service. Find out who has changed its PostgreSQL, then run `redoubt cluster repair`.
+
+  - name: nodes that differ without a majority
+    interval: 10s
+    input_series:
+      - { series: 'redoubt_differing_piece{node="2",table="labels",from="7",to="90"}', values: "1x42" }
+      - { series: 'redoubt_problem{node="2",kind="content"}', values: "1x42" }
+      - { series: 'redoubt_problem{node="3",kind="content"}', values: "0x12 1x30" }
+    alert_rule_test:
+      - { eval_time: 2m, alertname: RedoubtNodesDisagree, exp_alerts: [] }
+      - eval_time: 4m
+        alertname: RedoubtNodesDisagree
+        exp_alerts:
+          - exp_labels: { severity: critical, node: "3", kind: "content" }
+            exp_annotations:
+              summary: Node 3 differs from another one, and no majority shows which is right.
+              description: "`redoubt cluster status` names the rows. Neither node makes a snapshot until one is repaired."
+
+  - name: a node that is not compared
+    interval: 10s
+    input_series:
+      - { series: 'redoubt_scrub_age_seconds{node="2"}', values: "3500+10x30" }
+    alert_rule_test:
+      - { eval_time: 1m, alertname: RedoubtNodeNotCompared, exp_alerts: [] }
+      - eval_time: 3m
+        alertname: RedoubtNodeNotCompared
+        exp_alerts:
+          - exp_labels: { severity: warning, node: "2" }
+            exp_annotations:
+              summary: The tables of node 2 have not been compared with another node's for an hour.
+              description: Its PostgreSQL is behind or too slow, or those of the others are away.
+
+  - name: a full disk, although the node tries again and again
+    interval: 10s
+    input_series:
+      - { series: 'redoubt_problem{node="2",kind="database"}', values: "1 0 0 1 0 0 1 0 0 1 0 0 1 0 0 1 0 0 1 0 0 1 0 0 1 0 0 1 0 0" }
+    alert_rule_test:
+      - { eval_time: 1m, alertname: RedoubtDiskFull, exp_alerts: [] }
+      - eval_time: 3m
+        alertname: RedoubtDiskFull
+        exp_alerts:
+          - exp_labels: { severity: critical, node: "2", kind: "database" }
+            exp_annotations:
+              summary: Node 2 can't write (database).
+              description: "`redoubt cluster status` says why. The node goes on by itself when there is space."
+
+  - name: a disk that fills up
+    interval: 10s
+    input_series:
+      - { series: 'redoubt_disk_free_bytes{node="2",disk="log"}', values: "20x12 9x60" }
+      - { series: 'redoubt_disk_size_bytes{node="2",disk="log"}', values: "100x72" }
+    alert_rule_test:
+      - { eval_time: 5m, alertname: RedoubtDiskFillsUp, exp_alerts: [] }
+      - eval_time: 9m
+        alertname: RedoubtDiskFillsUp
+        exp_alerts:
+          - exp_labels: { severity: warning, node: "2", disk: "log" }
+            exp_annotations:
+              summary: The log disk of node 2 has less than a tenth free.
+              description: Enlarge it, or shorten retention.
+
+  - name: a training that fails
+    interval: 10s
+    input_series:
+      - { series: 'redoubt_training_failing{node="2"}', values: "0x12 1x60" }
+    alert_rule_test:
+      - { eval_time: 5m, alertname: RedoubtTrainingFails, exp_alerts: [] }
+      - eval_time: 9m
+        alertname: RedoubtTrainingFails
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: The cluster's last training has failed.
+              description: "`redoubt model list` says where and why. The active model goes on deciding."

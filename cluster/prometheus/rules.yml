@@ -29,6 +29,53 @@ groups:
         annotations:
           summary: Node {{ $labels.node }} is up but not ready.
           description: Its PostgreSQL is away, or it is catching up. `GET /cluster` at the node says which.
+      - alert: RedoubtClockWrong
+        expr: redoubt_problem{kind="clock"} == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: The clock of node {{ $labels.node }} does not agree with the majority's.
+          description: "`redoubt cluster status` says by how much. Check NTP on all nodes."
+      - alert: RedoubtNodeDiffers
+        expr: redoubt_differing_piece == 1
+        labels: { severity: critical }
+        annotations:
+          summary: Node {{ $labels.node }} differs in {{ $labels.table }}, from {{ $labels.from }} to {{ $labels.to }}.
+          description: It is out of service. Find out who has changed its PostgreSQL, then run `redoubt cluster repair`.
+      - alert: RedoubtNodesDisagree
+        expr: redoubt_problem{kind="content"} == 1 unless on (node) redoubt_differing_piece == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: Node {{ $labels.node }} differs from another one, and no majority shows which is right.
+          description: "`redoubt cluster status` names the rows. Neither node makes a snapshot until one is repaired."
+      - alert: RedoubtNodeNotCompared
+        expr: redoubt_scrub_age_seconds > 3600
+        labels: { severity: warning }
+        annotations:
+          summary: The tables of node {{ $labels.node }} have not been compared with another node's for an hour.
+          description: Its PostgreSQL is behind or too slow, or those of the others are away.
+      - alert: RedoubtDiskFull
+        expr: max_over_time(redoubt_problem{kind=~"log_disk|database"}[1m]) == 1
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: Node {{ $labels.node }} can't write ({{ $labels.kind }}).
+          description: "`redoubt cluster status` says why. The node goes on by itself when there is space."
+      - alert: RedoubtDiskFillsUp
+        expr: redoubt_disk_free_bytes / redoubt_disk_size_bytes < 0.1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: The {{ $labels.disk }} disk of node {{ $labels.node }} has less than a tenth free.
+          description: Enlarge it, or shorten retention.
+      - alert: RedoubtTrainingFails
+        expr: max(redoubt_training_failing) == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: The cluster's last training has failed.
+          description: "`redoubt model list` says where and why. The active model goes on deciding."
       - alert: RedoubtFollowerBehind
         expr: scalar(max(redoubt_raft_commit_index)) - redoubt_raft_commit_index > 20000
         for: 5m
