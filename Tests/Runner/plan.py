@@ -33,12 +33,15 @@ PORTS_OF_AN_AREA = 30
 # The test targets that mostly calculate, those that keep a database busy, and those that wait for brokers. Each
 # group has a process, and so do the others.
 CALCULATING = (
-    "Raft|RaftSimulator|RaftLog|Identity|Ledger|Detection|Training|Generator|Security|Basics|Backup|Tables|Released"
+    "Raft|RaftSimulator|RaftLog|Identity|Ledger|LedgerSimulator|Detection|Training|Generator|Security|Basics|Backup"
+    "|Tables|Released"
 )
 STORING = "LedgerStore|Postgres"
 STREAMING = "Kafka|KafkaIngest|Deliveries"
 # Those that take minutes without optimisation, or wait for brokers.
-NOT_QUICK = "Training|Detection|Generator|RaftSimulator|Identity|LedgerStore|Kafka|KafkaIngest|Chaos|Released"
+NOT_QUICK = (
+    "Training|Detection|Generator|RaftSimulator|LedgerSimulator|Identity|LedgerStore|Kafka|KafkaIngest|Chaos|Released"
+)
 
 
 @dataclass(frozen=True)
@@ -96,7 +99,7 @@ class Plan:
 
         # A copy, so that a build does not replace the program while nodes start.
         shutil.copy(os.environ.get("REDOUBT_BINARY", self._built / "redoubt"), self.scratch / "redoubt")
-        steps = areas + list(self._units()) * self._wants("unit") + [self._simulator()] * self._wants("simulator")
+        steps = areas + list(self._units()) * self._wants("unit") + list(self._simulators()) * self._wants("simulator")
         yield [[step] for step in (*steps, *lints.values())], min(2 * cores, 8)
 
         if self._wants("faults"):
@@ -165,10 +168,11 @@ class Plan:
 
             yield Step(name, command, environment, read, "--filter")
 
-    def _simulator(self) -> Step:
-        count = 10_000 if self.speed == "full" else 1_000
-        seeds = f"{self.seed}..{self.seed + count - 1}"
-        return Step("simulator", [self._built / "redoubt-sim", "--seeds", seeds])
+    def _simulators(self) -> Iterator[Step]:
+        for name, count, words in (("raft", 500, []), ("ledger", 100, ["--ledger"])):
+            seeds = f"{self.seed}..{self.seed + count * (20 if self.speed == 'full' else 1) - 1}"
+            if self.word in name:
+                yield Step(f"simulator {name}", [self._built / "redoubt-sim", *words, "--seeds", seeds])
 
     def _chaos(self, name: str, number: int, words: list[object], is_loopback: bool) -> Step:
         """Runs with different numbers have different networks and ports."""
@@ -182,13 +186,16 @@ class Plan:
     def _faults(self) -> Iterator[Step]:
         listing = subprocess.check_output([self._built / "redoubt-chaos", "list"], text=True)
         scenarios = [line.split()[:2] for line in listing.splitlines()]
-        chosen = random.Random(self.seed).sample([name for name, mark in scenarios if mark == "quick"], 2)
+        chosen = random.Random(self.seed).sample([name for name, mark in scenarios if mark == "quick"], 1)
         for number, (name, _) in enumerate(scenarios):
             # It needs no root, so that every user's run has a scenario.
             is_volume = name == "kafka-volume"
-            if self.word in name and (name in chosen or is_volume or self.speed == "full" or self.word):
+            if self.word in name and (
+                name in (*chosen, "everything") or is_volume or self.speed == "full" or self.word
+            ):
                 words = ["run", name, "--seed", self.seed, "--output", REPOSITORY / ".build/test-logs/faults"]
                 words += ["--minutes", 0.5] * (is_volume and self.speed != "full")
+                words += ["--minutes", 0.6] * (name == "everything" and self.speed != "full")
                 yield self._chaos(f"faults {name}", number, words, is_loopback=is_volume)
 
     def _upgrades(self) -> Iterator[Chain]:

@@ -41,6 +41,18 @@ package struct AlertChecker: Checker {
     }
 }
 
+/// The tables that serve searches, which no digest covers, agree with those that they are derived from.
+package struct DerivedChecker: Checker {
+    package init() {}
+
+    package func check(_ history: RunHistory) -> CheckResult {
+        let wrong = history.stored.flatMap { stored in
+            (stored.wronglyDerived ?? []).map { "node \(stored.node): \($0)" }
+        }
+        return .of("derived", wrong: wrong, looked: "\(history.stored.count { $0.wronglyDerived != nil }) nodes")
+    }
+}
+
 /// A listener that drops repetitions by their ids receives the alert of each payment that was not approved, no other,
 /// and each user's in the order of the ledger. Repetitions are allowed, because alerts are delivered at least once.
 package struct DeliveryChecker: Checker {

@@ -35,14 +35,15 @@ package struct RunVerdict: Sendable, Codable {
 
     package static let checkers: [any Checker] = [
         ExerciseChecker(), TroubleChecker(), ExactlyOnceChecker(), StreamChecker(), DigestChecker(), AlertChecker(),
-        DeliveryChecker(), AnswerChecker(), RegisterChecker(), MonotonicChecker(), AvailabilityChecker(),
+        DerivedChecker(), DeliveryChecker(), AnswerChecker(), RegisterChecker(), MonotonicChecker(),
+        AvailabilityChecker(),
         RecoveryChecker(), BoundsChecker(),
     ]
 
     package init(_ history: RunHistory) {
         scenario = history.scenario
         seed = history.seed
-        results = Self.checkers.map { $0.check(history) }
+        results = Self.checkers.map { $0.check(history) } + history.results
     }
 
     package var isPass: Bool { results.allSatisfy { $0.verdict == .passed } }

@@ -185,6 +185,9 @@ final class Workload: @unchecked Sendable {
         return id ?? newest ?? labelled[0]
     }
 
+    /// The office turns four eyes on, and changes lists itself.
+    private var mayChange: Bool { !cluster.settings.hasOffice }
+
     private func next(using random: inout SeededRandom) -> ClientOperation {
         let number = recorder.nextOperation()
         switch Int.random(in: 0..<100, using: &random) {
@@ -214,10 +217,11 @@ final class Workload: @unchecked Sendable {
             return .page(
                 of: user(), from: wallClockMicroseconds() - Self.listMicroseconds - 5_000,
                 since: recorder.now - Self.listMicroseconds, number: number)
-        case 90..<93: return random.oneIn(2) ? replaceList(number) : .read(object: list(number), number: number)
+        case 90..<93:
+            return random.oneIn(2) && mayChange ? replaceList(number) : .read(object: list(number), number: number)
         case 93..<99: return alert(number, using: &random)
         default:
-            guard random.oneIn(3), let version = versions["rules"] else {
+            guard random.oneIn(3), mayChange, let version = versions["rules"] else {
                 return .read(object: "rules", number: number)
             }
             return .replaceRules(Self.rules + "# \(number)\n", expecting: version, number: number)

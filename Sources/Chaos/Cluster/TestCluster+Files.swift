@@ -32,6 +32,11 @@ extension TestCluster {
         func postgresLog(_ node: Int) -> String { directory(node) + "/postgres.log" }
         /// Files that control the shims of a node.
         func control(_ node: Int) -> String { directory(node) + "/control" }
+        /// The office changes the sealing key, so it has a copy of the template's keys.
+        var keys: String { run + "/keys" }
+        var office: String { run + "/office" }
+        var backups: String { run + "/backups" }
+
         var templatePostgres: String { template + "/node-1/postgres" }
         var authority: String { template + "/keys/ca.crt" }
         /// The output of the programs beside a node or beside the clients.
@@ -104,7 +109,7 @@ extension TestCluster {
               private_key: "\(layout.template)/node-\(node)/node.key"
               authority: "\(layout.authority)"
             postgres: "\(try layout.databaseURI(node))"
-            sealing_key: "\(layout.template)/keys/sealing.key"
+            sealing_key: "\(settings.hasOffice ? layout.keys : layout.template + "/keys")/sealing.key"
             tokens:
               hs256_secret: "\(layout.template)/keys/token.secret"
               issuer: redoubt
@@ -113,6 +118,10 @@ extension TestCluster {
             """
         if joins { text += "cluster:\n  join: true\n" }
         if let bytes = settings.logRetainedBytes { text += "limits:\n  log_retained_bytes: \(bytes)\n" }
+        if settings.hasOffice {
+            text += "limits: { \(Office.limits) }\n"
+            text += "backup: { target: \"\(layout.backups)\", key: \"\(layout.keys)/backup.key\", log_seconds: 1 }\n"
+        }
         if settings.usesKafka {
             text += """
                 kafka:

@@ -46,9 +46,10 @@ extension TestCluster {
     }
 
     /// Starts one beside the clients, and waits for the file that appears when it is ready.
-    private func startBesideClients(
+    @discardableResult
+    func startBesideClients(
         _ arguments: [String], environment: [String: String] = [:], until file: String
-    ) async throws {
+    ) async throws -> ChildProcess {
         let process = try startHelper(.client, arguments, environment: environment)
         let isReady = await holds(within: 30, every: 20) {
             !process.isAlive || FileManager.default.fileExists(atPath: file)
@@ -57,6 +58,7 @@ extension TestCluster {
             let output = (try? Layout.text(layout.helperLog(.client))) ?? ""
             throw ChaosError.late("\(arguments.joined(separator: " ")) does not get ready: \(output.suffix(2_000))")
         }
+        return process
     }
 
     // MARK: Kafka

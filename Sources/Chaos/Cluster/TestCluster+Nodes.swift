@@ -161,8 +161,9 @@ extension TestCluster {
 
     /// Gives a node an empty PostgreSQL. It must not run.
     func copyPostgres(_ node: Int) async throws {
+        // A mount point stays, and is empty then.
         try? FileManager.default.removeItem(atPath: layout.postgres(node))
-        try await SystemCommand.run(["cp", "-a", layout.templatePostgres, layout.postgres(node)])
+        try await SystemCommand.run(["cp", "-aT", layout.templatePostgres, layout.postgres(node)])
     }
 
     /// Deletes the node's data directory and its PostgreSQL, and gives it empty ones. Neither may run.

@@ -62,6 +62,18 @@ extension TestCluster {
         }
     }
 
+    /// Waits until the node names a problem of this kind, is not ready, and does not lead. Returns its words.
+    func awaitProblem(_ kind: String, at node: Int, seconds: Double = 20) async throws -> String {
+        let problem = await poll(seconds: seconds, every: 200) { () -> String? in
+            guard let view = await view(node), view.leader != view.node, await !isReady(node) else { return nil }
+            return view.problems?.first { $0.kind == kind }?.detail
+        }
+        guard let problem else {
+            throw ChaosError.node(node, "is ready, leads, or names no problem of the kind \(kind)")
+        }
+        return "node \(node): \(problem)"
+    }
+
     /// Repeats an operator's request, at one node after the other, until it is done. For changes that need a leader.
     /// - Parameter done: the problem type which says that an earlier request did it, whose answer was lost.
     @discardableResult

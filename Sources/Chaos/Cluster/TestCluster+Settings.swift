@@ -23,6 +23,10 @@ extension TestCluster {
         package var repository: String
         /// The size of a file system for each data directory; nil: they are on the disk.
         var dataMegabytes: Int?
+        /// The same for each PostgreSQL.
+        var databaseMegabytes: Int?
+        /// The nodes have backups, small memories and keys of their own, for the `Office`.
+        var hasOffice = false
         /// Nodes that may be added during the run.
         var spares: [Int] = []
         /// The log that nodes keep for members that are away; nil: their default.

@@ -93,6 +93,10 @@ package final class TestCluster: Sendable {
 
     private func populate() async throws {
         try ClusterHome.makeDirectory(layout.run, permissions: 0o711)
+        if settings.hasOffice {
+            try ClusterHome.makeDirectory(layout.office, permissions: 0o700)
+            try await SystemCommand.run(["cp", "-a", layout.template + "/keys", layout.keys])
+        }
         // The nodes' configuration has the brokers' addresses.
         if settings.usesKafka { try await prepareKafka() }
         for node in nodes { try await makeNode(node, joins: false) }
@@ -111,9 +115,13 @@ package final class TestCluster: Sendable {
         try ClusterHome.makeDirectory(layout.directory(node), permissions: 0o711)
         try ClusterHome.makeDirectory(layout.control(node), permissions: 0o700)
         try ClusterHome.makeDirectory(layout.data(node), permissions: 0o700)
-        if let megabytes = settings.dataMegabytes {
+        for (megabytes, path) in [
+            (settings.dataMegabytes, layout.data(node)), (settings.databaseMegabytes, layout.postgres(node)),
+        ] {
+            guard let megabytes else { continue }
+            try ClusterHome.makeDirectory(path, permissions: 0o700)
             try await SystemCommand.run([
-                "mount", "-t", "tmpfs", "-o", "size=\(megabytes)m,mode=700", "redoubt-chaos", layout.data(node),
+                "mount", "-t", "tmpfs", "-o", "size=\(megabytes)m,mode=700", "redoubt-chaos", path,
             ])
         }
         try await copyPostgres(node)

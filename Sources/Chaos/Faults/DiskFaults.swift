@@ -36,7 +36,7 @@ extension ClusterFault {
         }
     }
 
-    private static func fill(_ path: String) throws {
+    static func fill(_ path: String) throws {
         let descriptor = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
         guard descriptor >= 0 else { throw ChaosError.system("opening \(path)", code: errno) }
         defer { close(descriptor) }

@@ -1,3 +1,4 @@
+import API
 import Basics
 import Foundation
 
@@ -17,6 +18,54 @@ extension ClusterFault {
             return {
                 nodes.contains(where: cluster.isPostgresRunning) ? nil : "SIGKILL ended the PostgreSQL of \(nodes)"
             }
+        }
+    }
+
+    /// The file system of a node's PostgreSQL has no space left. Needs a scenario with `databaseMegabytes`.
+    static func databaseFull(_ target: FaultTarget) -> ClusterFault {
+        ClusterFault("database-full-\(target.word)", needs: [.mounts], occupies: .postgres) { site in
+            let cluster = site.cluster
+            let node = try await site.victim(target)
+            let ballast = cluster.layout.postgres(node) + "/ballast"
+            site.atEnd {
+                try FileManager.default.removeItem(atPath: ballast)
+                // A server that can't write its own log ends.
+                try await cluster.killPostgres(node)
+                try cluster.startPostgres(node)
+                try await cluster.waitForPostgres(node)
+            }
+            guard cluster.settings.databaseMegabytes != nil else {
+                throw ChaosError.missing("database-full needs a scenario with small file systems")
+            }
+            try fill(ballast)
+            return { try await cluster.awaitProblem("database", at: node, seconds: 60) }
+        }
+    }
+
+    /// Somebody changes a payment in one PostgreSQL, in a column that no client sees. The node must take itself out of
+    /// service. The fault ends with a repair.
+    static func changedRow(_ target: FaultTarget) -> ClusterFault {
+        ClusterFault("changed-row-\(target.word)", occupies: .postgres) { site in
+            let cluster = site.cluster
+            let node = try await site.victim(target)
+            site.atEnd {
+                try await cluster.change("POST", "/cluster/repair", at: [node])
+                let repair = await poll(seconds: 300, every: 200) { () -> RepairStatus? in
+                    let repair = await cluster.view(node)?.repair
+                    return repair?.state == .running ? nil : repair
+                }
+                guard repair?.state == .done else {
+                    throw ChaosError.node(node, "is not repaired: \(repair?.failure ?? "no end")")
+                }
+            }
+            // The office's payments may be deleted.
+            _ = try await cluster.query(
+                node,
+                """
+                UPDATE transactions SET shadow_probability = 0.5 WHERE id = (
+                    SELECT id FROM transactions WHERE txn(id) NOT LIKE '%\(Office.mark)' ORDER BY id DESC LIMIT 1)
+                """)
+            return { try await cluster.awaitProblem("content", at: node, seconds: 180) }
         }
     }
 

@@ -39,21 +39,20 @@ extension ClusterFault {
         }
     }
 
-    /// The leader's wall clock jumps ahead, and back at the fault's end.
-    static func clockJump(seconds: Int) -> ClusterFault {
-        ClusterFault("clock-jump-\(seconds)-s", shims: [.clock]) { site in
+    /// A node's wall clock jumps, and back at the fault's end. The node must notice it, and must not lead meanwhile.
+    static func clockJump(_ target: FaultTarget, days: Int) -> ClusterFault {
+        ClusterFault("clock-jump-\(target.word)", shims: [.clock]) { site in
             let cluster = site.cluster
-            let node = try await site.node(.leader)
+            let node = try await site.victim(target)
             site.atEnd { try cluster.setClock(of: node, ahead: 0) }
-            try cluster.setClock(of: node, ahead: Int64(seconds))
+            try cluster.setClock(of: node, ahead: Int64(days) * 86_400)
             return {
-                // A leader dates payments by its clock, and no later leader dates one earlier than a date that was
-                // given.
-                let ahead = Int(
-                    try await cluster.query(
-                        node, "SELECT extract(epoch FROM max(accepted_at) - now())::bigint FROM transactions"))
-                guard let ahead, abs(ahead - seconds) < 60 else { return nil }
-                return "payments are dated \(ahead) s ahead, node \(node)"
+                let problem = try await cluster.awaitProblem("clock", at: node)
+                let ahead = "SELECT last_entry_at > now() + interval '1 minute' FROM ledger"
+                guard try await cluster.query(node, ahead) == "f" else {
+                    throw ChaosError.node(node, "has moved the cluster's time")
+                }
+                return problem
             }
         }
     }

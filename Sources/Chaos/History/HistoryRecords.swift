@@ -157,6 +157,8 @@ package struct StoredRecord: Codable, Sendable, Equatable {
     package var alerts: [String]?
     /// The places of the records that were no payments, `topic/partition@offset`; absent without Kafka.
     package var deadLetters: [String]?
+    /// Payments that `alert_search` or `payment_days` have wrong; absent if the build has no such tables.
+    package var wronglyDerived: [String]?
     /// The number of payments by the ledger's own row.
     package var counted: Int
     /// The number of payments in each user's profile.

@@ -13,6 +13,8 @@ package struct RunHistory: Sendable {
     package var received: [AlertListener: [ReceivedAlert]] = [:]
     /// What the suite did not bring about, such as a node that ended by itself.
     package var troubles: [String] = []
+    /// Of the office's own checks.
+    package var results: [CheckResult] = []
     /// Microseconds since the run began: when all faults had ended, and when the run had.
     package var healed: Int64 = 0
     package var ended: Int64 = 0
@@ -40,6 +42,7 @@ package struct RunHistory: Sendable {
         case .view(let record): views.append(record)
         case .stored(let record): stored.append(record)
         case .received(let alerts, let listener): received[listener] = alerts
+        case .result(let result): results.append(result)
         case .trouble(let text): troubles.append(text)
         case .end(let healed, let ended): (self.healed, self.ended) = (healed, ended)
         }
@@ -54,11 +57,12 @@ package enum HistoryLine: Codable, Sendable {
     case view(ViewRecord)
     case stored(StoredRecord)
     case received([ReceivedAlert], by: AlertListener)
+    case result(CheckResult)
     case trouble(String)
     /// When all faults had ended, and when the run had.
     case end(healed: Int64, ended: Int64)
 
-    private enum Kind: String, Codable { case run, call, fault, view, stored, received, trouble, end }
+    private enum Kind: String, Codable { case run, call, fault, view, stored, received, result, trouble, end }
     private enum Key: String, CodingKey { case type, scenario, seed, nodes, alerts, listener, text, healed, ended }
 
     package init(from decoder: any Decoder) throws {
@@ -75,6 +79,7 @@ package enum HistoryLine: Codable, Sendable {
                 .received(
                     try value(.alerts),
                     by: try container.decodeIfPresent(AlertListener.self, forKey: .listener) ?? .webhook)
+            case .result: .result(try CheckResult(from: decoder))
             case .trouble: .trouble(try value(.text))
             case .end: .end(healed: try value(.healed), ended: try value(.ended))
             }
@@ -98,6 +103,7 @@ package enum HistoryLine: Codable, Sendable {
         case .view(let record): try write(.view, record)
         case .stored(let record): try write(.stored, record)
         case .received(let alerts, let listener): try write(.received, [.alerts: alerts, .listener: listener])
+        case .result(let result): try write(.result, result)
         case .trouble(let text): try write(.trouble, [.text: text])
         case .end(let healed, let ended): try write(.end, [.healed: healed, .ended: ended])
         }

@@ -32,12 +32,31 @@ struct ContentReader {
         return records
     }
 
+    private func wronglyDerived(_ node: Int, _ seconds: Double) async throws -> [String] {
+        let unfinished = "SELECT string_agg(name, ', ') FROM background_steps WHERE NOT is_finished"
+        guard try await holds(within: seconds, every: 200, { try await cluster.query(node, unfinished).isEmpty }) else {
+            return ["these migrations do not end: \(try await cluster.query(node, unfinished))"]
+        }
+        let columns = "id, log_index, position, created_at, user_key, decision, score, state, assignee"
+        let (alerts, search) = ("SELECT \(columns) FROM alerts", "SELECT \(columns) FROM alert_search")
+        return try await cluster.query(
+            node,
+            """
+            SELECT 'alert_search has ' || txn(id) || ' wrong'
+            FROM ((\(alerts) EXCEPT ALL \(search)) UNION (\(search) EXCEPT ALL \(alerts))) a
+            UNION SELECT 'payment_days lacks ' || txn(id) FROM transactions
+            LEFT JOIN payment_days ON day = date_bin('24 hours', occurred_at, 'epoch') AND id BETWEEN first_id AND last_id
+            WHERE day IS NULL
+            """
+        ).split(separator: "\n").map(String.init)
+    }
+
     private func read(_ node: Int, _ index: Int, _ seconds: Double) async throws -> StoredRecord {
         let digest = await cluster.digest(node, index, seconds: seconds)
         func rows(_ sql: String) async throws -> [[String]] {
             try await cluster.query(node, sql).split(separator: "\n").map { line in
                 line.split(separator: "|", omittingEmptySubsequences: false).map(String.init)
-            }
+            }.filter { !Office.owns($0[0]) }
         }
         let payments = try await rows("SELECT txn(id), decision, score FROM transactions")
         let labels = try await rows(
@@ -45,16 +64,22 @@ struct ContentReader {
             SELECT DISTINCT ON (transaction_id) txn(transaction_id), verdict, source FROM labels
             ORDER BY transaction_id, log_index DESC, position DESC
             """)
+        let ofOffice =
+            cluster.settings.hasOffice ? "SELECT count(*) FROM transactions WHERE txn(id) LIKE '%\(Office.mark)'" : "0"
         var record = StoredRecord(
             node: node, transactions: payments.map { $0[0] },
             // As an answer has them.
             decisions: payments.map { "\($0[1]) \(Float($0[2]) ?? .nan)" },
             labels: Dictionary(uniqueKeysWithValues: labels.map { ($0[0], "\($0[1]):\($0[2])") }),
             suspicious: payments.filter { $0[1] != "approve" }.map { $0[0] },
-            counted: Int(try await cluster.query(node, "SELECT transactions FROM ledger")) ?? 0, digest: digest,
+            counted: Int(try await cluster.query(node, "SELECT transactions - (\(ofOffice)) FROM ledger")) ?? 0,
+            digest: digest,
             digestIndex: digest == nil ? nil : index)
         if try await cluster.query(node, "SELECT to_regclass('alerts') IS NOT NULL") == "t" {
             record.alerts = try await rows("SELECT txn(id) FROM alerts").map { $0[0] }
+        }
+        if try await cluster.query(node, "SELECT to_regclass('alert_search') IS NOT NULL") == "t" {
+            record.wronglyDerived = try await wronglyDerived(node, seconds)
         }
         if cluster.settings.usesKafka {
             record.deadLetters = try await rows(

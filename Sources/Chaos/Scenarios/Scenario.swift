@@ -19,6 +19,10 @@ package struct Scenario: Sendable {
     package var isQuick = false
     /// Each data directory is a small file system of its own.
     var dataMegabytes: Int?
+    /// And so is each PostgreSQL's.
+    var databaseMegabytes: Int?
+    /// The `Office` works beside the clients.
+    var hasOffice = false
     /// Nodes reach each other through relays.
     package var hasRelays = false
     /// Payments come through Kafka too.
@@ -41,7 +45,8 @@ package struct Scenario: Sendable {
 
     /// Leaves out the faults that the machine does not allow. Throws if none is left.
     package func possible(_ steps: [Step], with capabilities: Set<Capability>) throws -> [Step] {
-        let forAll: Set<Capability> = dataMegabytes == nil ? [] : [.mounts]
+        let forAll: Set<Capability> =
+            hasOffice ? [.mounts, .network] : dataMegabytes ?? databaseMegabytes == nil ? [] : [.mounts]
         var possible: [Step] = []
         var missing: Set<Capability> = []
         var isAlone = false

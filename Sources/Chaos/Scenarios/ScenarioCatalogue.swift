@@ -2,7 +2,8 @@ import Basics
 
 /// All scenarios, by name.
 package enum ScenarioCatalogue {
-    package static let all = network + processes + disks + databases + operations + streams + [changes, mixed]
+    package static let all =
+        network + processes + disks + databases + operations + streams + [changes, mixed, everything]
 
     package static func named(_ name: String) -> Scenario? { all.first { $0.name == name } }
 
@@ -67,8 +68,8 @@ package enum ScenarioCatalogue {
         .repeating("pause", "Processes are stopped for a while, and continue.", for: 1_500...5_000) {
             .pause(oneOrSeveral(&$0))
         },
-        .repeating("clock-jump", "The leader's clock jumps ahead and back.", for: 4_000...6_000) { _ in
-            .clockJump(seconds: 3_600)
+        .repeating("clock-jump", "A node's clock is 100 days wrong for a while.", for: 4_000...6_000) {
+            .clockJump(leaderOrFollower(&$0), days: $0.oneIn(3) ? -100 : 100)
         },
     ]
 
@@ -102,6 +103,14 @@ package enum ScenarioCatalogue {
     private static let databases: [Scenario] = [
         .repeating("kill-postgres", "PostgreSQL servers are killed.", isQuick: true, for: 500...4_000) {
             .killPostgres(oneOrSeveral(&$0))
+        },
+        Scenario(name: "database-full", summary: "No space is left for a node's PostgreSQL.", databaseMegabytes: 600) {
+            $0.then(.databaseFull(leaderOrFollower(&$1)), for: 4_000...8_000)
+        },
+        .repeating(
+            "changed-row", "Somebody changes a row in one PostgreSQL, which is then repaired.", for: 20_000...25_000
+        ) {
+            .changedRow(leaderOrFollower(&$0))
         },
         .repeating("locked-table", "Another client locks a node's table.", for: 3_000...6_000) {
             .lockedTable(leaderOrFollower(&$0))
@@ -214,6 +223,24 @@ package enum ScenarioCatalogue {
             }
         sequence.then(fault, for: 3_000...5_000, rest: 4_000...7_000)
         sequence.during(isOfMembers ? .removeAndAdd() : .transfer(), for: 500...1_500)
+    }
+
+    /// Each new feature joins it, as a duty of the `Office`.
+    private static let everything = Scenario(
+        name: "everything", summary: "All features are at work during kills, cuts, wrong clocks and full disks.",
+        dataMegabytes: 1_000, databaseMegabytes: 2_500, hasOffice: true, usesKafka: true, receivesAlerts: true,
+        milliseconds: 100_000
+    ) { sequence, random in
+        func any() -> FaultTarget { leaderOrFollower(&random) }
+        let faults: [ClusterFault] = [
+            .kill(any()), .kill(nil, withPostgres: true), .pause(any()), .partition(.blackhole, of: any()),
+            .killPostgres(any()), .transfer(), .clockJump(any(), days: 100), .diskFull(any()), .databaseFull(any()),
+            .changedRow(any()),
+        ]
+        // A short run has some of them.
+        for fault in faults.shuffled(using: &random) where sequence.at < sequence.milliseconds {
+            sequence.then(fault, for: 2_500...5_000)
+        }
     }
 
     /// All faults that leave disks intact, in any order, sometimes two at once.

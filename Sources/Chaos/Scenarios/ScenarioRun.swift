@@ -31,6 +31,8 @@ package struct ScenarioRun: Sendable {
         let steps = try scenario.possible(scenario.steps(&random, milliseconds), with: settings.capabilities)
         var settings = settings
         settings.dataMegabytes = scenario.dataMegabytes
+        settings.databaseMegabytes = scenario.databaseMegabytes
+        settings.hasOffice = scenario.hasOffice
         settings.hasRelays = scenario.hasRelays
         settings.usesKafka = scenario.usesKafka
         settings.receivesAlerts = scenario.receivesAlerts
@@ -54,6 +56,7 @@ package struct ScenarioRun: Sendable {
             cluster.settings.usesKafka ? try StreamWorkload(cluster, recorder, seed: seed) : nil
         }
         let flood = try scenario.streamedPerSecond.map { try StreamFlood(cluster, perSecond: $0, seed: seed) }
+        let office = scenario.hasOffice ? try await Office(cluster, seed: seed) : nil
         async let working: Void = cluster.client.run { await workload.run() }
         async let streaming: Void = cluster.client.run { await stream?.run() }
         async let watching: Void = cluster.client.run { await observer.run() }
@@ -69,6 +72,10 @@ package struct ScenarioRun: Sendable {
         try await working
         try await streaming
         await note(recorder) { try await flood?.end(recorder) }
+        await note(recorder) {
+            try await office?.stop()
+            for result in try await office?.check() ?? [] { recorder.record(.result(result)) }
+        }
         for node in cluster.processes.lost {
             let line = cluster.log(of: node).split(separator: UInt8(ascii: "\n")).last
             recorder.record(
@@ -77,6 +84,15 @@ package struct ScenarioRun: Sendable {
         await note(recorder) { try await readContent(of: cluster, recorder) }
         try await cluster.client.run { observer.stop() }
         try await watching
+        if let office, let stored = recorder.history.stored.first, let index = stored.digestIndex,
+            let digest = stored.digest
+        {
+            await note(recorder) {
+                for result in try await office.checkRestore(to: index, digest: digest) {
+                    recorder.record(.result(result))
+                }
+            }
+        }
         recorder.record(.end(healed: healed, ended: recorder.now))
     }
 
@@ -96,7 +112,9 @@ package struct ScenarioRun: Sendable {
         for listener in AlertListener.allCases where cluster.settings.receivesAlerts {
             recorder.record(
                 .received(
-                    try await cluster.alerts(at: listener, awaiting: raised, seconds: seconds).map { alert in
+                    try await cluster.alerts(at: listener, awaiting: raised, seconds: seconds).filter {
+                        !Office.owns($0.alert)
+                    }.map { alert in
                         var alert = alert
                         alert.at = recorder.time(of: alert.at)
                         return alert

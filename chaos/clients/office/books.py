@@ -1,0 +1,65 @@
+"""What the office has done, and so what the cluster must hold."""
+
+from __future__ import annotations
+
+from collections import Counter
+from dataclasses import dataclass, field
+
+DAYS, FRAUD_DAYS = 30, 60
+
+
+@dataclass
+class Payment:
+    id: str
+    days_ago: int
+    is_fraud: bool = False
+    # Imported payments raise no alerts.
+    has_alert: bool = False
+    # A try without an answer may arrive at any later time, also after an erasure.
+    may_return: bool = False
+
+    @property
+    def has_expired(self) -> bool:
+        return self.days_ago > (FRAUD_DAYS if self.is_fraud else DAYS)
+
+
+@dataclass
+class Customer:
+    name: str
+    payments: list[Payment] = field(default_factory=list)
+    # None if a hold or a release without an answer may arrive late.
+    is_held: bool | None = False
+    is_erased: bool = False
+
+    @property
+    def device(self) -> str:
+        return f"phone-of-{self.name}"
+
+    @property
+    def merchant(self) -> str:
+        return f"shop-of-{self.name}"
+
+    @property
+    def certain(self) -> set[str]:
+        """The payments that must be there."""
+        return {one.id for one in self.payments if not self.is_erased and (self.is_held or not one.has_expired)}
+
+    @property
+    def possible(self) -> set[str]:
+        if self.is_erased:
+            return {one.id for one in self.payments if one.may_return}
+        return {one.id for one in self.payments if self.is_held is not False or not one.has_expired}
+
+
+@dataclass
+class Books:
+    customers: list[Customer] = field(default_factory=list)
+    # Values of the list, by whether a second person has approved them.
+    requests: dict[str, bool] = field(default_factory=dict)
+    revoked_tokens: list[str] = field(default_factory=list)
+    # Changes by subject and route: those that were answered with success, and all tries.
+    made: Counter[tuple[str, str]] = field(default_factory=Counter)
+    tried: Counter[tuple[str, str]] = field(default_factory=Counter)
+    rounds: Counter[str] = field(default_factory=Counter)
+    # Answers that can't be right.
+    surprises: list[str] = field(default_factory=list)

@@ -1,0 +1,97 @@
+"""Holds each node against the books. The results have the form of the other checkers'."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Iterator
+from contextlib import suppress
+
+import duties
+from books import DAYS, Books, Customer
+from calls import URLS, Clerk, attempt, eventually
+
+
+def _result(name: str, wrong: Iterable[str], looked: str, is_exercised: bool = True) -> dict[str, object]:
+    faults = list(wrong)[:20]
+    verdict = "failed" if faults else "passed" if is_exercised else "not-exercised"
+    return {"name": name, "verdict": verdict, "details": faults or [looked]}
+
+
+def _ids(clerk: Clerk, route: str, query: str) -> list[str]:
+    found = clerk.pages(route, route[1:], f"{query}&limit=100")
+    return sorted(one.get("transaction", one)["transaction_id"] for one in found)
+
+
+def _customer(clerk: Clerk, customer: Customer) -> Iterator[str]:
+    """Also through the tables that serve searches."""
+    stored = _ids(clerk, "/transactions", f"user_id={customer.name}")
+    yield from (f"{one} of {customer.name} is lost" for one in customer.certain - set(stored))
+    fate = "was erased" if customer.is_erased else "has expired"
+    yield from (f"{one} of {customer.name} {fate}, and is there" for one in set(stored) - customer.possible)
+    if (linked := _ids(clerk, "/transactions", f"device_id={customer.device}")) != stored:
+        yield f"{customer.name} has {stored}, and a search by the device finds {linked}"
+    alerts = _ids(clerk, "/alerts", f"merchant={customer.merchant}")
+    if alerts != [one.id for one in customer.payments if one.has_alert and one.id in stored]:
+        yield f"a search for the alerts of {customer.name} finds {alerts}"
+
+
+def _customers(books: Books, url: str) -> list[str]:
+    clerk = Clerk("office-checks", Books(), [url])
+    # Retention and Kafka may still be at work.
+    unsettled = books.customers
+
+    def is_settled() -> bool:
+        nonlocal unsettled
+        unsettled = [one for one in unsettled if any(_customer(clerk, one))]
+        return not unsettled
+
+    with suppress(AssertionError):
+        eventually("the books", is_settled, seconds=40)
+    wrong = [fault for one in unsettled for fault in _customer(clerk, one)]
+    held = {hold["user_id"] for hold in clerk.ask("GET /holds").body["holds"]}
+    wrong += [f"the hold of {one.name} is wrong" for one in books.customers if one.is_held is (one.name not in held)]
+    return wrong
+
+
+def _access(books: Books, url: str) -> Iterator[str]:
+    page = Clerk("office-checks", Books(), [url]).ask("GET /lists/{name}", duties.LIST, query="limit=1000").body
+    listed = {entry["value"] for entry in page["entries"]}
+    for value in listed ^ {value for value, is_approved in books.requests.items() if is_approved}:
+        yield (
+            f"{value} is listed without an approval" if value in listed else f"{value} was approved, and is not listed"
+        )
+    for token in books.revoked_tokens:
+        if not (answer := attempt(url, token, "GET", "/cluster")) or answer.status != 401:
+            yield f"a revoked token gets {answer and answer.status}"
+
+
+def _audit(books: Books, url: str) -> Iterator[str]:
+    """Each change that was answered with success has its record, and no record is without a call."""
+    records = list(Clerk("office-checks", Books(), [url]).pages("/audit", "records", "kind=change&limit=1000"))
+    every = Counter((record["subject"], record["action"]) for record in records)
+    made = Counter((record["subject"], record["action"]) for record in records if record["status"] < 300)
+    for call in books.tried.keys() | {call for call in every if call[0].startswith("office")}:
+        if made[call] < books.made[call] or every[call] > books.tried[call]:
+            yield f"{call}: {books.made[call]} of {books.tried[call]} made, {made[call]} of {every[call]} recorded"
+
+
+def results(books: Books, is_restored: bool) -> list[dict[str, object]]:
+    if not is_restored:
+        # One more sweep, for the last imports.
+        Clerk("sweeper", Books()).ask("PUT /retention", body={"legitimate_days": DAYS + 3})
+    erased, held = (sum(bool(getattr(one, name)) for one in books.customers) for name in ("is_erased", "is_held"))
+    checks = [
+        ("customers", _customers, f"{len(books.customers)} customers, {erased} erased, {held} held"),
+        ("access", _access, f"{len(books.requests)} requests, {len(books.revoked_tokens)} revoked tokens"),
+        ("audit", _audit, f"{books.made.total()} changes"),
+    ]
+    found = [
+        _result(
+            f"restored-{name}" if is_restored else name,
+            (f"{url}: {one}" for url in URLS for one in check(books, url)),
+            looked,
+        )
+        for name, check, looked in checks
+    ]
+    rounds = ", ".join(f"{count} {duty}" for duty, count in books.rounds.items())
+    return found if is_restored else [_result("office", books.surprises, rounds, all(books.rounds.values())), *found]

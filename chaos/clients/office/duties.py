@@ -1,0 +1,128 @@
+"""What the office does again and again. Each duty has a thread and subjects of its own."""
+
+from __future__ import annotations
+
+import random
+from collections.abc import Callable
+from datetime import UTC, datetime, timedelta
+
+from books import DAYS, FRAUD_DAYS, Books, Customer, Payment
+from calls import KEYS, URLS, Clerk, attempt, eventually, mint, redoubt
+
+# By the end of their ids the other checkers know these payments.
+MARK = "0FF1CE"
+LIST = "office_customers"
+
+
+def prepare(books: Books) -> None:
+    clerk = Clerk("office", books)
+    clerk.ask("PUT /lists/{name}", LIST, body={"kind": "user", "entries": []})
+    clerk.ask("PUT /approvals/setting", body={"required": True})
+    clerk.ask("PUT /retention", body={"days": DAYS, "fraud_days": FRAUD_DAYS})
+
+
+def _payment(customer: Customer, days_ago: int, amount: int, chance: random.Random) -> dict[str, object]:
+    time = datetime.now(UTC) - timedelta(days_ago)
+    number = int(time.timestamp() * 1_000) << 80 | chance.getrandbits(80)
+    digits = "".join("0123456789ABCDEFGHJKMNPQRSTVWXYZ"[number >> shift & 31] for shift in range(125, -1, -5))
+    payment = Payment(f"txn_{digits[: -len(MARK)]}{MARK}", days_ago, has_alert=amount > 5_000 and days_ago == 0)
+    customer.payments.append(payment)
+    names = {"transaction_id": payment.id, "user_id": customer.name, "device_id": customer.device}
+    rest = {"amount": amount, "currency": "EUR", "merchant": customer.merchant, "location": "Berlin, DE"}
+    return {**names, **rest, "occurred_at": time.isoformat()}
+
+
+def _import_past(clerk: Clerk, customer: Customer, chance: random.Random) -> None:
+    lines = []
+    for days_ago in (100, 50, 45, 10):
+        lines.append(line := _payment(customer, days_ago, 20, chance))
+        customer.payments[-1].is_fraud = chance.random() < 0.5
+        if customer.payments[-1].is_fraud:
+            lines.append(
+                {"transaction_id": line["transaction_id"], "label": "fraud", "labelled_at": line["occurred_at"]}
+            )
+    was_repeated = clerk.ask("POST /import", body=lines).was_repeated
+    for payment in customer.payments:
+        payment.may_return = was_repeated
+
+
+def serve_customer(books: Books, chance: random.Random) -> None:
+    """A customer with a past pays, and may be held, released and erased. Payments may still wait in Kafka then."""
+    clerk, customer = Clerk("office-customers", books), Customer(f"office-{len(books.customers)}")
+    if chance.random() < 0.4:
+        hold = clerk.ask("PUT /users/{id}/hold", customer.name, body={"reason": "a case"})
+        customer.is_held = True
+        is_settled = not hold.was_repeated
+    _import_past(clerk, customer, chance)
+    for amount in (30, 9_000, 40):
+        answer = clerk.ask("POST /transactions", body=_payment(customer, 0, amount, chance))
+        customer.payments[-1].may_return = answer.was_repeated
+    if customer.is_held:
+        refusal = clerk.ask("POST /users/{id}/erasure", customer.name, may=(409,))
+        assert refusal.status == 409, f"{customer.name} was erased in spite of a hold"
+        if not refusal.was_repeated and chance.random() < 0.5:
+            clerk.ask("DELETE /users/{id}/hold", customer.name)
+            customer.is_held = False if is_settled else None
+    if customer.is_held is False and chance.random() < 0.2:
+        clerk.ask("POST /users/{id}/erasure", customer.name)
+        customer.is_erased = True
+    books.customers.append(customer)
+
+
+def set_retention(books: Books, _: random.Random) -> None:
+    """Each change of the policy begins a sweep. This period concerns no payment of the office."""
+    longer = books.rounds["set_retention"] % 2
+    periods = Clerk("office-retention", books).ask("PUT /retention", body={"legitimate_days": DAYS + 1 + longer}).body
+    assert (periods["retention"]["days"], periods["retention"]["fraud_days"]) == (DAYS, FRAUD_DAYS), periods
+
+
+def use_four_eyes(books: Books, chance: random.Random) -> None:
+    ada, bob, value = Clerk("office-ada", books), Clerk("office-bob", books), f"listed-{len(books.requests)}"
+    pending = ada.ask("POST /lists/{name}/entries", LIST, body={"entries": [value]})
+    assert pending.status == 202, f"a list was changed by one person: {pending}"
+    number = pending.body["approval"]
+    assert ada.ask("POST /approvals/{id}/approve", number, may=(403, 409)).status >= 400, "Ada approved for herself"
+    is_approved = chance.random() < 0.7
+    verdict = bob.ask(f"POST /approvals/{{id}}/{'approve' if is_approved else 'reject'}", number, may=(409,))
+    assert verdict.status < 300 or verdict.was_repeated, verdict
+    books.requests[value] = is_approved
+
+
+def revoke_token(books: Books, _: random.Random) -> None:
+    token = mint(f"office-leaver-{len(books.revoked_tokens)}", "viewer")
+
+    def statuses() -> set[int]:
+        return {answer.status if (answer := attempt(url, token, "GET", "/cluster")) else 0 for url in URLS}
+
+    eventually("a new token works", lambda: 200 in statuses())
+    Clerk("office-tokens", books).ask("POST /revocations", body={"token": token})
+    eventually("all nodes refuse a revoked token", lambda: statuses() == {401})
+    books.revoked_tokens.append(token)
+
+
+def change_key(books: Books, _: random.Random) -> None:
+    """The procedure of docs/security.md. A full backup must follow the resealing, and is made by itself."""
+    clerk, file = Clerk("office-keys", books), f"{KEYS}/sealing.key"
+    old = clerk.ask("GET /keys").body["active_key"]
+    added = redoubt("keys", "add", file)
+    added.check_returncode()
+    new = added.stdout.strip()
+    eventually("the new key is active", lambda: clerk.ask("POST /keys/{id}/activate", new, may=(409,)).status < 300)
+    eventually("the old key is removed", lambda: redoubt("keys", "remove", old, file).returncode == 0, seconds=900)
+
+
+def back_up(books: Books, _: random.Random) -> None:
+    clerk = Clerk("office-backups", books)
+    index = clerk.ask("POST /cluster/backup").body["index"]
+    eventually("a full backup", lambda: (clerk.ask("GET /cluster/backup").body["full"].get("index") or 0) >= index, 600)
+
+
+# The average seconds between two rounds.
+RESTS: dict[Callable[[Books, random.Random], None], float] = {
+    serve_customer: 1.5,
+    set_retention: 5,
+    use_four_eyes: 2,
+    revoke_token: 5,
+    change_key: 15,
+    back_up: 15,
+}
