@@ -95,8 +95,12 @@ final class ScrubExchange: Sendable {
     func received(_ answer: ScrubAnswer, id: UInt64) { _ = waiters.withLock { $0[id] }?.yield(answer) }
 
     func received(_ question: ScrubQuestion, id: UInt64, from member: NodeID) {
-        guard replica.overview.current.membership.contains(member) else { return }
-        Task { replica.send(ClusterMessage.scrubAnswer(id: id, await answer(question)).frame(), to: member) }
+        let isMember = replica.overview.current.membership.contains(member)
+        Task {
+            // A new node knows no members before its snapshot. Silence would hold up each piece, and so that snapshot.
+            let answer = isMember ? await answer(question) : .unable(reason: "it does not know this node as a member")
+            replica.send(ClusterMessage.scrubAnswer(id: id, answer).frame(), to: member)
+        }
     }
 
     private func answer(_ question: ScrubQuestion) async -> ScrubAnswer {
