@@ -27,17 +27,25 @@ extension ClusterFault {
             let data = site.cluster.layout.data(node)
             site.atEnd { try FileManager.default.removeItem(atPath: data + "/ballast") }
             try fill(data + "/ballast")
+            // The node frees space itself when it compacts its log, as after each erasure.
+            let refilling = Task {
+                while (try? await Task.sleep(for: .milliseconds(100))) != nil { try fill(data + "/ballast") }
+            }
+            site.atEnd {
+                refilling.cancel()
+                try await refilling.value
+            }
             return {
+                try fill(data + "/ballast")
                 var status = statvfs()
                 let free = statvfs(data, &status) == 0 ? Int(status.f_bavail) * Int(status.f_frsize) : 0
-                // The node may have freed something itself meanwhile: logs are compacted.
                 return free < 1 << 20 ? "\(free >> 10) KiB free, node \(node)" : nil
             }
         }
     }
 
     static func fill(_ path: String) throws {
-        let descriptor = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
+        let descriptor = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o600)
         guard descriptor >= 0 else { throw ChaosError.system("opening \(path)", code: errno) }
         defer { close(descriptor) }
         let block = [UInt8](repeating: 0x55, count: 1 << 20)

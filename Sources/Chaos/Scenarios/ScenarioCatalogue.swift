@@ -228,7 +228,7 @@ package enum ScenarioCatalogue {
     /// Each new feature joins it, as a duty of the `Office`.
     private static let everything = Scenario(
         name: "everything", summary: "All features are at work during kills, cuts, wrong clocks and full disks.",
-        dataMegabytes: 1_000, databaseMegabytes: 2_500, hasOffice: true, usesKafka: true, receivesAlerts: true,
+        dataMegabytes: 400, databaseMegabytes: 600, hasOffice: true, usesKafka: true, receivesAlerts: true,
         milliseconds: 100_000
     ) { sequence, random in
         func any() -> FaultTarget { leaderOrFollower(&random) }

@@ -31,7 +31,8 @@ package struct ScenarioRun: Sendable {
         let steps = try scenario.possible(scenario.steps(&random, milliseconds), with: settings.capabilities)
         var settings = settings
         settings.dataMegabytes = scenario.dataMegabytes
-        settings.databaseMegabytes = scenario.databaseMegabytes
+        // A database grows by about a megabyte a second, and it takes long to fill a large file system.
+        settings.databaseMegabytes = scenario.databaseMegabytes.map { $0 + milliseconds / 1_000 }
         settings.hasOffice = scenario.hasOffice
         settings.hasRelays = scenario.hasRelays
         settings.usesKafka = scenario.usesKafka
