@@ -94,4 +94,30 @@ private final class OffsetLedger: KafkaConsumerDelegate {
         }
         await producer.close(flushMilliseconds: 1_000)
     }
+
+    @Test func `reads a partition that was paused when it went away, and has come back`() async throws {
+        let brokers = try MockBrokers(1)
+        try brokers.createTopic("payments", partitions: 2)
+        let ledger = OffsetLedger()
+        func join(_ member: String) throws -> KafkaConsumer {
+            let configuration = KafkaConsumerConfiguration(
+                connection: brokers.connection, topics: ["payments"], groupID: "nodes", memberID: member,
+                sessionTimeoutMilliseconds: 6_000)
+            return try KafkaConsumer(configuration, delegate: ledger, logger: quiet)
+        }
+        let first = try join("node-1")
+        first.pause()
+        try await eventually("both partitions are paused") { first.pausedPartitions.count == 2 }
+        let second = try join("node-2")
+        try await eventually("one has gone") { first.positions.count == 1 && second.positions.count == 1 }
+        first.resume()
+        await second.close()
+        try await eventually("it is back") { first.positions.count == 2 }
+        let producer = try brokers.makeProducer()
+        let records = (0..<2).map { numbered("payments", $0, partition: Int32($0)) }
+        for result in try await producer.send(records) { _ = try result.get() }
+        try await eventually("both are read") { first.held.records == 2 }
+        await first.close()
+        await producer.close(flushMilliseconds: 1_000)
+    }
 }

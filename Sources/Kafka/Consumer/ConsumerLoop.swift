@@ -336,8 +336,11 @@ final class ConsumerLoop: @unchecked Sendable {
             } else {
                 let isRevocation = code == RD_KAFKA_RESP_ERR__REVOKE_PARTITIONS
                 if !isRevocation { note(KafkaError(code: code)) }
+                let paused = partitions.values.filter(\.isPaused).map(\.partition)
                 wentAway(isRevocation && rd_kafka_assignment_lost(handle.pointer) == 0 ? .revoked : .lost)
                 try handle.assign(nil)
+                // The library would keep the pause, also when the partition comes back.
+                if !paused.isEmpty { try handle.setPaused(false, paused) }
             }
         } catch {
             note(error)
