@@ -19,7 +19,7 @@ extension SimulatedCluster {
             node.disk.failsNextSync = false
             if node.isUnderMaintenance {
                 node.isUnderMaintenance = false
-                if node.state == .up { node.step(.mayLead(true)) }
+                if node.isRunning { node.step(.mayLead(true)) }
             }
             if core.contains(node.position) {
                 resume(node)
