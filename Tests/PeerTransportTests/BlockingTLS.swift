@@ -50,6 +50,8 @@ final class BlockingTLS {
         while filled < count {
             let read = bytes.withUnsafeMutableBytes { SSL_read(ssl, $0.baseAddress! + filled, Int32(count - filled)) }
             if read <= 0 {
+                // After a signal the kernel does not restart the read of a socket that has a timeout.
+                if errno == EINTR, SSL_get_error(ssl, read) == SSL_ERROR_WANT_READ { continue }
                 if errno == EAGAIN, SSL_get_error(ssl, read) == SSL_ERROR_WANT_READ { throw TimedOut() }
                 throw Failure(reason: Self.reason())
             }
