@@ -95,10 +95,7 @@ public final class Judge {
         live.assessStaged(&active) { assessment in
             count(assessment)
             let scores = RecordScores(
-                model: assessment.scores.map {
-                    RecordScores.ModelScores(
-                        rules: $0.rules, forest: $0.forest, transformer: $0.transformer, probability: $0.probability)
-                },
+                model: assessment.scores,
                 shadow: beside.isEmpty ? nil : beside[judged.count], choice: assessment.choice)
             let decision = ScoredDecision(
                 decision: assessment.decision, score: assessment.score, reasons: json(of: assessment))

@@ -21,29 +21,11 @@ public struct ScoredDecision: Sendable, Equatable {
 /// shadow.
 public struct RecordScores: Sendable, Equatable {
     /// Of the active model; nil: rules alone decided.
-    public var model: ModelScores?
+    public var model: Assessment.Scores?
     /// Of the model in shadow; nil: there was none.
     public var shadow: ShadowScore?
     /// Nil if the payment did not compete for the alert budget.
     public var choice: AlertChoice?
-
-    public struct ModelScores: Sendable, Equatable {
-        /// 0...1.
-        public var rules: Float
-        /// 0...1.
-        public var forest: Float
-        /// 0...1.
-        public var transformer: Float
-        /// 0...1, calibrated.
-        public var probability: Float
-
-        public init(rules: Float, forest: Float, transformer: Float, probability: Float) {
-            self.rules = rules
-            self.forest = forest
-            self.transformer = transformer
-            self.probability = probability
-        }
-    }
 
     public struct ShadowScore: Sendable, Equatable {
         /// 0...1, calibrated.
@@ -60,7 +42,7 @@ public struct RecordScores: Sendable, Equatable {
         }
     }
 
-    public init(model: ModelScores?, shadow: ShadowScore?, choice: AlertChoice? = nil) {
+    public init(model: Assessment.Scores?, shadow: ShadowScore?, choice: AlertChoice? = nil) {
         self.model = model
         self.shadow = shadow
         self.choice = choice
@@ -134,7 +116,7 @@ extension RecordScores: ByteCodable {
         }
         if flags & Self.hasModel != 0 {
             let (rules, forest, transformer) = (try reader.readScore(), try reader.readScore(), try reader.readScore())
-            model = ModelScores(
+            model = Assessment.Scores(
                 rules: rules, forest: forest, transformer: transformer, probability: try reader.readScore())
         }
         if flags & Self.hasShadow != 0 {

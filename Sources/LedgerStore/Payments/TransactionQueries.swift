@@ -387,7 +387,7 @@ extension StoredScores {
             shadow: try result.optional(row, column + 5, result.modelID))
         var scores = RecordScores.none
         if models.active != nil {
-            scores.model = RecordScores.ModelScores(
+            scores.model = Assessment.Scores(
                 rules: try result.float4(row, column + 1), forest: try result.float4(row, column + 2),
                 transformer: try result.float4(row, column + 3), probability: try result.float4(row, column + 4))
         }
