@@ -2051,7 +2051,7 @@ paths:
     get:
       tags: [data]
       operationId: getKeys
-      summary: Shows the sealing keys, by their ids. Role operator.
+      summary: Shows the encryption keys, by their ids. Role operator.
       responses:
         "200":
           description: The keys, and how far resealing is.

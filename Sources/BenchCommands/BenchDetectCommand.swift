@@ -18,7 +18,7 @@ struct BenchDetectCommand: ParsableCommand {
         help: ArgumentHelp("Payments to measure with; as many fill the profiles.", valueName: "number"))
     var payments = 50_000
 
-    @Option(name: .long, help: ArgumentHelp("Number of users.", valueName: "number"))
+    @Option(name: .long, help: ArgumentHelp("Number of customers.", valueName: "number"))
     var users = 2_000
 
     @Option(name: .long, help: ArgumentHelp("The random seed of the payments.", valueName: "number"))

@@ -38,7 +38,7 @@ package struct KafkaProduceCommand: AsyncParsableCommand {
     @Option(name: .long, help: ArgumentHelp("Records a second at most; 0 for no limit.", valueName: "records"))
     package var rate = 0.0
 
-    @Option(name: .long, help: ArgumentHelp("Number of users.", valueName: "number"))
+    @Option(name: .long, help: ArgumentHelp("Number of customers.", valueName: "number"))
     package var users = 150_000
 
     @Option(name: .long, help: "The random seed. Default: another one each time.")

@@ -32,7 +32,7 @@ struct KeysStatusCommand: AdministrationCommand {
 struct KeysAddCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "add",
-        abstract: "Add a random sealing key to a key file, and print its id.",
+        abstract: "Add a random encryption key to a key file, and print its id.",
         discussion: """
             The first call gives the searchable hashes a key of their own in the file. Version 0.1 can't read such a \
             file, so finish the upgrade first. Keep a copy of the new file before you activate the key.

@@ -26,10 +26,10 @@ struct SimulateCommand: AsyncParsableCommand {
     @Option(name: .long, help: "The random seed.")
     var seed: UInt64 = 1
 
-    @Option(name: .long, help: "Users; each pays about once a day.")
+    @Option(name: .long, help: "Customers; each pays about once a day.")
     var users = 2_000
 
-    @Option(name: .long, help: "Merchants. Default: one for eight users.")
+    @Option(name: .long, help: "Merchants. Default: one for eight customers.")
     var merchants: Int?
 
     @Option(name: .long, help: "Days of payments.")
@@ -41,7 +41,7 @@ struct SimulateCommand: AsyncParsableCommand {
 
     @Option(
         name: .long,
-        help: ArgumentHelp("Episodes of fraud for each thousand users a day.", valueName: "number"))
+        help: ArgumentHelp("Episodes of fraud for each thousand customers a day.", valueName: "number"))
     var episodes = 2.2
 
     @Option(name: .long, help: ArgumentHelp("Where the CSV goes. Default: standard output.", valueName: "file.csv"))
