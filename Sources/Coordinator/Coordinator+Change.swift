@@ -1,5 +1,5 @@
 import API
-package import Basics
+public import Basics
 public import Ledger
 import Raft
 public import Security
@@ -99,10 +99,7 @@ extension Coordinator {
     }
 
     /// The author with what its key was answered with before. Throws if the key belongs to another content.
-    ///
-    /// Afterwards `clusterVersion` is the cluster's. A node that has just started knows only that of its checkpoint.
     public func recognise(_ author: Author) async throws(BackendError) -> Author {
-        if author.key == nil, clusterVersion == .latest { return author }
         try await folded(.linearizable, deadline: requestDeadline)
         guard clusterVersion >= .v0_3, let request = number(of: author) else { return Author(author.name) }
         // A read returns once all that it saw is committed, so an entry that was pending is found the next time.
@@ -137,12 +134,19 @@ extension Coordinator {
         }
     }
 
+    /// Afterwards `clusterVersion` is the same. Before, a node that has just started knows only the version of its
+    /// checkpoint, and a follower may not have folded the end of an upgrade.
+    @discardableResult
+    public func currentVersion() async throws(BackendError) -> ClusterVersion {
+        if clusterVersion < .latest { try await folded(.linearizable, deadline: requestDeadline) }
+        return clusterVersion
+    }
+
     /// Throws until the upgrade to this version is finished.
     ///
     /// - Parameter what: in the plural.
     package func require(_ version: ClusterVersion, for what: String) async throws(BackendError) {
-        // A follower may not have folded the end of the upgrade yet.
-        guard clusterVersion < version, try await control().clusterVersion < version else { return }
+        guard clusterVersion < version, try await currentVersion() < version else { return }
         throw .conflict(code: .upgradeNotFinished, detail: "\(what) begin when the upgrade is finished")
     }
 }

@@ -14,10 +14,13 @@ public enum StreamOutcome: Sendable, Equatable {
 
 /// Payments.
 extension Coordinator {
-    /// Refuses payments that a node of version 0.1 can't read, while there may be one.
-    public func check(_ submission: Submission) throws(BackendError) {
-        let version = clusterVersion
-        let fields = submission.transactions.flatMap { $0.transaction.unreadableFields(in: version) }
+    /// Refuses payments that a node of an older version can't read, while there may be one.
+    public func check(_ submission: Submission) async throws(BackendError) {
+        func unreadable(in version: ClusterVersion) -> [InvalidField] {
+            submission.transactions.flatMap { $0.transaction.unreadableFields(in: version) }
+        }
+        if unreadable(in: clusterVersion).isEmpty { return }
+        let fields = unreadable(in: try await currentVersion())
         guard fields.isEmpty else { throw .invalid(fields) }
     }
 
@@ -25,8 +28,11 @@ extension Coordinator {
     public func submit(_ submission: Submission) async throws(BackendError) -> SubmissionReceipt {
         try checkWrites()
         // A node of version 0.1 stores texts as they were sent, and must know a repetition.
-        let submission = clusterVersion < .v0_2 ? submission.asSent() ?? submission : submission
-        try check(submission)
+        var submission = submission
+        if clusterVersion < .v0_2, let sent = submission.asSent(), try await currentVersion() < .v0_2 {
+            submission = sent
+        }
+        try await check(submission)
         let group = try seal(submission)
         let deadline = ContinuousClock.now + .milliseconds(submission.deadlineMilliseconds)
         let (index, outcome) = try await forwarder.submit(.groups([group]), deadline: deadline)

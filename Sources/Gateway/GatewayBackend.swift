@@ -1,4 +1,5 @@
 public import API
+public import Basics
 public import Coordinator
 public import Deliveries
 import Detection
@@ -89,6 +90,7 @@ public protocol LedgerBackend: Sendable {
         _ change: Kind, if precondition: Precondition?, by author: Author, memo: [UInt8], deadlineMilliseconds: Int?
     ) async throws(BackendError) -> Committed<Kind.Outcome>
     func control(_ consistency: ReadConsistency) async throws(BackendError) -> ControlState
+    func currentVersion() async throws(BackendError) -> ClusterVersion
 
     func recognise(_ author: Author) async throws(BackendError) -> Author
     func keep(_ memo: [UInt8], for author: Author) async throws(BackendError)

@@ -42,7 +42,7 @@ struct NodeBackend: GatewayBackend {
         // Until a restored cluster is resumed, the topic may be the old cluster's.
         if let streams, !(coordinator.backups.isPaused ?? configuration.joins) {
             try coordinator.checkWrites()
-            try coordinator.check(submission)
+            try await coordinator.check(submission)
             return try await streams.producer.submit(submission)
         }
         return try await coordinator.submit(submission)

@@ -12,15 +12,18 @@ import Testing
 @Suite(.serialized, .timeLimit(.minutes(5))) struct `Until an upgrade is finished` {
     private let long = String(repeating: "ร", count: 200)
 
-    private func pay(_ node: SoloNode, _ number: Int = 1, merchant: String? = nil) async throws {
+    private func submission(_ number: Int = 1, merchant: String? = nil) -> Submission {
         let payment = Transaction(
             userID: "ada", amount: Amount(minorUnits: 20_000_00, currency: Currency("EUR")!)!,
             merchant: merchant ?? long, location: "Berlin, DE", occurredAtMicroseconds: 1_000_000_000)
-        let submission = Submission(
+        return Submission(
             subject: "shop", idempotencyKey: nil,
             transactions: [SubmittedTransaction(transaction: payment, id: TransactionID(rawValue: UInt128(number)))],
             wantsDecisions: false, deadlineMilliseconds: 20_000)
-        _ = try await node.coordinator.submit(submission)
+    }
+
+    private func pay(_ node: SoloNode, _ number: Int = 1, merchant: String? = nil) async throws {
+        _ = try await node.coordinator.submit(submission(number, merchant: merchant))
     }
 
     private func list(_ node: SoloNode, if precondition: Precondition? = nil) async throws {
@@ -41,6 +44,18 @@ import Testing
         } catch {
             return error as? BackendError
         }
+    }
+
+    @Test func `a node that has just started asks for the version before it refuses a payment`() async throws {
+        let node = try SoloNode.leading()
+        defer { node.stop() }
+        try await node.coordinator.change(VersionChange(to: .latest), by: "ada")
+        let restarted = try node.restarted()
+        defer { restarted.stop() }
+        try await restarted.coordinator.check(submission(merchant: "Books"))
+        #expect(restarted.coordinator.clusterVersion == .v0_1)
+        try await restarted.coordinator.check(submission())
+        #expect(restarted.coordinator.clusterVersion == .latest)
     }
 
     @Test func `a webhook has no next secret`() async throws {

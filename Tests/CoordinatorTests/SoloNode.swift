@@ -45,6 +45,7 @@ final class SoloNode: Sendable {
     private final class LogInMemory: Consensus {
         private let entries: Mutex<[LogEntry]>
         let coordinator = Mutex<Coordinator?>(nil)
+        let commitsWithReads = Atomic(false)
 
         init(_ entries: [LogEntry]) { self.entries = Mutex(entries) }
 
@@ -66,7 +67,12 @@ final class SoloNode: Sendable {
             coordinator.withLock { $0 }?.committed(through: index)
         }
 
-        func readIndex() async -> LogIndex? { last }
+        /// As from a leader, whose answer also says what is committed.
+        func readIndex() async -> LogIndex? {
+            if commitsWithReads.load(ordering: .relaxed) { coordinator.withLock { $0 }?.committed(through: last) }
+            return last
+        }
+
         var logBytes: Int { 0 }
         func upgradeLog(to version: ClusterVersion) {}
         var last: LogIndex { LogIndex(UInt64(entries.withLock { $0.count })) }
@@ -130,6 +136,13 @@ final class SoloNode: Sendable {
     static func leading() throws -> SoloNode {
         let node = try SoloNode()
         node.lead(term: 1)
+        return node
+    }
+
+    /// A follower that has this node's log, and has folded nothing yet.
+    func restarted() throws -> SoloNode {
+        let node = try SoloNode(log: entries.entries(from: LogIndex(1), through: entries.last, maxBytes: .max))
+        node.entries.commitsWithReads.store(true, ordering: .relaxed)
         return node
     }
 

@@ -1,4 +1,5 @@
 import API
+import Basics
 import Coordinator
 import Deliveries
 import Detection
@@ -118,6 +119,7 @@ final class MemoryBackend: GatewayBackend, LedgerBackend, PaymentBackend, LabelB
     var backups: any BackupBackend { self }
 
     // As a cluster before version 0.3, which keeps no answers.
+    func currentVersion() -> ClusterVersion { .v0_2 }
     func recognise(_ author: Author) -> Author { Author(author.name) }
     func keep(_ memo: [UInt8], for author: Author) {}
     func control(_ consistency: ReadConsistency) -> ControlState { LedgerState().control }
