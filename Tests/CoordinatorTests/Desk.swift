@@ -22,6 +22,8 @@ final class Desk: Consensus, LedgerDatabase {
         var lookUps: [[TransactionID]] = []
         var known = KnownDuplicates.none
         var failure: String?
+        /// Unless nil, the answers to look-ups wait here.
+        var heldAnswers: [@Sendable () -> Void]?
     }
 
     let content = Mutex(Content())
@@ -94,7 +96,9 @@ final class Desk: Consensus, LedgerDatabase {
 
     func lookUp(_ question: LookUp, completion: @escaping @Sendable (Result<LookUp.Answer, any Error>) -> Void) {
         let duplicates = question.ids.isEmpty ? nil : lookUp(ids: question.ids, keys: question.keys)
-        completion(.success((duplicates, question.payments.isEmpty ? nil : payments(question.payments))))
+        let found = question.payments.isEmpty ? nil : payments(question.payments)
+        let answer: @Sendable () -> Void = { completion(.success((duplicates, found))) }
+        if content.withLock({ $0.heldAnswers?.append(answer) }) == nil { answer() }
     }
 
     func lookUp(ids: [TransactionID], keys: [IdempotencyKey]) -> KnownDuplicates {

@@ -216,6 +216,38 @@ import struct Security.SealingKey
         sequencer.stop()
     }
 
+    @Test func `an import stores an erased payment again, also if the upgrade ends during its look-up`() async throws {
+        let sequencer = desk.sequencer(LedgerConfiguration(transactionIDs: 2, idempotencyKeys: 2, users: 2))
+        defer { sequencer.stop() }
+        lead(sequencer, term: 1)
+        func commit(_ proposal: Proposal) async throws {
+            let last = desk.lastIndex
+            sequencer.submit(proposal, reply: answers.reply(Int(last.rawValue)))
+            try await desk.wait { $0.log.count > last.rawValue }
+            sequencer.committed(through: desk.lastIndex)
+            _ = try await answers.wait(for: Int(last.rawValue))
+        }
+        let payment = desk.group(4).records[0]
+        try await commit(.change(author: "ada", VersionChange(to: .v0_2)))
+        for number in 1...4 { try await commit(.groups([desk.group(number)])) }
+        try await commit(
+            .change(author: "ada", PrivacyChange.erase(request: 7, userKeys: [payment.userKey], payments: 1)))
+        desk.content.withLock { ($0.heldAnswers, $0.known) = ([], KnownDuplicates(ids: [:], through: LogIndex(7))) }
+        let label = ProposedLabel(
+            id: TransactionID(rawValue: 9), verdict: .fraud, source: "", labelledAtMicroseconds: 1)
+        let batch = ProposedImport(records: [payment] + desk.group(5).records, labels: [ImportedLabel(label, after: 1)])
+        sequencer.submit(.import(batch), reply: answers.reply(100))
+        try await desk.wait { $0.heldAnswers?.count == 1 }
+        try await commit(.change(author: "ada", VersionChange(to: .v0_3)))
+        for answer in desk.content.withLock({ exchange(&$0.heldAnswers, with: nil) })! { answer() }
+        try await eventually("the import") {
+            sequencer.committed(through: desk.lastIndex)
+            return answers[100] != nil
+        }
+        let stored: Int? = if case .committed(_, .import(let outcome)) = answers[100] { outcome.payments } else { nil }
+        #expect(stored == 2)
+    }
+
     @Test func `a membership belongs to the fold from its entry on`() async throws {
         let sequencer = desk.sequencer(bytesPerCheckpoint: 1)
         let first = Membership(voters: [NodeID(1)], contacts: [NodeID(1): [7]])

@@ -1,3 +1,4 @@
+import Basics
 import Ledger
 import Logging
 import Raft
@@ -10,6 +11,8 @@ extension Sequencer {
             let term: Term
             let sequence: UInt64
             let evictedThrough: LogIndex
+            /// Before version 0.3 nobody asks which payments were deleted.
+            let version: ClusterVersion
         }
 
         let mark: Mark
@@ -21,7 +24,9 @@ extension Sequencer {
     /// Takes an imported batch as one entry, after a look-up of what memory does not cover.
     func take(_ next: QueuedProposal, _ batch: ProposedImport, term: Term) throws {
         let labels = batch.labels.map(\.label)
-        let mark = ImportLookUp.Mark(term: term, sequence: lastImportSequence, evictedThrough: state.evictedThrough)
+        let mark = ImportLookUp.Mark(
+            term: term, sequence: lastImportSequence, evictedThrough: state.evictedThrough,
+            version: state.clusterVersion)
         let mayBeDeleted = state.mayBeDeleted(among: batch.records)
         let needsIDs =
             !mayBeDeleted.isEmpty || state.needsLookUp(ProposedGroup(records: batch.records, mayBeKnown: true))
