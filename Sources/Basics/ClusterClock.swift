@@ -26,6 +26,7 @@ package final class ClusterClock: Sendable {
         var others: [UInt64: Int64] = [:]
         var majority: Int64?
         var isDisputed = false
+        var wasAgreed = false
         /// False while there is nobody to compare with.
         var compares = false
     }
@@ -47,6 +48,8 @@ package final class ClusterClock: Sendable {
     /// Microseconds since 1970 UTC. While the standing is unknown, this is the node's own time.
     package var now: Int64 { reading.now }
     package var standing: Standing { reading.standing }
+    /// Nil until a majority has agreed for the first time. Until then `now` may be far behind.
+    package var agreedTime: Int64? { content.withLock { $0.wasAgreed || !$0.compares } ? now : nil }
     /// What this node's own clock shows.
     package var own: Int64 { wall() }
 
@@ -85,6 +88,7 @@ package final class ClusterClock: Sendable {
                 .filter { clocks[$0 + needed - 1] - clocks[$0] <= Self.toleranceMicroseconds }
                 .map { clocks[$0 + (needed - 1) / 2] }
             content.isDisputed = middles.isEmpty
+            if !middles.isEmpty { content.wasAgreed = true }
             // Without any agreement so far: the latest time that a majority has reached.
             content.majority =
                 middles.min { abs($0 - own) < abs($1 - own) } ?? content.majority ?? clocks[clocks.count - needed]

@@ -123,8 +123,7 @@ extension LedgerClients {
                 case 1, 2: .payment(earlierPayment(node), isOwnID: true)
                 // A producer that has lost its acknowledgement writes a record again.
                 case 3 where !memory.topic[number].isEmpty: random.pick(memory.topic[number])
-                // Before version 0.3 the time in an id does not reliably show whether memory may have forgotten it.
-                default: .payment(newPayment(node), isOwnID: version < .v0_3 || node.clock.standing == .unknown)
+                default: .payment(newPayment(node), isOwnID: node.clock.standing == .unknown)
                 }
             memory.topic[number].append(record)
         }

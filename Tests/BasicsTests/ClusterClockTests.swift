@@ -62,7 +62,12 @@ import Testing
         hear([2: 0, 3: 0])
         world.ahead.withLock { $0 = 9 * Self.day }
         hear([2: 5 * Self.day, 3: 0])
-        #expect(clock.reading == (trueTime, .disputed))
+        #expect(clock.reading == (trueTime, .disputed) && clock.agreedTime == trueTime)
+    }
+
+    @Test func `has no agreed time if all have differed from the start`() {
+        hear([2: -9 * Self.day, 3: -5 * Self.day])
+        #expect(clock.reading == (trueTime - 5 * Self.day, .disputed) && clock.agreedTime == nil)
     }
 
     @Test func `is not moved by an answer that was long on its way`() {

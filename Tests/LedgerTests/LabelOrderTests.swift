@@ -11,7 +11,7 @@ import Testing
 
     /// Each label has its age in days; nil for one without a time.
     private func outcomes(
-        _ labels: [(Verdict, Int64?)], in version: ClusterVersion = .latest
+        _ labels: [(Verdict, Int64?)], in version: ClusterVersion = .latest, distrustsClock: Bool = false
     ) throws -> [LabelOutcome] {
         var (state, database, log) = (LedgerState(), TestDatabase(), [Command]())
         try database.commit(
@@ -19,8 +19,10 @@ import Testing
         try database.commit(ledger.take([ledger.group(ids: [1])], &state).command, &state, &log)
         return try labels.flatMap { verdict, age in
             let label = ledger.label(1, verdict, time: age.map { newYear - $0 * Self.day } ?? ProposedLabel.undated)
+            var known = database.payments([label.id])
+            known.distrustsClock = distrustsClock
             let taken = try state.takeLabels(
-                [label], known: database.payments([label.id]), nowMicroseconds: newYear, sealer: ledger.sealer)
+                [label], known: known, nowMicroseconds: newYear, sealer: ledger.sealer)
             if taken.command != nil { try database.commit(taken.command, &state, &log) }
             return taken.outcome
         }
@@ -41,6 +43,10 @@ import Testing
 
     @Test func `can correct a stored one with a mistyped year`() throws {
         #expect(try outcomes([(.fraud, -13_000), (.legitimate, 1)]) == [.accepted, .changed])
+    }
+
+    @Test func `keep their order under a leader whose clock may be behind`() throws {
+        #expect(try outcomes([(.fraud, -9), (.legitimate, -5)], distrustsClock: true) == [.accepted, .outdated])
     }
 
     @Test func `know each other although those between them turn the memory`() throws {

@@ -41,22 +41,24 @@ import Testing
                 records: [record], mayBeKnown: false)
         }
         let start = newYear / 1_000
+        var (forgotten, bound) = (ForgottenIDs(), Int64.max)
         for number in 0..<Int64(7) {
             let time = start + 60_000 * number
+            // The times of the entries lag.
             let taken = try state.take(
-                [stretch(madeAt: time, offset: number)], nowMicroseconds: 1_000 * time, sealer: ledger.sealer,
+                [stretch(madeAt: time, offset: number)], nowMicroseconds: newYear, sealer: ledger.sealer,
                 judge: ledger.judge)
             #expect(taken.command != nil)
             state.confirm(at: LogIndex(UInt64(number) + 1))
+            bound = forgotten.madeBefore(in: state, now: 1_000 * time)
         }
-        // Forgotten is what came before the third, at two minutes; clocks may differ by ten seconds.
-        #expect(state.evictedThrough == LogIndex(4))
-        #expect(state.needsLookUp(stretch(madeAt: start, offset: 7)))
-        #expect(state.needsLookUp(stretch(madeAt: start + 180_000, offset: 7)))
-        #expect(!state.needsLookUp(stretch(madeAt: start + 400_000, offset: 7)))
-        let read = try LedgerState(decoding: state.encode(), configuration: state.configuration)
-        #expect(read.needsLookUp(stretch(madeAt: start, offset: 7)))
-        #expect(!read.needsLookUp(stretch(madeAt: start + 400_000, offset: 7)))
+        // The first four are forgotten. They were set aside at four minutes, and clocks may differ by ten seconds.
+        #expect(state.evictedThrough == LogIndex(4) && bound == newYear + 240_000_000)
+        #expect(state.needsLookUp(stretch(madeAt: start + 250_000, offset: 7), forgottenBefore: bound))
+        #expect(!state.needsLookUp(stretch(madeAt: start + 250_001, offset: 7), forgottenBefore: bound))
+        var ofNewLeader = ForgottenIDs()
+        #expect(ofNewLeader.madeBefore(in: state, now: nil) == .max)
+        #expect(ofNewLeader.madeBefore(in: state, now: 2 * newYear) == 2 * newYear)
     }
 
     @Test mutating func keysHaveAMemoryOfTheirOwn() throws {

@@ -1,3 +1,4 @@
+import Basics
 import Ledger
 import Logging
 import Raft
@@ -6,7 +7,9 @@ import Raft
 extension Sequencer {
     /// Nil before the lookup, and if payments were deleted since: an entry must not bring an erased one back.
     func payments(of proposal: QueuedProposal) -> KnownPayments? {
-        proposal.deletions == state.privacy.deletions ? proposal.payments : nil
+        var known = proposal.deletions == state.privacy.deletions ? proposal.payments : nil
+        known?.distrustsClock = clock.agreedTime == nil
+        return known
     }
 
     /// Takes the labels at the head of the queue. Labels need their payments from PostgreSQL; those without a lookup
@@ -43,7 +46,7 @@ extension Sequencer {
 
     private func take(labelsOf proposals: [QueuedProposal], term: Term) throws {
         var labels: [ProposedLabel] = []
-        var known = proposals[0].payments ?? KnownPayments()
+        var known = payments(of: proposals[0]) ?? KnownPayments()
         for proposal in proposals {
             guard case .labels(let own) = proposal.proposal, let payments = proposal.payments else { continue }
             labels += own

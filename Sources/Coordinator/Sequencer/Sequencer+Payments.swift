@@ -1,3 +1,4 @@
+import Basics
 import Ledger
 import Logging
 import Raft
@@ -9,12 +10,13 @@ extension Sequencer {
         var groups: [ProposedGroup] = []
         var records = 0
         var bytes = 0
+        let forgotten = forgottenIDs.madeBefore(in: state, now: clock.agreedTime)
         while let next = waiting.first {
             guard case .groups(let own) = next.proposal else { break }
             records += next.proposal.recordCount
             bytes += next.proposal.byteCount
             if !proposals.isEmpty, records > limits.recordsPerEntry || bytes > limits.bytesPerEntry { break }
-            if own.contains(where: state.needsLookUp) {
+            if own.contains(where: { state.needsLookUp($0, forgottenBefore: forgotten) }) {
                 // A proposal with a lookup result is taken alone. Those before it come first, to keep the order.
                 guard proposals.isEmpty else { break }
                 waiting.removeFirst()

@@ -149,6 +149,7 @@ package final class Sequencer: @unchecked Sendable {
     var sequence: UInt64 = 0
     /// The `sequence` of the last entry of an import.
     var lastImportSequence: UInt64 = 0
+    var forgottenIDs = ForgottenIDs()
     var epoch: UInt64 = 1
     var unapplied = UnappliedRecords()
     var schedule: CheckpointSchedule

@@ -65,7 +65,7 @@ extension LedgerState {
             case .payment(let place):
                 let event = draft.events[place]
                 let record = draft.records[place]
-                undo.ids.append(insert(record.id, record.fingerprint, time, .pending(undo.ordinal)))
+                undo.ids.append(insert(record.id, record.fingerprint, .pending(undo.ordinal)))
                 profiles.prefetch(draft.events, from: place)
                 let user = profiles[user: event.userKey]
                 let observation = profiles.observe(event, user: user, merchant: profiles[merchant: event.merchantKey])
@@ -113,7 +113,7 @@ extension LedgerState {
             switch step {
             case .payment(let place):
                 let record = batch.records[place]
-                _ = insert(record.id, record.fingerprint, time, .settled(index))
+                _ = insert(record.id, record.fingerprint, .settled(index))
                 profiles.prefetch(events, from: place)
                 profiles.fold(events[place], record.token ?? profiles.observe(events[place]).token)
             case .label(let place):

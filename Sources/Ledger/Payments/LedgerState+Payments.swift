@@ -162,7 +162,7 @@ private struct Admission {
     }
 
     private mutating func insert(_ record: ProposedRecord, into state: inout LedgerState, _ undo: inout LedgerUndo) {
-        undo.ids.append(state.insert(record.id, record.fingerprint, time, .pending(undo.ordinal)))
+        undo.ids.append(state.insert(record.id, record.fingerprint, .pending(undo.ordinal)))
         known.note(record.id, record.fingerprint)
     }
 

@@ -67,6 +67,8 @@ public struct KnownPayments: Sendable, Equatable {
     public var labelledAtMicroseconds: [TransactionID: Int64] = [:]
     /// The database had applied the log through here when it answered.
     public var through: LogIndex
+    /// The leader's clock may be behind, so no stored label counts as dated impossibly late.
+    public var distrustsClock = false
 
     public init(payments: [TransactionID: KnownPayment] = [:], through: LogIndex = .zero) {
         self.payments = payments
@@ -86,21 +88,22 @@ extension LedgerState {
     }
 
     /// How far the clocks of nodes and producers may be apart.
-    private static let clockToleranceMicroseconds: Int64 = 10_000_000
+    private static let clockToleranceMilliseconds: Int64 = 10_000
 
     /// Whether the group's ids and key must be looked up in a database before it is taken: something was forgotten, and
     /// the memories neither know all of its ids (if they may have come before) nor its key.
     ///
     /// What a stream brings may come again however old it is: an operator moves the stream back, or a request went
-    /// another way too. An id that was made after all that is forgotten was written can't be among it.
-    public func needsLookUp(_ group: ProposedGroup) -> Bool {
+    /// another way too. An id that was made later than all forgotten ones can't be among them.
+    ///
+    /// - Parameter forgotten: see `ForgottenIDs`.
+    public func needsLookUp(_ group: ProposedGroup, forgottenBefore forgotten: Int64 = .max) -> Bool {
         if let key = group.key, keys.stamps.evicted.index != .zero, keys[key] == nil { return true }
         guard ids.stamps.evicted.index != .zero else { return false }
         if group.mayBeKnown { return group.records.contains { ids[$0.id] == nil } }
-        let evictedBefore = ids.stamps.evictedBeforeMicroseconds
-        guard group.stream != nil, evictedBefore > .min else { return false }
-        let forgotten = (evictedBefore + Self.clockToleranceMicroseconds) / 1_000
-        return group.records.contains { $0.id.milliseconds <= forgotten && ids[$0.id] == nil }
+        guard group.stream != nil else { return false }
+        let latest = forgotten / 1_000 + Self.clockToleranceMilliseconds
+        return group.records.contains { $0.id.milliseconds <= latest && ids[$0.id] == nil }
     }
 
     /// Whether a database's answer still covers all that was forgotten. To be asked right before `take`: in the

@@ -209,7 +209,7 @@ public struct LedgerState: Sendable {
         for record in records { ids.map.prefetch(record.id) }
         for record in records {
             guard ids[record.id] == nil else { throw refuse(.repeatedID(index: index, id: record.id)) }
-            inserted.append(insert(record.id, record.fingerprint, time, .settled(index)))
+            inserted.append(insert(record.id, record.fingerprint, .settled(index)))
         }
         // What was known before each payment is the same here as it was for the leader that observed it.
         for (position, event) in events.enumerated() {
@@ -226,13 +226,11 @@ public struct LedgerState: Sendable {
         }
     }
 
-    /// Remembers an id of the entry of this time.
     mutating func insert(
-        _ id: TransactionID, _ fingerprint: UInt64, _ time: Int64, _ mark: EntryMark
+        _ id: TransactionID, _ fingerprint: UInt64, _ mark: EntryMark
     ) -> GenerationalMap<TransactionID, UInt64>.Undo {
         control.transactionCount += 1
-        // Version 0.2 dates a turn by the entry before, which may be far older than the ids that it sets aside.
-        return ids.set(id, fingerprint, mark, at: control.clusterVersion < .v0_3 ? timeMicroseconds : time)
+        return ids.set(id, fingerprint, mark, at: timeMicroseconds)
     }
 
     mutating func insert(_ key: LedgerKey, _ time: Int64, _ mark: EntryMark)

@@ -61,7 +61,7 @@ extension LedgerState {
         guard let verdict = recent?.value ?? known.payments[id]?.verdict else { return nil }
         let labelled = recent?.labelledAtMicroseconds ?? known.labelledAtMicroseconds[id] ?? .min
         // Version 0.2 took any time. A mistyped year must not keep a label from being corrected.
-        let isPossible = labelled <= time + 2 * PaymentEvent.maximumLeadMicroseconds
+        let isPossible = known.distrustsClock || labelled <= time + 2 * PaymentEvent.maximumLeadMicroseconds
         return LatestLabel(verdict: verdict, labelledAtMicroseconds: isPossible ? labelled : .min)
     }
 

@@ -99,9 +99,9 @@ struct EvictionStamps: Equatable {
     private(set) var old = InsertionStamp()
     /// Of the generation dropped last.
     private(set) var evicted = InsertionStamp()
-    /// When the young generation began: everything in the others was written before.
+    /// When the young generation began. Only the format of the state needs these two times, for leaders of version 0.2.
     private(set) var youngSinceMicroseconds: Int64 = .min
-    /// Everything in the generations that were dropped was written before.
+    /// When the generation after the dropped ones began.
     private(set) var evictedBeforeMicroseconds: Int64 = .min
     /// What `evicted` was before each rotation by a pending entry.
     private var displaced: [Displaced] = []
