@@ -1,9 +1,11 @@
-"""The API reference is generated, and must not fall behind."""
+"""The references of the API and of the commands must not fall behind."""
 
+import json
+import re
 import sys
 import unittest
 
-from programs import REPOSITORY, run
+from programs import PROGRAM, REPOSITORY, run
 
 
 class Reference(unittest.TestCase):
@@ -11,3 +13,13 @@ class Reference(unittest.TestCase):
         generated = run(sys.executable, REPOSITORY / "docs/api_reference.py")
         stored = (REPOSITORY / "docs/api-reference.md").read_text()
         self.assertTrue(generated == stored, "run docs/api_reference.py > docs/api-reference.md")
+
+    def test_commands_md_has_the_commands_of_the_program(self):
+        page = (REPOSITORY / "docs/commands.md").read_text()
+        sections = dict(re.findall(r"^## redoubt (\S+)\n(.*?)(?=^## )", page, re.DOTALL | re.MULTILINE))
+        program = json.loads(run(PROGRAM, "--experimental-dump-help"))["command"]
+        commands = {one["commandName"]: one for one in program["subcommands"] if one["shouldDisplay"]}
+        self.assertEqual(set(sections), commands.keys() - {"help"})
+        for name, section in sections.items():
+            for subcommand in commands[name].get("subcommands", []):
+                self.assertIn(subcommand["commandName"], section, f"redoubt {name}")
