@@ -105,7 +105,9 @@ package final class TestCluster: Sendable {
         for node in nodes { try await waitForPostgres(node) }
         for node in nodes { try startNode(node) }
         guard await waitUntilReady(nodes, seconds: 60) else {
-            throw ChaosError.late("the nodes are not ready after 60 s; their logs: \(layout.run)/node-*/log")
+            // The logs are removed with the cluster.
+            let ends = nodes.map { "node \($0):\n" + String(decoding: log(of: $0).suffix(1_500), as: UTF8.self) }
+            throw ChaosError.late("the nodes are not ready after 60 s; their logs end so:\n\(ends.joined())")
         }
         if settings.receivesAlerts { try await startListeners() }
     }
