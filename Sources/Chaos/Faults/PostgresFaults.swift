@@ -65,7 +65,8 @@ extension ClusterFault {
                 UPDATE transactions SET shadow_probability = 0.5 WHERE id = (
                     SELECT id FROM transactions WHERE txn(id) NOT LIKE '%\(Office.mark)' ORDER BY id DESC LIMIT 1)
                 """)
-            return { try await cluster.awaitProblem("content", at: node, seconds: 180) }
+            // A pass over the tables takes minutes at the end of a long run.
+            return { try await cluster.awaitProblem("content", at: node, seconds: 600) }
         }
     }
 

@@ -7,6 +7,8 @@ package struct ScenarioRun: Sendable {
     private let scenario: Scenario
     private let seed: UInt64
     private let milliseconds: Int
+    /// Nil: every planned fault happens, however late.
+    private let limitMilliseconds: Int?
     private let settings: TestCluster.Settings
     /// For the run's history and the nodes' logs.
     private let directory: String
@@ -20,6 +22,7 @@ package struct ScenarioRun: Sendable {
         self.scenario = scenario
         self.seed = seed
         self.milliseconds = milliseconds ?? scenario.milliseconds
+        limitMilliseconds = milliseconds
         self.settings = settings
         self.directory = directory
         self.say = say
@@ -61,7 +64,8 @@ package struct ScenarioRun: Sendable {
         async let working: Void = cluster.client.run { await workload.run() }
         async let streaming: Void = cluster.client.run { await stream?.run() }
         async let watching: Void = cluster.client.run { await observer.run() }
-        await FaultRunner(cluster: cluster, recorder: recorder, seed: seed, say: say).run(steps)
+        await FaultRunner(cluster: cluster, recorder: recorder, seed: seed, say: say)
+            .run(steps, until: limitMilliseconds.map { recorder.now + Int64($0) * 1_000 } ?? .max)
         let healed = recorder.now
         if await !cluster.waitUntilReady(cluster.nodes, seconds: 120) {
             recorder.record(.trouble("not all nodes were ready 120 s after the last fault"))
@@ -149,12 +153,12 @@ private struct FaultRunner: Sendable {
     let say: @Sendable (String) -> Void
 
     /// Returns when all faults have ended. If one takes longer than planned, the later ones are delayed, but not those
-    /// that happen during it.
-    func run(_ steps: [Scenario.Step]) async {
+    /// that happen during it. None begins after `end`.
+    func run(_ steps: [Scenario.Step], until end: Int64) async {
         let numbered = steps.enumerated().map { (number: $0.offset + 1, step: $0.element) }
         var rest = numbered[...]
         var began = recorder.now
-        while let first = rest.popFirst() {
+        while recorder.now < end, let first = rest.popFirst() {
             let due = began + Int64(first.step.atMilliseconds) * 1_000
             try? await Task.sleep(for: .microseconds(max(0, due - recorder.now)))
             guard await cluster.waitUntilCalm(seconds: 60) else {
