@@ -168,8 +168,7 @@ public final class LedgerHistory {
     /// Rules, lists and models as they are at the end.
     public func registry() throws -> DetectionRegistry {
         var registry = DetectionRegistry()
-        for item in try changes([.int8(0), .bits(through.rawValue)]) {
-            guard case .change(let change) = item else { continue }
+        for change in try changes([.int8(0), .bits(through.rawValue)]) {
             let outcome = registry.apply(
                 change.change, author: change.author, timeMicroseconds: change.changedAtMicroseconds)
             guard case .changed = outcome else { throw LedgerError.impossibleChange(index: change.logIndex) }
@@ -186,7 +185,7 @@ public final class LedgerHistory {
         let limited = range + [.int8(Int64(limit))]
         var parts: [[Ranked]] = [try transactions(limited), try labels(limited)]
         guard parts.allSatisfy({ $0.count < limit }) else { return nil }
-        parts.append(try changes(range).map { ($0, 0) })
+        parts.append(try changes(range).map { (LedgerHistoryItem.change($0), 0) })
         parts.removeAll(where: \.isEmpty)
         guard parts.count > 1 else { return parts.first?.map(\.item) ?? [] }
         // Stable: within a part the order is right already.
@@ -203,22 +202,17 @@ public final class LedgerHistory {
             FROM (SELECT * FROM transactions WHERE log_index > $1 AND log_index <= $2 LIMIT $3) t
             ORDER BY log_index, position
             """, range)
-        var (items, ranks): ([LedgerHistoryItem], [Int]) = ([], [])
-        items.reserveCapacity(result.rowCount)
-        for row in 0..<result.rowCount {
-            items.append(
-                .transaction(
-                    HistoryTransaction(
-                        id: try result.id(row, 0),
-                        logIndex: try result.index(row, 1),
-                        acceptedAtMicroseconds: try result.timestamp(row, 2),
-                        userKey: try result.bits(row, 3),
-                        decision: try result.decision(row, 4),
-                        score: try result.float4(row, 5), judging: try StoredScores(result, row, 7),
-                        body: try result.bytea(row, 6))))
-            ranks.append(ImportPosition.rank(ofPayment: try result.int4(row, 15)))
+        return try result.mapRows { (row) throws(PostgresError) -> Ranked in
+            let transaction = HistoryTransaction(
+                id: try result.id(row, 0),
+                logIndex: try result.index(row, 1),
+                acceptedAtMicroseconds: try result.timestamp(row, 2),
+                userKey: try result.bits(row, 3),
+                decision: try result.decision(row, 4),
+                score: try result.float4(row, 5), judging: try StoredScores(result, row, 7),
+                body: try result.bytea(row, 6))
+            return (.transaction(transaction), ImportPosition.rank(ofPayment: try result.int4(row, 15)))
         }
-        return zip(items, ranks).map { ($0, $1) }
     }
 
     private func labels(_ range: [PostgresParameter]) throws(PostgresError) -> [Ranked] {
@@ -229,40 +223,29 @@ public final class LedgerHistory {
             WHERE n.log_index > $1 AND n.log_index <= $2 AND n.previous IS DISTINCT FROM n.verdict
             ORDER BY n.log_index, n.position LIMIT $3
             """, range)
-        var (items, ranks): ([LedgerHistoryItem], [Int]) = ([], [])
-        items.reserveCapacity(result.rowCount)
-        for row in 0..<result.rowCount {
-            items.append(
-                .label(
-                    HistoryLabel(
-                        id: try result.id(row, 0),
-                        logIndex: try result.index(row, 1),
-                        verdict: try result.verdict(row, 2),
-                        previous: try result.optional(row, 3, result.verdict),
-                        labelledAtMicroseconds: try result.timestamp(row, 4),
-                        userKey: try result.bits(row, 5), body: try result.bytea(row, 6))))
-            ranks.append(ImportPosition.rank(ofLabel: try result.int4(row, 7)))
+        return try result.mapRows { (row) throws(PostgresError) -> Ranked in
+            let label = HistoryLabel(
+                id: try result.id(row, 0),
+                logIndex: try result.index(row, 1),
+                verdict: try result.verdict(row, 2),
+                previous: try result.optional(row, 3, result.verdict),
+                labelledAtMicroseconds: try result.timestamp(row, 4),
+                userKey: try result.bits(row, 5), body: try result.bytea(row, 6))
+            return (.label(label), ImportPosition.rank(ofLabel: try result.int4(row, 7)))
         }
-        return zip(items, ranks).map { ($0, $1) }
     }
 
-    private func changes(_ range: [PostgresParameter]) throws -> [LedgerHistoryItem] {
+    private func changes(_ range: [PostgresParameter]) throws -> [HistoryChange] {
         let result = try connection.query(
             """
             SELECT log_index, changed_at, author, change FROM detection_changes
             WHERE log_index > $1 AND log_index <= $2 ORDER BY log_index
             """, range)
-        var items: [LedgerHistoryItem] = []
-        for row in 0..<result.rowCount {
-            let change = try RegistryChange(stored: try result.bytea(row, 3))
-            items.append(
-                .change(
-                    HistoryChange(
-                        logIndex: try result.index(row, 0),
-                        changedAtMicroseconds: try result.timestamp(row, 1), author: try result.text(row, 2),
-                        change: change)))
+        return try result.mapRows { row throws(PostgresError) in
+            HistoryChange(
+                logIndex: try result.index(row, 0), changedAtMicroseconds: try result.timestamp(row, 1),
+                author: try result.text(row, 2), change: try RegistryChange(stored: try result.bytea(row, 3)))
         }
-        return items
     }
 }
 

@@ -67,6 +67,10 @@ extension PostgresParameter {
 }
 
 extension PostgresResult {
+    func mapRows<Value>(_ read: (_ row: Int) throws(PostgresError) -> Value) throws(PostgresError) -> [Value] {
+        try (0..<rowCount).map(read)
+    }
+
     func bits(_ row: Int, _ column: Int) throws(PostgresError) -> UInt64 { UInt64(bitPattern: try int8(row, column)) }
     func index(_ row: Int, _ column: Int) throws(PostgresError) -> LogIndex { LogIndex(try bits(row, column)) }
     func id(_ row: Int, _ column: Int) throws(PostgresError) -> TransactionID {

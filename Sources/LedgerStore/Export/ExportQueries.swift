@@ -57,9 +57,7 @@ extension LedgerStore {
                     SELECT * FROM transactions \(query.condition) ORDER BY occurred_at, id \(end)
                 ) t \(Self.newestLabel) ORDER BY t.occurred_at, t.id
                 """, query.parameters)
-            var transactions: [StoredTransaction] = []
-            transactions.reserveCapacity(result.rowCount)
-            for row in 0..<result.rowCount { transactions.append(try StoredTransaction(result, row)) }
+            let transactions = try result.mapRows { row throws(PostgresError) in try StoredTransaction(result, row) }
             let applied = try (result.rowCount > 0 ? result : connection.query("SELECT applied_index FROM ledger"))
                 .index(0, 0)
             let next = (transactions.count == limit ? transactions.last : nil).map {

@@ -349,8 +349,6 @@ extension PostgresConnection {
                 ORDER BY transaction_id, log_index DESC, position DESC
             ) AS newest WHERE verdict = 'fraud'
             """, [.uuidArray(ids)])
-        var found: Set<TransactionID> = []
-        for row in 0..<frauds.rowCount { found.insert(try frauds.id(row, 0)) }
-        return found
+        return Set(try frauds.mapRows { row throws(PostgresError) in try frauds.id(row, 0) })
     }
 }

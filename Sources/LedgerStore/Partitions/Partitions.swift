@@ -34,12 +34,10 @@ struct Partitions {
             FROM pg_inherits JOIN pg_class ON oid = inhrelid, pg_get_expr(relpartbound, oid) bound
             WHERE inhparent = 'transactions'::regclass ORDER BY 2
             """#)
-        var all: [Partition] = []
-        for row in 0..<rows.rowCount {
+        all = try rows.mapRows { (row) throws(PostgresError) -> Partition in
             let last = try rows.optional(row, 2, rows.uuid).map { $0 - 1 } ?? .max
-            all.append(Partition(name: try rows.text(row, 0), ids: try rows.uuid(row, 1)...last))
+            return Partition(name: try rows.text(row, 0), ids: try rows.uuid(row, 1)...last)
         }
-        self.all = all
     }
 
     /// Makes the partitions that these payments lack. Waits for no reader.

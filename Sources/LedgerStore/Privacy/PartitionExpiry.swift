@@ -95,9 +95,7 @@ extension PostgresConnection {
 
     private func selectIDs(_ statement: String, _ parameters: [PostgresParameter]) throws(PostgresError) -> [UInt128] {
         let rows = try query(statement, parameters)
-        var ids: [UInt128] = []
-        for row in 0..<rows.rowCount { ids.append(try rows.uuid(row, 0)) }
-        return ids
+        return try rows.mapRows { row throws(PostgresError) in try rows.uuid(row, 0) }
     }
 
     /// Deletes the expired payments among these ids, in the applier's transaction, and returns their number. If there is

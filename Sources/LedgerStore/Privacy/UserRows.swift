@@ -74,8 +74,7 @@ extension PostgresConnection {
             let rows = try query(
                 "SELECT id FROM (\(try payments(of: userKeys, limit: 5_000, &user))) t", user.parameters)
             guard rows.rowCount > 0 else { break }
-            var ids: [TransactionID] = []
-            for row in 0..<rows.rowCount { ids.append(try rows.id(row, 0)) }
+            let ids = try rows.mapRows { row throws(PostgresError) in try rows.id(row, 0) }
             deleted += try deletePayments(ids)
         }
         // Waits for the blocks that the background worker is writing again.
