@@ -12,9 +12,7 @@ extension Archive {
     package func record(_ erasure: Erasure, keys: KeyRing) throws {
         let name = Self.name(erasure.number, erasure.request)
         guard try !target.exists(path(.erasures, name)) else { return }
-        var writer = ByteWriter()
-        erasure.encode(into: &writer)
-        try ofErasures(keys).create(.erasures, name, writer.bytes)
+        try ofErasures(keys).create(.erasures, name, erasure.encoded)
     }
 
     /// Those with higher numbers, oldest first. Throws at a file that can't be read.

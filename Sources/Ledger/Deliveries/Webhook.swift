@@ -31,9 +31,7 @@ public struct Webhook: Sendable, Equatable {
 
     /// Differs after each change, and fits into a number of JSON.
     public var version: UInt64 {
-        var writer = ByteWriter(reservingCapacity: 512 + url.utf8.count)
-        encode(into: &writer)
-        return SHA256Digest(of: writer.bytes).bytes.prefix(6).reduce(0) { $0 << 8 | UInt64($1) }
+        SHA256Digest(of: encoded).bytes.prefix(6).reduce(0) { $0 << 8 | UInt64($1) }
     }
 
     /// Of its deliveries.

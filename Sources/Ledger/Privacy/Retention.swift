@@ -70,14 +70,10 @@ extension Expiry.Scope: ByteCodable {
     public func encode(into writer: inout ByteWriter) {
         switch self {
         case .rows(let after, let through, let count):
-            writer.put(Tag.rows)
-            for place in [after, through] {
-                writer.put(place.occurredAtMicroseconds, place.id)
-            }
-            writer.write(count)
+            writer.put(Tag.rows, after.occurredAtMicroseconds, after.id)
+            writer.put(through.occurredAtMicroseconds, through.id, count)
         case .partition(let ids):
-            writer.put(Tag.partition)
-            for id in [ids.lowerBound, ids.upperBound] { id.encode(into: &writer) }
+            writer.put(Tag.partition, ids.lowerBound, ids.upperBound)
         }
     }
 

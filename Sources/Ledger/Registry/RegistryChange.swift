@@ -239,20 +239,17 @@ extension RegistryOutcome {
     }
 
     public func encode(into writer: inout ByteWriter) {
-        func write(_ tag: Tag, _ number: UInt64) {
-            writer.put(tag, number)
-        }
         switch self {
-        case .changed(let version): write(.changed, version)
-        case .unchanged(let version): write(.unchanged, version)
-        case .refused(.rulesChanged(let active)): write(.rulesChanged, active)
+        case .changed(let version): writer.put(Tag.changed, version)
+        case .unchanged(let version): writer.put(Tag.unchanged, version)
+        case .refused(.rulesChanged(let active)): writer.put(Tag.rulesChanged, active)
         case .refused(.modelChanged(let active)): writer.put(Tag.modelChanged, active)
         case .refused(.unknownList(let name)): writer.put(Tag.unknownList, name)
-        case .refused(.unknownModel(let id)): write(.unknownModel, id.rawValue)
-        case .refused(.modelInUse(let id)): write(.modelInUse, id.rawValue)
-        case .refused(.tooManyModels(let limit)): write(.tooManyModels, UInt64(limit))
-        case .refused(.tooManyLists(let limit)): write(.tooManyLists, UInt64(limit))
-        case .refused(.tooManyValues(let limit)): write(.tooManyValues, UInt64(limit))
+        case .refused(.unknownModel(let id)): writer.put(Tag.unknownModel, id.rawValue)
+        case .refused(.modelInUse(let id)): writer.put(Tag.modelInUse, id.rawValue)
+        case .refused(.tooManyModels(let limit)): writer.put(Tag.tooManyModels, UInt64(limit))
+        case .refused(.tooManyLists(let limit)): writer.put(Tag.tooManyLists, UInt64(limit))
+        case .refused(.tooManyValues(let limit)): writer.put(Tag.tooManyValues, UInt64(limit))
         case .refused(.listKindDiffers(let name, let kind)): writer.put(Tag.listKindDiffers, name, kind)
         case .refused(.unusable(let reason)):
             writer.put(Tag.unusable, Array(reason.utf8.prefix(DetectionRegistry.rulesBytes)))

@@ -153,12 +153,7 @@ public struct LedgerCheckpoint: Sendable, Equatable {
     private var front: [UInt8] {
         var writer = ByteWriter(reservingCapacity: 128)
         writer.append(Self.magic)
-        writer.write(Self.version)
-        writer.writeString(clusterID)
-        writer.write(index.rawValue)
-        writer.write(term.rawValue)
-        writer.writeBlock(membership.encode())
-        writer.write(UInt64(state.count))
+        writer.put(Self.version, clusterID, index.rawValue, term.rawValue, membership.encode(), UInt64(state.count))
         return writer.bytes
     }
 

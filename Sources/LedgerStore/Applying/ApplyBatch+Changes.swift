@@ -10,7 +10,7 @@ extension ApplyBatch {
             guard let (author, change) = entry.registryChange(isFirst: isFirst) else { continue }
             try connection.query(
                 "INSERT INTO detection_changes (log_index, changed_at, author, change) VALUES ($1, $2, $3, $4)",
-                [.bits(entry.index.rawValue), .timestamp(entry.time), .text(author), .bytea(change.stored)])
+                [.bits(entry.index.rawValue), .timestamp(entry.time), .text(author), .bytea(change.encoded)])
         }
     }
 

@@ -25,14 +25,9 @@ public struct AuditFilter: Sendable, Equatable {
 
     /// Bytes that a block contains if it has such a record.
     fileprivate var patterns: [[UInt8]] {
-        func bytes(_ value: some ByteCodable) -> [UInt8] {
-            var writer = ByteWriter()
-            value.encode(into: &writer)
-            return writer.bytes
-        }
         let keys = [customer, device, address].compactMap { $0 }
         let texts = [subject, kind?.rawValue].compactMap { $0 }
-        return keys.map { bytes($0) } + texts.map { bytes($0) }
+        return keys.map(\.encoded) + texts.map(\.encoded)
     }
 }
 

@@ -162,7 +162,7 @@ extension PostgresConnection {
             switch table {
             case .payments: values.append(resealer.body(sealed, of: try rows.id(row, 2)))
             case .reviews: values.append(resealer.note(sealed, of: try rows.uuid(row, 2)))
-            case .changes: values.append(try RegistryChange(stored: sealed).resealed(by: resealer).stored)
+            case .changes: values.append(try RegistryChange(stored: sealed).resealed(by: resealer).encoded)
             case .deadLetters:
                 values.append(
                     resealer.letter(
@@ -206,11 +206,5 @@ extension RegistryChange {
         } catch {
             throw PostgresError(.unexpectedResult, "a change of rules, lists or models can't be read: \(error)")
         }
-    }
-
-    var stored: [UInt8] {
-        var writer = ByteWriter(reservingCapacity: byteCount)
-        encode(into: &writer)
-        return writer.bytes
     }
 }

@@ -100,7 +100,7 @@ extension PostgresConnection {
             guard erased != change else { return }
             try query(
                 "UPDATE detection_changes SET change = $2 WHERE log_index = $1",
-                [.bits(index.rawValue), .bytea(erased.stored)])
+                [.bits(index.rawValue), .bytea(erased.encoded)])
         }
         return deleted
     }

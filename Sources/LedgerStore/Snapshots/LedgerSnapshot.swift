@@ -126,15 +126,8 @@ public struct LedgerSnapshotHeader: Equatable, Sendable {
 
     func encode() -> [UInt8] {
         var writer = ByteWriter(reservingCapacity: 256)
-        writer.writeString(clusterID)
-        writer.write(id)
-        writer.write(index.rawValue)
-        writer.write(term.rawValue)
-        writer.writeBlock(membership.encode())
-        writer.write(appliedIndex.rawValue)
-        writer.write(appliedTerm.rawValue)
-        writer.write(lastEntryMicroseconds)
-        writer.write(UInt32(schemaVersion))
+        writer.put(clusterID, id, index.rawValue, term.rawValue, membership.encode())
+        writer.put(appliedIndex.rawValue, appliedTerm.rawValue, lastEntryMicroseconds, UInt32(schemaVersion))
         return writer.bytes
     }
 
