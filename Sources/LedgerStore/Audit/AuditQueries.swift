@@ -105,32 +105,28 @@ extension PostgresConnection {
     fileprivate func scanAuditLog(
         _ filter: AuditFilter, after position: EntryPosition?, scale: Int
     ) throws(PostgresError) -> ([ScannedBlock], applied: LogIndex) {
-        var parameters: [PostgresParameter] = []
-        func place(_ parameter: PostgresParameter) -> String {
-            parameters.append(parameter)
-            return "$\(parameters.count)"
-        }
-        var conditions = ["true"]
+        var range = FilteredQuery()
+        range.conditions = ["true"]
         if let position {
             let isDone = position.ordinal == (filter.isNewestFirst ? 0 : .max)
             let comparison = (filter.isNewestFirst ? "<" : ">") + (isDone ? "" : "=")
-            conditions.append("log_index \(comparison) \(place(.bits(position.index.rawValue)))")
+            range.add("log_index \(comparison)", .bits(position.index.rawValue))
         }
-        if let from = filter.fromMicroseconds { conditions.append("last_at >= \(place(.timestamp(from)))") }
-        if let to = filter.toMicroseconds { conditions.append("first_at < \(place(.timestamp(to)))") }
-        let matches = ["true"] + filter.patterns.map { "position(\(place(.bytea($0))) IN b.records) > 0" }
+        if let from = filter.fromMicroseconds { range.add("last_at >=", .timestamp(from)) }
+        if let to = filter.toMicroseconds { range.add("first_at <", .timestamp(to)) }
+        let matches = ["true"] + filter.patterns.map { "position(\(range.place(.bytea($0))) IN b.records) > 0" }
         let order = filter.isNewestFirst ? "log_index DESC" : "log_index"
         let sql = """
             SELECT l.applied_index, b.log_index, CASE WHEN \(matches.joined(separator: " AND ")) THEN b.records END
             FROM ledger l LEFT JOIN (
                 SELECT *, sum(octet_length(records)) OVER (ORDER BY \(order)) - octet_length(records) AS bytes_before
                 FROM (
-                    SELECT log_index, records FROM audit_log WHERE \(conditions.joined(separator: " AND "))
-                    ORDER BY \(order) LIMIT \(place(.int8(Int64(scale) * 128)))
+                    SELECT log_index, records FROM audit_log \(range.condition)
+                    ORDER BY \(order) \(range.limit(scale * 128))
                 ) n
-            ) b ON b.bytes_before < \(place(.int8(Int64(scale) << 18))) ORDER BY b.\(order)
+            ) b ON b.bytes_before < \(range.place(.int8(Int64(scale) << 18))) ORDER BY b.\(order)
             """
-        let result = try query(sql, parameters)
+        let result = try query(sql, range.parameters)
         var blocks: [ScannedBlock] = []
         for row in 0..<result.rowCount where !result.isNull(row, 1) {
             let links = result.isNull(row, 2) ? [] : try result.bytea(row, 2)
