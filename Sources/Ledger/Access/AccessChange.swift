@@ -18,16 +18,13 @@ public enum AccessChange: Sendable, Equatable {
 }
 
 /// A change that an approval makes, and who has asked for it.
-public struct ApprovedChange: Sendable, Equatable, ByteCodable {
+public struct ApprovedChange: Sendable, Equatable {
     public let author: String
     public let change: RegistryChange
+}
 
+extension ApprovedChange: ByteCodable {
     public static let minimumByteCount = 4
-
-    init(author: String, change: RegistryChange) {
-        self.author = author
-        self.change = change
-    }
 
     public func encode(into writer: inout ByteWriter) { writer.put(author, change) }
 

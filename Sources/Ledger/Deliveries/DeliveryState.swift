@@ -11,8 +11,6 @@ public struct DeliveryState: Sendable, Equatable {
     /// By name.
     public private(set) var webhooks: [String: Webhook] = [:]
 
-    init() {}
-
     mutating func reseal(_ resealer: Resealer) {
         for (name, webhook) in webhooks {
             webhooks[name]?.secret = resealer.secret(webhook.secret, of: name)
@@ -138,8 +136,6 @@ public struct ChannelProgress: Sendable, Equatable {
     public static let maximumNameBytes = 64
     /// Of the channels of webhooks, which come and go with these.
     public static let webhookPrefix = "webhook:"
-
-    init(position: EntryPosition) { self.position = position }
 
     /// 1...64 bytes of a-z, 0-9, `-`, `_` and `:`.
     public static func isValid(name: String) -> Bool {

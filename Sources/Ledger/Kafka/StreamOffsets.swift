@@ -43,8 +43,6 @@ public struct StreamOffsets: Sendable, Equatable {
 
     var positions: [StreamPartition: StreamPosition] = [:]
 
-    init() {}
-
     public var count: Int { positions.count }
 
     public subscript(partition: StreamPartition) -> StreamPosition? { positions[partition] }

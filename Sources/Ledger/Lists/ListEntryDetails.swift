@@ -89,16 +89,13 @@ extension DetectionRegistry {
 }
 
 /// Neighbours in a list mostly came with one request and have the same details.
-private struct DetailsRun: ByteCodable {
+private struct DetailsRun {
     var count: UInt32
     let details: ListEntryDetails
+}
 
+extension DetailsRun: ByteCodable {
     static var minimumByteCount: Int { 4 + ListEntryDetails.minimumByteCount }
-
-    init(count: UInt32, details: ListEntryDetails) {
-        self.count = count
-        self.details = details
-    }
 
     func encode(into writer: inout ByteWriter) { writer.put(count, details) }
 
