@@ -69,10 +69,7 @@ final class CursorKeeper: Sendable {
     /// False if the commit failed.
     func flush() async -> Bool {
         guard !Task.isCancelled else { return true }
-        let moved = pending.withLock { pending in
-            defer { pending = [:] }
-            return pending
-        }
+        let moved = pending.withLock { exchange(&$0, with: [:]) }
         guard !moved.isEmpty else { return true }
         do {
             try await cursors.advance(moved)

@@ -63,8 +63,7 @@ public final class StreamWorker: Sendable {
     public func stop() async {
         let (consumer, reader) = state.withLock { state in
             state.isStopped = true
-            defer { state.reader = nil }
-            return (state.consumer, state.reader)
+            return (state.consumer, state.reader.take())
         }
         reader?.resume()
         let tasks = tasks.withLock { $0 }

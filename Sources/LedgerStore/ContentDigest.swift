@@ -177,8 +177,7 @@ final class DigestWorker: Sendable {
     func giveUp(reason: String) {
         let abandoned = state.withLock { state -> [Snapshot] in
             state.running?.interrupt()
-            defer { state.pending = [] }
-            return state.pending
+            return exchange(&state.pending, with: [])
         }
         for snapshot in abandoned { fail(snapshot.index, reason) }
     }

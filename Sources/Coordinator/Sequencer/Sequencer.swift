@@ -362,8 +362,7 @@ package final class Sequencer: @unchecked Sendable {
     private func shutDown(unhandled: ArraySlice<Input>) {
         let late = inbox.withLock { inbox in
             inbox.isStopped = true
-            defer { inbox.inputs = [] }
-            return inbox.inputs
+            return exchange(&inbox.inputs, with: [])
         }
         for input in unhandled + late { Self.refuse(input) }
         for proposal in waiting { proposal.reply(.refused(.notLeader)) }

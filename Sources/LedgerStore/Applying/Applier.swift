@@ -227,10 +227,7 @@ final class Applier {
                 let installed = try installIfAsked(&session)
                 becameReady(session)
                 if let installed { try installer.conclude(.success(installed)) }
-            } else if signal.withLock({ signal in
-                defer { signal.hasFilledSearch = false }
-                return signal.hasFilledSearch
-            }) {
+            } else if signal.withLock({ exchange(&$0.hasFilledSearch, with: false) }) {
                 if try session.connection.finishAlertSearch() { logger.notice("alerts can be searched") }
             } else if signal.withLock({ $0.wantsRebuild }) {
                 background.stop()

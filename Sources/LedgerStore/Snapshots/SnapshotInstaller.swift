@@ -154,8 +154,7 @@ final class SnapshotInstaller {
     private func takeRequest(isOver: Bool) -> InstallationRequest? {
         signal.update { signal in
             signal.isOver = signal.isOver || isOver
-            defer { signal.installation = nil }
-            return signal.installation
+            return signal.installation.take()
         }
     }
 
