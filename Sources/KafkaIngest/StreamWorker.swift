@@ -174,9 +174,7 @@ public final class StreamWorker: Sendable {
     private func roomForMore() async {
         await withCheckedContinuation { continuation in
             let isRoom = state.withLock { state in
-                let isRoom = state.hasRoom(
-                    heldRecords: configuration.heldRecords, heldBytes: configuration.heldBytes)
-                if isRoom || state.isStopped { return true }
+                if state.hasRoom(within: configuration) || state.isStopped { return true }
                 state.reader = continuation
                 return false
             }
@@ -226,7 +224,7 @@ public final class StreamWorker: Sendable {
     func change(_ body: (inout StreamWorkerState) -> Void) {
         let (reader, mayRun) = state.withLock { state in
             body(&state)
-            let reader = state.takeReader(heldRecords: configuration.heldRecords, heldBytes: configuration.heldBytes)
+            let reader = state.takeReader(within: configuration)
             let mayRun = !state.isPerformingActions && !state.pendingActions.isEmpty
             if mayRun { state.isPerformingActions = true }
             return (reader, mayRun)

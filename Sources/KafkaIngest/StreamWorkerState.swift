@@ -47,16 +47,13 @@ struct StreamWorkerState {
     var heldBytes: Int { lanes.values.reduce(0) { $0 + ($1.window?.heldBytes ?? 0) } }
 
     /// The reading task, if it waits and may continue.
-    mutating func takeReader(heldRecords: Int, heldBytes: Int) -> CheckedContinuation<Void, Never>? {
-        guard let waiting = reader, isStopped || hasRoom(heldRecords: heldRecords, heldBytes: heldBytes) else {
-            return nil
-        }
-        reader = nil
-        return waiting
+    mutating func takeReader(within limits: StreamConfiguration) -> CheckedContinuation<Void, Never>? {
+        guard reader != nil, isStopped || hasRoom(within: limits) else { return nil }
+        return reader.take()
     }
 
-    func hasRoom(heldRecords: Int, heldBytes: Int) -> Bool {
-        self.heldRecords < heldRecords && self.heldBytes < heldBytes
+    func hasRoom(within limits: StreamConfiguration) -> Bool {
+        heldRecords < limits.heldRecords && heldBytes < limits.heldBytes
     }
 
     /// Replaces any earlier lane of the partition.
