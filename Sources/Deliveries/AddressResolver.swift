@@ -33,12 +33,10 @@ public final class SystemResolver: AddressResolver {
     /// Look-ups at the same time. A resolver that hangs must not block all threads.
     private static let questionLimit = 16
 
-    private let lifetime: Duration
+    private let lifetime = Duration.seconds(30)
     private let state = Mutex(State())
 
-    public init(lifetime: Duration = .seconds(30)) {
-        self.lifetime = lifetime
-    }
+    public init() {}
 
     public func addresses(of host: String) async throws -> [NetworkAddress] {
         let now = ContinuousClock.now

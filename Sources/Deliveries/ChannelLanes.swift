@@ -35,12 +35,8 @@ package struct ChannelLanes {
         for alert in alerts {
             precondition(entries.last.map { $0.position < alert.position } ?? true, "alerts are read in order")
             entries.append(Entry(position: alert.position))
-            if lanes[alert.userKey] == nil {
-                lanes[alert.userKey] = [alert]
-                ready.append(alert.userKey)
-            } else {
-                lanes[alert.userKey]!.append(alert)
-            }
+            if lanes[alert.userKey] == nil { ready.append(alert.userKey) }
+            lanes[alert.userKey, default: []].append(alert)
         }
     }
 
