@@ -118,9 +118,9 @@ struct ApprovalsOnCommand: AdministrationCommand {
 
     @OptionGroup var administration: AdministrationOptions
 
-    func answer(from cluster: ClusterClient) async throws -> AccessResult {
+    func answer(from cluster: ClusterClient) async throws -> ChangeResult {
         let receipt: AccessReceipt = try await cluster.send(.approvalSetting(isRequired: true))
-        return AccessResult(receipt, "Four eyes are on from log entry \(receipt.logIndex) on.")
+        return ChangeResult(receipt, "Four eyes are on from log entry \(receipt.logIndex) on.")
     }
 }
 
@@ -130,8 +130,9 @@ struct ApprovalsOffCommand: AdministrationCommand {
 
     @OptionGroup var administration: AdministrationOptions
 
-    func answer(from cluster: ClusterClient) async throws -> AccessResult {
-        AccessResult(try await cluster.send(.approvalSetting(isRequired: false)), "Four eyes are off.")
+    func answer(from cluster: ClusterClient) async throws -> ChangeResult {
+        let receipt: AccessReceipt = try await cluster.send(.approvalSetting(isRequired: false))
+        return ChangeResult(receipt, "Four eyes are off.")
     }
 }
 

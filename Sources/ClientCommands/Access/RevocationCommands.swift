@@ -45,7 +45,7 @@ struct TokenRevokeCommand: AdministrationCommand {
         }
     }
 
-    func answer(from cluster: ClusterClient) async throws -> AccessResult {
+    func answer(from cluster: ClusterClient) async throws -> ChangeResult {
         let token = try file.map { String(decoding: try InputFile.bytes($0, maxBytes: 32 << 10), as: UTF8.self) }
         let fields = [
             "token": token, "token_id": target.id, "subject": target.subject, "reason": reason,
@@ -55,7 +55,7 @@ struct TokenRevokeCommand: AdministrationCommand {
         let what =
             receipt.subject.map { "The tokens that \($0) has got until now are" }
             ?? "The token \(receipt.tokenID ?? "") is"
-        return AccessResult(receipt, "\(what) revoked from log entry \(receipt.logIndex) on.")
+        return ChangeResult(receipt, "\(what) revoked from log entry \(receipt.logIndex) on.")
     }
 }
 
@@ -82,13 +82,13 @@ struct TokenLiftCommand: AdministrationCommand {
         }
     }
 
-    func answer(from cluster: ClusterClient) async throws -> AccessResult {
+    func answer(from cluster: ClusterClient) async throws -> ChangeResult {
         let name = HTTPSRequest.escaped(target.id ?? target.subject ?? "")
         let path = "/revocations/\(target.id == nil ? "subjects" : "tokens")/\(name)"
         let receipt: AccessReceipt = try await cluster.send(AdministrationRequest(method: "DELETE", path: path))
-        return AccessResult(
+        return ChangeResult(
             receipt, "The revocation is lifted from log entry \(receipt.logIndex) on.",
-            unchanged: "there is no such revocation")
+            unchanged: "Nothing changed: there is no such revocation.")
     }
 }
 
@@ -101,18 +101,6 @@ extension AdministrationRequest {
 }
 
 // MARK: - Results
-
-struct AccessResult: CommandResult {
-    let receipt: AccessReceipt
-    let text: String
-
-    init(_ receipt: AccessReceipt, _ changed: String, unchanged: String = "it was so already") {
-        self.receipt = receipt
-        text = receipt.changed ? changed : "Nothing changed: \(unchanged)."
-    }
-
-    func encode(to encoder: any Encoder) throws { try receipt.encode(to: encoder) }
-}
 
 extension RevocationCollection: CommandResult {
     package var text: String {

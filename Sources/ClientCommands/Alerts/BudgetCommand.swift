@@ -52,19 +52,10 @@ struct BudgetSetCommand: AdministrationCommand {
         try check("--per-day", perDay.map(Float.init), in: AlertLimit.perDayRange)
     }
 
-    func answer(from cluster: ClusterClient) async throws -> BudgetChangeResult {
+    func answer(from cluster: ClusterClient) async throws -> ChangeResult {
         let request = try AdministrationRequest.setAlertBudget(perThousand: perThousand, perDay: perDay)
-        return BudgetChangeResult(change: try await cluster.send(request))
-    }
-}
-
-struct BudgetChangeResult: CommandResult {
-    let change: ChangeReceipt
-
-    func encode(to encoder: any Encoder) throws { try change.encode(to: encoder) }
-
-    var text: String {
-        change.changed ? "In effect from log entry \(change.logIndex) on." : "Nothing changed: it was so already."
+        let change: ChangeReceipt = try await cluster.send(request)
+        return ChangeResult(change, "In effect from log entry \(change.logIndex) on.")
     }
 }
 

@@ -150,11 +150,11 @@ package struct ListsPutCommand: AdministrationCommand {
 
     package init() {}
 
-    package func answer(from cluster: ClusterClient) async throws -> ListChangeResult {
+    package func answer(from cluster: ClusterClient) async throws -> ChangeResult {
         let request = try AdministrationRequest.putList(
             list.name, kind: kind, description: description, entries: try list.entries(), reason: details.reason,
             until: details.until)
-        return ListChangeResult(name: list.name, change: try await cluster.send(request), until: details.until)
+        return ChangeResult(list: list.name, change: try await cluster.send(request), until: details.until)
     }
 }
 
@@ -174,10 +174,10 @@ package struct ListsAddCommand: AdministrationCommand {
 
     package init() {}
 
-    package func answer(from cluster: ClusterClient) async throws -> ListChangeResult {
+    package func answer(from cluster: ClusterClient) async throws -> ChangeResult {
         let request = try AdministrationRequest.addToList(
             list.name, entries: try list.changedEntries(), reason: details.reason, until: details.until)
-        return ListChangeResult(name: list.name, change: try await cluster.send(request), until: details.until)
+        return ChangeResult(list: list.name, change: try await cluster.send(request), until: details.until)
     }
 }
 
@@ -188,9 +188,9 @@ struct ListsRemoveCommand: AdministrationCommand {
     @OptionGroup var administration: AdministrationOptions
     @OptionGroup var list: ListEntriesOptions
 
-    func answer(from cluster: ClusterClient) async throws -> ListChangeResult {
+    func answer(from cluster: ClusterClient) async throws -> ChangeResult {
         let request = try AdministrationRequest.removeFromList(list.name, entries: try list.changedEntries())
-        return ListChangeResult(name: list.name, change: try await cluster.send(request))
+        return ChangeResult(list: list.name, change: try await cluster.send(request))
     }
 }
 
@@ -205,25 +205,20 @@ struct ListsDeleteCommand: AdministrationCommand {
     @Argument(help: ArgumentHelp("The list.", valueName: "name"))
     var name: String
 
-    func answer(from cluster: ClusterClient) async throws -> ListChangeResult {
-        ListChangeResult(name: name, change: try await cluster.send(.deleteList(name)))
+    func answer(from cluster: ClusterClient) async throws -> ChangeResult {
+        ChangeResult(list: name, change: try await cluster.send(.deleteList(name)))
     }
 }
 
 // MARK: - Results
 
-package struct ListChangeResult: CommandResult {
-    let name: String
-    let change: ChangeReceipt
-    /// Of the values that were added.
-    var until: String?
-
-    package func encode(to encoder: any Encoder) throws { try change.encode(to: encoder) }
-
-    package var text: String {
-        guard change.changed else { return "Nothing changed in \(name)." }
+extension ChangeResult {
+    /// - Parameter until: of the values that were added.
+    fileprivate init(list name: String, change: ChangeReceipt, until: String? = nil) {
         let end = until.map { $0 == "never" ? " The values have no end." : " The values leave it at \($0)." }
-        return "\(name) is changed, in effect from log entry \(change.logIndex) on.\(end ?? "")"
+        self.init(
+            change, "\(name) is changed, in effect from log entry \(change.logIndex) on.\(end ?? "")",
+            unchanged: "Nothing changed in \(name).")
     }
 }
 

@@ -59,12 +59,12 @@ package struct ModelPushCommand: AdministrationCommand {
         guard !(activate && shadow) else { throw ValidationError("Give --activate or --shadow, not both.") }
     }
 
-    package func answer(from cluster: ClusterClient) async throws -> ModelChangeResult {
+    package func answer(from cluster: ClusterClient) async throws -> ChangeResult {
         let artifact = try InputFile.bytes(file, maxBytes: Self.maxBytes)
         let pushed: ChangeReceipt = try await cluster.send(.pushModel(artifact), patienceSeconds: 30)
-        guard let id = pushed.model, activate || shadow else { return ModelChangeResult(.push, pushed) }
+        guard let id = pushed.model, activate || shadow else { return ChangeResult(model: .push, pushed) }
         let request: AdministrationRequest = activate ? .activateModel(id) : .shadowModel(id)
-        return ModelChangeResult(activate ? .activate : .shadow, try await cluster.send(request, patienceSeconds: 30))
+        return ChangeResult(model: activate ? .activate : .shadow, try await cluster.send(request, patienceSeconds: 30))
     }
 }
 
@@ -79,9 +79,9 @@ package struct ModelActivateCommand: AdministrationCommand {
 
     package init() {}
 
-    package func answer(from cluster: ClusterClient) async throws -> ModelChangeResult {
+    package func answer(from cluster: ClusterClient) async throws -> ChangeResult {
         let id = try await cluster.modelID(model.id)
-        return ModelChangeResult(.activate, try await cluster.send(.activateModel(id)))
+        return ChangeResult(model: .activate, try await cluster.send(.activateModel(id)))
     }
 }
 
@@ -103,9 +103,9 @@ struct ModelShadowCommand: AdministrationCommand {
         guard (id == nil) == off else { throw ValidationError("Name a model, or give --off.") }
     }
 
-    func answer(from cluster: ClusterClient) async throws -> ModelChangeResult {
+    func answer(from cluster: ClusterClient) async throws -> ChangeResult {
         let model = try await cluster.modelID(id)
-        return ModelChangeResult(off ? .endShadow : .shadow, try await cluster.send(.shadowModel(model)))
+        return ChangeResult(model: off ? .endShadow : .shadow, try await cluster.send(.shadowModel(model)))
     }
 }
 
@@ -120,7 +120,7 @@ struct ModelRollbackCommand: AdministrationCommand {
     @Flag(name: .long, help: "If no model was active before, let the rules decide alone.")
     var rulesAlone = false
 
-    func answer(from cluster: ClusterClient) async throws -> ModelChangeResult {
+    func answer(from cluster: ClusterClient) async throws -> ChangeResult {
         let models: ModelCollection = try await cluster.send(.models)
         // Nodes of version 0.1 send only the history.
         let latest = models.history.first { $0.role == "active" }
@@ -132,7 +132,7 @@ struct ModelRollbackCommand: AdministrationCommand {
                     : "No model was active before the present one. `redoubt model activate` activates another one, and "
                         + "`redoubt model rollback --rules-alone` lets the rules decide alone.")
         }
-        return ModelChangeResult(.rollback, try await cluster.sendOnce(.rollBackModel))
+        return ChangeResult(model: .rollback, try await cluster.sendOnce(.rollBackModel))
     }
 }
 
@@ -165,9 +165,9 @@ struct ModelRemoveCommand: AdministrationCommand {
     @OptionGroup var administration: AdministrationOptions
     @OptionGroup var model: ModelIDArgument
 
-    func answer(from cluster: ClusterClient) async throws -> ModelChangeResult {
+    func answer(from cluster: ClusterClient) async throws -> ChangeResult {
         let id = try await cluster.modelID(model.id)
-        return ModelChangeResult(.remove, try await cluster.send(.removeModel(id)))
+        return ChangeResult(model: .remove, try await cluster.send(.removeModel(id)))
     }
 }
 
@@ -194,37 +194,26 @@ extension ClusterClient {
 
 // MARK: - Results
 
-package struct ModelChangeResult: CommandResult {
-    enum Verb {
+extension ChangeResult {
+    fileprivate enum ModelVerb {
         case push, activate, shadow, endShadow, rollback, remove
     }
 
-    let verb: Verb
-    let change: ChangeReceipt
-
-    init(_ verb: Verb, _ change: ChangeReceipt) {
-        self.verb = verb
-        self.change = change
-    }
-
-    package func encode(to encoder: any Encoder) throws { try change.encode(to: encoder) }
-
-    package var text: String {
-        // A rollback without a model is one to the rules alone.
-        if verb == .rollback, change.changed, change.model == nil {
-            return "No model decides, the rules do so alone, from log entry \(change.logIndex) on."
-        }
+    fileprivate init(model verb: ModelVerb, _ change: ChangeReceipt) {
         let model = change.model.map { "Model \($0)" } ?? "The model"
         let since = "from log entry \(change.logIndex) on"
-        guard change.changed else { return "Nothing changed: it was so already." }
-        return switch verb {
-        case .push: "\(model) is on the nodes. `redoubt model activate` lets it decide."
-        case .activate: "\(model) decides, on every node, \(since)."
-        case .shadow: "\(model) scores in the shadow, \(since)."
-        case .endShadow: "No model scores in the shadow, \(since)."
-        case .rollback: "\(model) decides again, on every node, \(since)."
-        case .remove: "\(model) is deleted, \(since)."
-        }
+        let sentence: String =
+            switch verb {
+            case .push: "\(model) is on the nodes. `redoubt model activate` lets it decide."
+            case .activate: "\(model) decides, on every node, \(since)."
+            case .shadow: "\(model) scores in the shadow, \(since)."
+            case .endShadow: "No model scores in the shadow, \(since)."
+            // A rollback without a model is one to the rules alone.
+            case .rollback where change.model == nil: "No model decides, the rules do so alone, \(since)."
+            case .rollback: "\(model) decides again, on every node, \(since)."
+            case .remove: "\(model) is deleted, \(since)."
+            }
+        self.init(change, sentence)
     }
 }
 

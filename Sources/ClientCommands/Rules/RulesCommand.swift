@@ -65,10 +65,10 @@ package struct RulesPutCommand: AdministrationCommand {
 
     package init() {}
 
-    package func answer(from cluster: ClusterClient) async throws -> RulesChangeResult {
+    package func answer(from cluster: ClusterClient) async throws -> ChangeResult {
         let request = AdministrationRequest.putRules(
             try RulesCommand.yaml(file), comment: comment, expecting: expecting)
-        return RulesChangeResult(change: try await cluster.send(request))
+        return ChangeResult(rules: try await cluster.send(request))
     }
 }
 
@@ -114,22 +114,18 @@ package struct RulesRollbackCommand: AdministrationCommand {
 
     package init() {}
 
-    package func answer(from cluster: ClusterClient) async throws -> RulesChangeResult {
-        RulesChangeResult(change: try await cluster.sendOnce(.rollBackRules(to: to)))
+    package func answer(from cluster: ClusterClient) async throws -> ChangeResult {
+        ChangeResult(rules: try await cluster.sendOnce(.rollBackRules(to: to)))
     }
 }
 
 // MARK: - Results
 
-package struct RulesChangeResult: CommandResult {
-    let change: ChangeReceipt
-
-    package func encode(to encoder: any Encoder) throws { try change.encode(to: encoder) }
-
-    package var text: String {
-        change.changed
-            ? "Version \(change.version) of the rules is in effect from log entry \(change.logIndex) on."
-            : "Nothing changed: version \(change.version) of the rules has this text already."
+extension ChangeResult {
+    fileprivate init(rules change: ChangeReceipt) {
+        self.init(
+            change, "Version \(change.version) of the rules is in effect from log entry \(change.logIndex) on.",
+            unchanged: "Nothing changed: version \(change.version) of the rules has this text already.")
     }
 }
 

@@ -13,6 +13,27 @@ extension CommandResult {
     package var isFailure: Bool { false }
 }
 
+/// The cluster's answer to a change, which may have been in effect already.
+protocol ChangeAnswer: Encodable, Sendable {
+    var changed: Bool { get }
+}
+
+extension ChangeReceipt: ChangeAnswer {}
+extension AccessReceipt: ChangeAnswer {}
+
+/// A sentence for people, and the cluster's own answer for programs.
+package struct ChangeResult: CommandResult, Sendable {
+    private let answer: any ChangeAnswer
+    package let text: String
+
+    init(_ answer: any ChangeAnswer, _ changed: String, unchanged: String = "Nothing changed: it was so already.") {
+        self.answer = answer
+        text = answer.changed ? changed : unchanged
+    }
+
+    package func encode(to encoder: any Encoder) throws { try answer.encode(to: encoder) }
+}
+
 package struct OutputFormat: ParsableArguments {
     @Flag(name: .long, help: "Print the result as one JSON object.")
     package var json = false
