@@ -29,8 +29,8 @@ struct ApprovalsListCommand: AdministrationCommand {
     func validate() throws { try check("--limit", limit, in: 1...1000) }
 
     func answer(from cluster: ClusterClient) async throws -> ApprovalCollection {
-        let path = "/approvals?limit=\(limit)" + (state.map { "&state=\(HTTPSRequest.escaped($0))" } ?? "")
-        return try await cluster.send(AdministrationRequest(method: "GET", path: path))
+        let query = AdministrationRequest.query([("limit", "\(limit)"), ("state", state)])
+        return try await cluster.send(.get("/approvals" + query))
     }
 }
 
@@ -44,7 +44,7 @@ struct ApprovalsShowCommand: AdministrationCommand {
     var id: UInt64
 
     func answer(from cluster: ClusterClient) async throws -> ApprovalRequest {
-        try await cluster.send(AdministrationRequest(method: "GET", path: "/approvals/\(id)"))
+        try await cluster.send(.get("/approvals/\(id)"))
     }
 }
 

@@ -65,7 +65,7 @@ struct TokenRevocationsCommand: AdministrationCommand {
     @OptionGroup var administration: AdministrationOptions
 
     func answer(from cluster: ClusterClient) async throws -> RevocationCollection {
-        try await cluster.send(AdministrationRequest(method: "GET", path: "/revocations"))
+        try await cluster.send(.get("/revocations"))
     }
 }
 
@@ -85,18 +85,10 @@ struct TokenLiftCommand: AdministrationCommand {
     func answer(from cluster: ClusterClient) async throws -> ChangeResult {
         let name = HTTPSRequest.escaped(target.id ?? target.subject ?? "")
         let path = "/revocations/\(target.id == nil ? "subjects" : "tokens")/\(name)"
-        let receipt: AccessReceipt = try await cluster.send(AdministrationRequest(method: "DELETE", path: path))
+        let receipt: AccessReceipt = try await cluster.send(.delete(path))
         return ChangeResult(
             receipt, "The revocation is lifted from log entry \(receipt.logIndex) on.",
             unchanged: "Nothing changed: there is no such revocation.")
-    }
-}
-
-extension AdministrationRequest {
-    /// With a JSON object of the fields that are not nil.
-    package init<Value: Encodable>(_ method: String, _ path: String, _ fields: [String: Value?]) throws {
-        let body = try JSONDocument.encode(fields.compactMapValues { $0 })
-        self.init(method: method, path: path, body: String(decoding: body, as: UTF8.self))
     }
 }
 

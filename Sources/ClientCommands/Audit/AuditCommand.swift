@@ -1,6 +1,5 @@
 import API
 import ArgumentParser
-import HTTPSClient
 
 struct AuditCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -33,13 +32,11 @@ struct AuditSelection: ParsableArguments {
     var ip: String?
 
     func page(sort: String, limit: Int, cursor: String?, from cluster: ClusterClient) async throws -> AuditPage {
-        let parameters: KeyValuePairs<String, String?> = [
-            "from": from, "to": to, "subject": subject, "kind": kind, "user_id": user, "device_id": device, "ip": ip,
-            "sort": sort, "limit": "\(limit)", "cursor": cursor,
+        let parameters: [(name: String, value: String?)] = [
+            ("from", from), ("to", to), ("subject", subject), ("kind", kind), ("user_id", user), ("device_id", device),
+            ("ip", ip), ("sort", sort), ("limit", "\(limit)"), ("cursor", cursor),
         ]
-        let query = parameters.compactMap { name, value in value.map { "\(name)=\(HTTPSRequest.escaped($0))" } }
-        return try await cluster.send(
-            AdministrationRequest(method: "GET", path: "/audit?" + query.joined(separator: "&")))
+        return try await cluster.send(.get("/audit" + AdministrationRequest.query(parameters)))
     }
 }
 

@@ -32,6 +32,14 @@ package struct AdministrationRequest: Sendable, Equatable {
     }
 }
 
+extension AdministrationRequest {
+    /// With a JSON object of the fields that are not nil.
+    package init<Value: Encodable>(_ method: String, _ path: String, _ fields: [String: Value?]) throws {
+        let given: [String: Value] = fields.compactMapValues { $0 }
+        self.init(method: method, path: path, body: try Self.json(given))
+    }
+}
+
 // MARK: - Cluster
 
 extension AdministrationRequest {
@@ -50,15 +58,15 @@ extension AdministrationRequest {
     }
 
     package static func transfer(to number: UInt64?) throws -> Self {
-        Self(method: "POST", path: "/cluster/leader", body: try json(["target": number].compactMapValues { $0 }))
+        try Self("POST", "/cluster/leader", ["target": number])
     }
 
     static func repair(from number: UInt64?) throws -> Self {
-        Self(method: "POST", path: "/cluster/repair", body: try json(["from": number].compactMapValues { $0 }))
+        try Self("POST", "/cluster/repair", ["from": number])
     }
 
     package static func maintenance(_ isOn: Bool) throws -> Self {
-        Self(method: "PUT", path: "/cluster/maintenance", body: try json(["enabled": isOn]))
+        try Self("PUT", "/cluster/maintenance", ["enabled": isOn])
     }
 
     static let consoleSession = get("/console/session")
@@ -90,7 +98,7 @@ extension AdministrationRequest {
     }
 
     static func hold(_ user: String, reason: String) throws -> Self {
-        Self(method: "PUT", path: "/users/\(HTTPSRequest.escaped(user))/hold", body: try json(["reason": reason]))
+        try Self("PUT", "/users/\(HTTPSRequest.escaped(user))/hold", ["reason": reason])
     }
 
     static func release(_ user: String) -> Self { delete("/users/\(HTTPSRequest.escaped(user))/hold") }
@@ -108,9 +116,8 @@ extension AdministrationRequest {
     package static func label(
         _ transaction: String, _ label: String, source: String?, at time: String?
     ) throws -> Self {
-        let fields = ["label": label, "source": source, "labelled_at": time].compactMapValues { $0 }
-        return Self(
-            method: "POST", path: "/transactions/\(HTTPSRequest.escaped(transaction))/label", body: try json(fields))
+        let fields: [String: String?] = ["label": label, "source": source, "labelled_at": time]
+        return try Self("POST", "/transactions/\(HTTPSRequest.escaped(transaction))/label", fields)
     }
 
     /// - Parameter lines: newline-delimited JSON.
@@ -136,7 +143,7 @@ extension AdministrationRequest {
     }
 
     package static func rollBackRules(to version: UInt64?) throws -> Self {
-        Self(method: "POST", path: "/rules/rollback", body: try json(["version": version].compactMapValues { $0 }))
+        try Self("POST", "/rules/rollback", ["version": version])
     }
 
     /// - Parameter version: a number or "as-they-were". Without version and YAML the active rules are tried.
@@ -171,6 +178,13 @@ extension AdministrationRequest {
 // MARK: - Lists
 
 extension AdministrationRequest {
+    private struct ListContent: Encodable {
+        var kind: String?
+        var description: String?
+        let entries: [String]
+        let reason, until: String?
+    }
+
     /// - Parameter value: only lists that have it.
     package static func lists(containing value: String?, kind: String?) -> Self {
         get("/lists" + query([("contains", value), ("kind", kind)]))
@@ -184,12 +198,7 @@ extension AdministrationRequest {
         _ name: String, kind: String, description: String, entries: [String], reason: String? = nil,
         until: String? = nil
     ) throws -> Self {
-        struct Content: Encodable {
-            let kind, description: String
-            let entries: [String]
-            let reason, until: String?
-        }
-        let content = Content(
+        let content = ListContent(
             kind: kind, description: description, entries: entries, reason: reason, until: until)
         return Self(method: "PUT", path: "/lists/\(HTTPSRequest.escaped(name))", body: try json(content))
     }
@@ -197,18 +206,12 @@ extension AdministrationRequest {
     package static func addToList(
         _ name: String, entries: [String], reason: String? = nil, until: String? = nil
     ) throws -> Self {
-        struct Content: Encodable {
-            let entries: [String]
-            let reason, until: String?
-        }
-        let content = Content(entries: entries, reason: reason, until: until)
+        let content = ListContent(entries: entries, reason: reason, until: until)
         return Self(method: "POST", path: "/lists/\(HTTPSRequest.escaped(name))/entries", body: try json(content))
     }
 
     package static func removeFromList(_ name: String, entries: [String]) throws -> Self {
-        Self(
-            method: "DELETE", path: "/lists/\(HTTPSRequest.escaped(name))/entries", body: try json(["entries": entries])
-        )
+        try Self("DELETE", "/lists/\(HTTPSRequest.escaped(name))/entries", ["entries": entries])
     }
 
     static func deleteList(_ name: String) -> Self { delete("/lists/\(HTTPSRequest.escaped(name))") }
