@@ -4,20 +4,17 @@ import Training
 /// Text written line by line, to a file or to standard output.
 package struct LineFile {
     private let handle: FileHandle
-    private let isOwned: Bool
     private var buffer: [UInt8] = []
 
     /// Replaces a file that is there; nil is standard output.
     package init(path: String?) throws {
         guard let path else {
             handle = .standardOutput
-            isOwned = false
             return
         }
         guard FileManager.default.createFile(atPath: path, contents: nil), let file = FileHandle(forWritingAtPath: path)
         else { throw TrainingError("\(path): cannot be written") }
         handle = file
-        isOwned = true
     }
 
     package mutating func write(_ line: String) throws {
@@ -28,7 +25,7 @@ package struct LineFile {
 
     package mutating func close() throws {
         try flush()
-        if isOwned { try handle.close() }
+        if handle !== FileHandle.standardOutput { try handle.close() }
     }
 
     private mutating func flush() throws {

@@ -15,11 +15,8 @@ final class ChaosClient {
     private static let mostPages = 10
 
     private let number: Int
-    private let token: String
+    private let cluster: TestCluster
     private let lanes: [Int: RequestLane]
-    private let nodes: [Int]
-    private let usesKafka: Bool
-    private let executor: any TaskExecutor
     private let recorder: HistoryRecorder
     private var random: SeededRandom
 
@@ -27,10 +24,7 @@ final class ChaosClient {
         self.number = number
         self.recorder = recorder
         self.random = random
-        token = cluster.operatorToken
-        nodes = cluster.nodes
-        usesKafka = cluster.settings.usesKafka
-        executor = cluster.client.loopExecutor
+        self.cluster = cluster
         lanes = Dictionary(uniqueKeysWithValues: cluster.nodes.map { ($0, cluster.lane(to: $0)) })
     }
 
@@ -40,6 +34,7 @@ final class ChaosClient {
     @discardableResult
     func perform(_ operation: ClientOperation, persistent: Bool) async -> CallOutcome {
         let began = recorder.now
+        let nodes = cluster.nodes
         var node = nodes.randomElement(using: &random)!
         while true {
             let breaks = random.oneIn(operation.key == nil ? 40 : 8)
@@ -75,6 +70,7 @@ final class ChaosClient {
             // Without a connection not a byte of the request has left.
             result = CallOutcome(outcome: .refused, problem: error.description)
         }
+        let isOnTopic = cluster.settings.usesKafka && operation.goesThroughBrokers
         let asked = operation.transactions
         let answered = result.transactions ?? asked
         recorder.record(
@@ -83,7 +79,7 @@ final class ChaosClient {
                 ended: recorder.now, outcome: result.outcome, status: result.status, transactions: answered,
                 asked: asked.isEmpty || asked == answered ? nil : asked, users: operation.users,
                 amounts: operation.amounts, key: operation.key,
-                acknowledger: usesKafka && operation.goesThroughBrokers ? .brokers : nil, object: operation.object,
+                acknowledger: isOnTopic ? .brokers : nil, object: operation.object,
                 value: result.value ?? operation.value, expected: operation.expected, effect: result.effect,
                 payments: result.payments ?? operation.payments, since: result.cursor == nil ? operation.since : nil,
                 patience: patience ?? operation.patience, problem: result.problem))
@@ -92,7 +88,7 @@ final class ChaosClient {
 
     private func close(_ lane: RequestLane, after microseconds: Int64) -> Task<Void, Never> {
         nonisolated(unsafe) let lane = lane
-        return Task(executorPreference: executor) {
+        return Task(executorPreference: cluster.client.loopExecutor) {
             try? await Task.sleep(for: .microseconds(microseconds))
             if !Task.isCancelled { lane.close() }
         }
@@ -112,8 +108,8 @@ final class ChaosClient {
 
     private func exchange(_ operation: ClientOperation, _ path: String, _ lane: RequestLane) async -> CallOutcome {
         let request = HTTPSRequest(
-            operation.method, path, token: token, contentType: operation.body == nil ? nil : operation.contentType,
-            fields: operation.fields)
+            operation.method, path, token: cluster.operatorToken,
+            contentType: operation.body == nil ? nil : operation.contentType, fields: operation.fields)
         let body = operation.body.map { ByteBuffer(string: $0) }
         switch await lane.exchange(request, body: body, timeout: Self.timeout) {
         case .success(let response): return CallOutcome(response, to: operation)

@@ -9,18 +9,13 @@ struct StreamTopics: Sendable {
     /// Shorter than some faults, so that partitions change hands.
     static let sessionTimeoutMilliseconds = 6_000
 
-    let payments: String
-    let alerts: String
-    let deadLetters: String
-    let group: String
+    /// Brokers that outlive the run have topics of their own for each.
+    let suffix: String
 
-    /// - Parameter suffix: brokers that outlive the run have topics of their own for each.
-    init(suffix: String) {
-        payments = "payments" + suffix
-        alerts = "alerts" + suffix
-        deadLetters = "dead-letters" + suffix
-        group = "redoubt" + suffix
-    }
+    var payments: String { "payments" + suffix }
+    var alerts: String { "alerts" + suffix }
+    var deadLetters: String { "dead-letters" + suffix }
+    var group: String { "redoubt" + suffix }
 
     var all: [(name: String, partitions: Int)] { [(payments, Self.partitions), (alerts, 1), (deadLetters, 1)] }
 }

@@ -13,20 +13,14 @@ package struct Timeline {
 
     private let verdict: RunVerdict
     private let history: RunHistory
-    private let end: Double
+    private var end: Double { Double(max(1, history.ended)) }
 
     /// Writes verdict.json and report.html into the run's directory, beside history and logs.
     package static func write(_ verdict: RunVerdict, _ history: RunHistory, to directory: String) throws {
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
         try encoder.encode(verdict).write(to: URL(fileURLWithPath: directory + "/verdict.json"))
-        try Timeline(verdict, history).page().write(to: directory + "/report.html")
-    }
-
-    private init(_ verdict: RunVerdict, _ history: RunHistory) {
-        self.verdict = verdict
-        self.history = history
-        end = Double(max(1, history.ended))
+        try Timeline(verdict: verdict, history: history).page().write(to: directory + "/report.html")
     }
 
     private func page() -> SVGPage {

@@ -6,7 +6,7 @@ import HTTPSClient
 package struct ScenarioRun: Sendable {
     private let scenario: Scenario
     private let seed: UInt64
-    private let milliseconds: Int
+    private var milliseconds: Int { limitMilliseconds ?? scenario.milliseconds }
     /// Nil: every planned fault happens, however late.
     private let limitMilliseconds: Int?
     private let settings: TestCluster.Settings
@@ -21,7 +21,6 @@ package struct ScenarioRun: Sendable {
     ) {
         self.scenario = scenario
         self.seed = seed
-        self.milliseconds = milliseconds ?? scenario.milliseconds
         limitMilliseconds = milliseconds
         self.settings = settings
         self.directory = directory

@@ -8,7 +8,6 @@ import Training
 /// Generated payments, and their labels that arrive by the end of the last day.
 final class SimulatedPayments: ReplayRows {
     private var generator: PaymentGenerator
-    private let options: GeneratorOptions
     private let days: Int
     private var day = 0
     private var payments: ArraySlice<GeneratedPayment> = []
@@ -16,7 +15,6 @@ final class SimulatedPayments: ReplayRows {
     private(set) var labels: [(microseconds: Int64, line: String)] = []
 
     init(options: GeneratorOptions, days: Int) {
-        self.options = options
         self.days = days
         generator = PaymentGenerator(options: options)
     }
@@ -43,7 +41,7 @@ final class SimulatedPayments: ReplayRows {
         // The same payment has the same id in every simulation with these options.
         let id = ClientTransactionID.text(
             milliseconds: payment.occurredAtMicroseconds / 1_000,
-            content: Array("simulate,\(options.seed),\(payment.number)".utf8))
+            content: Array("simulate,\(generator.options.seed),\(payment.number)".utf8))
         let cents = String(payment.amountMinor % 100)
         let device = payment.deviceID.map { #""device_id":"\#($0)","# } ?? ""
         body.writeString(
@@ -53,7 +51,7 @@ final class SimulatedPayments: ReplayRows {
                 + #""merchant_id":"\#(payment.merchantID)","location":"\#(payment.location)","#
                 + #""channel":"\#(payment.channel.name)",\#(device)"#
                 + #""occurred_at":"\#(RFC3339.text(payment.occurredAtMicroseconds))"}"# + "\n")
-        let end = options.startMicroseconds + Int64(days) * CalendarDay.microseconds
+        let end = generator.options.startMicroseconds + Int64(days) * CalendarDay.microseconds
         guard let time = payment.labelledAtMicroseconds, time <= end else { return }
         let label = payment.isFraud ? "fraud" : "legitimate"
         labels.append(
