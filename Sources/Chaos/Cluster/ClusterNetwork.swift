@@ -4,7 +4,7 @@ package enum Place: Sendable, Hashable {
     case client
 }
 
-/// How the nodes of a test cluster are connected. Rules are removed by the name that they were added under.
+/// How the nodes of a test cluster are connected.
 package protocol ClusterNetwork: Sendable {
     func setUp() async throws
     /// Removes everything, also what an earlier run left. Safe to call when there is nothing.
@@ -15,28 +15,6 @@ package protocol ClusterNetwork: Sendable {
     func prefix(_ place: Place) -> [String]
     /// Moves the calling thread into the clients' network.
     func enterClientNetwork() throws
-    /// This share of what one place sends to another disappears.
-    func drop(_ name: String, from: Place, to: Place, share: Double) async throws
-    /// Limits the rate of everything that a node sends.
-    func slow(_ node: Int, kilobitsPerSecond: Int) async throws
-    func unslow(_ node: Int) async throws
-    /// The number of packets that had to wait because of the limit.
-    func waits(_ node: Int) async throws -> Int
-    /// Removes all rules of that name, and returns the number of packets that they matched.
-    func restore(_ name: String) async throws -> Int
-    /// The number of packets that the rules of that name have matched.
-    func packets(_ name: String) async throws -> Int
-}
-
-extension ClusterNetwork {
-    package func cut(_ name: String, from: Place, to: Place) async throws {
-        try await drop(name, from: from, to: to, share: 1)
-    }
-
-    package func cutBothWays(_ name: String, _ one: Place, _ other: Place) async throws {
-        try await cut(name, from: one, to: other)
-        try await cut(name, from: other, to: one)
-    }
 }
 
 /// All nodes on the machine's loopback address. Needs no rights, and has no faults of the network.
@@ -46,14 +24,14 @@ struct LoopbackNetwork: ClusterNetwork {
     func address(_ place: Place) -> String { "127.0.0.1" }
     func prefix(_ place: Place) -> [String] { [] }
     func enterClientNetwork() throws {}
+}
 
-    func drop(_ name: String, from: Place, to: Place, share: Double) async throws { throw Self.unsupported }
-    func slow(_ node: Int, kilobitsPerSecond: Int) async throws { throw Self.unsupported }
-    func unslow(_ node: Int) async throws { throw Self.unsupported }
-    func waits(_ node: Int) async throws -> Int { throw Self.unsupported }
-    func restore(_ name: String) async throws -> Int { throw Self.unsupported }
-    func packets(_ name: String) async throws -> Int { throw Self.unsupported }
-
-    private static let unsupported = ChaosError.missing(
-        "Faults of the network need namespaces; run as root without --loopback.")
+extension TestCluster {
+    /// The network, for faults of it.
+    func namespaces() throws -> NamespaceNetwork {
+        guard let namespaces = network as? NamespaceNetwork else {
+            throw ChaosError.missing("Faults of the network need namespaces; run as root without --loopback.")
+        }
+        return namespaces
+    }
 }

@@ -6,7 +6,8 @@ import Foundation
 /// machine's own network stays untouched. All names begin with `rdc` and the cluster's number, by which leftovers are
 /// found.
 ///
-/// Packets are dropped where they arrive: the sender does not notice, as with a broken cable.
+/// Packets are dropped where they arrive: the sender does not notice, as with a broken cable. Rules are removed by the
+/// name that they were added under.
 package struct NamespaceNetwork: ClusterNetwork {
     private let number: Int
     private let places: [Place]
@@ -71,6 +72,7 @@ package struct NamespaceNetwork: ClusterNetwork {
         }.filter { $0.hasPrefix("rdc\(number)-") }
     }
 
+    /// This share of what one place sends to another disappears.
     package func drop(_ name: String, from: Place, to: Place, share: Double) async throws {
         var rule = ["-s", address(from), "-m", "comment", "--comment", name]
         if share < 1 { rule += ["-m", "statistic", "--mode", "random", "--probability", "\(share)"] }
@@ -79,6 +81,16 @@ package struct NamespaceNetwork: ClusterNetwork {
         try await iptables(to, ["-I", "INPUT"] + rule + ["-j", "DROP"])
     }
 
+    package func cut(_ name: String, from: Place, to: Place) async throws {
+        try await drop(name, from: from, to: to, share: 1)
+    }
+
+    package func cutBothWays(_ name: String, _ one: Place, _ other: Place) async throws {
+        try await cut(name, from: one, to: other)
+        try await cut(name, from: other, to: one)
+    }
+
+    /// Limits the rate of everything that a node sends.
     package func slow(_ node: Int, kilobitsPerSecond: Int) async throws {
         try await SystemCommand.run(
             prefix(.node(node)) + [
@@ -91,6 +103,7 @@ package struct NamespaceNetwork: ClusterNetwork {
         try await SystemCommand.run(prefix(.node(node)) + ["tc", "qdisc", "del", "dev", "eth0", "root"])
     }
 
+    /// The number of packets that had to wait because of the limit.
     package func waits(_ node: Int) async throws -> Int {
         let text = try await SystemCommand.run(prefix(.node(node)) + ["tc", "-s", "qdisc", "show", "dev", "eth0"])
         let words = text.split { " \n,".contains($0) }
@@ -98,6 +111,7 @@ package struct NamespaceNetwork: ClusterNetwork {
         return Int(words[place + 1]) ?? 0
     }
 
+    /// Removes all rules of that name, and returns the number of packets that they matched.
     package func restore(_ name: String) async throws -> Int {
         var matched = 0
         for place in places {
@@ -110,6 +124,7 @@ package struct NamespaceNetwork: ClusterNetwork {
         return matched
     }
 
+    /// The number of packets that the rules of that name have matched.
     package func packets(_ name: String) async throws -> Int {
         var matched = 0
         for place in places { matched += try await rules(name, at: place).reduce(0) { $0 + $1.packets } }

@@ -22,7 +22,7 @@ extension ClusterFault {
         let isOfAll = shape == .everyone || shape == .clients
         let name = "partition-\(shape.rawValue)" + (isOfAll ? "" : "-\(target.word)")
         return ClusterFault(name, needs: [.network]) { site in
-            let network = site.cluster.network
+            let network = try site.cluster.namespaces()
             let node = try await site.node(target)
             let others = site.cluster.nodes.filter { $0 != node }
             // One end of a bridge can't reach the leader, whichever node leads.
@@ -55,7 +55,7 @@ extension ClusterFault {
     /// A node is cut off and connected again and again, for shorter and for longer than an election takes.
     static func flapping(_ target: FaultTarget) -> ClusterFault {
         ClusterFault("flapping-\(target.word)", needs: [.network]) { site in
-            let network = site.cluster.network
+            let network = try site.cluster.namespaces()
             let node = try await site.victim(target)
             let flapping = Task {
                 var random = site.random
@@ -86,7 +86,7 @@ extension ClusterFault {
     /// A share of the packets between nodes is lost, 0 to 1.
     static func loss(share: Double) -> ClusterFault {
         ClusterFault("loss-\(Int(share * 100))-percent", needs: [.network]) { site in
-            let network = site.cluster.network
+            let network = try site.cluster.namespaces()
             // Up to 5 % TCP is quick enough for every deadline; with more, connections stall for seconds.
             if share > 0.05 { site.excuse(site.cluster.nodes) }
             site.atEnd { _ = try await network.restore(site.tag) }
@@ -103,7 +103,7 @@ extension ClusterFault {
     /// Everything that a node sends is limited to a low rate.
     static func slowLink(_ target: FaultTarget, kilobitsPerSecond: Int) -> ClusterFault {
         ClusterFault("slow-\(kilobitsPerSecond)-kbit-\(target.word)", needs: [.network]) { site in
-            let network = site.cluster.network
+            let network = try site.cluster.namespaces()
             let node = try await site.victim(target)
             site.atEnd { try await network.unslow(node) }
             try await network.slow(node, kilobitsPerSecond: kilobitsPerSecond)
