@@ -34,6 +34,12 @@ package class LongRun {
         }
     }
 
+    /// Starts a node, and waits until it is ready.
+    func bringBack(_ node: Int) async throws {
+        try cluster.startNode(node)
+        try await awaitReady([node])
+    }
+
     /// Every one of these nodes must have a digest, and all the same.
     /// - Parameters:
     ///   - what: what was done before.

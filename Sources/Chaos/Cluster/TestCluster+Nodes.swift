@@ -166,6 +166,12 @@ extension TestCluster {
         try await SystemCommand.run(["cp", "-aT", layout.templatePostgres, layout.postgres(node)])
     }
 
+    /// Ends the node and its PostgreSQL by SIGKILL, and wipes them.
+    func loseDisk(_ node: Int) async throws {
+        try await killNodes([node], withPostgres: true)
+        try await wipe(node)
+    }
+
     /// Deletes the node's data directory and its PostgreSQL, and gives it empty ones. Neither may run.
     package func wipe(_ node: Int) async throws {
         for name in try FileManager.default.contentsOfDirectory(atPath: layout.data(node)) {

@@ -127,9 +127,9 @@ extension TestCluster {
         try await awaitVoter(node, seconds: seconds)
     }
 
-    private func others(than node: Int) -> [Int] { nodes.filter { $0 != node } }
+    func others(than node: Int) -> [Int] { nodes.filter { $0 != node } }
 
-    private func startEmpty(_ node: Int) async throws {
+    func startEmpty(_ node: Int) async throws {
         try startPostgres(node)
         try await waitForPostgres(node)
         try startNode(node)

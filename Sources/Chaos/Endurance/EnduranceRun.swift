@@ -93,9 +93,8 @@ package final class EnduranceRun: LongRun {
         for isLeader in [false, true] {
             let leader = try await cluster.awaitLeader()
             let victim = isLeader ? leader : cluster.nodes.first { $0 != leader }!
-            try await underLoad(at: cluster.nodes.filter { $0 != victim }) { [self] in
-                try await cluster.killNodes([victim], withPostgres: true)
-                try await cluster.wipe(victim)
+            try await underLoad(at: cluster.others(than: victim)) { [self] in
+                try await cluster.loseDisk(victim)
                 let seconds = try await timed { try await cluster.replace(victim, seconds: 900) }
                 say("  node \(victim), \(isLeader ? "the leader" : "a follower"), was replaced in \(seconds) s")
             }
@@ -137,7 +136,7 @@ package final class EnduranceRun: LongRun {
         for _ in 0..<extent.stops {
             let leader = try await cluster.awaitLeader()
             let logBytes = cluster.log(of: leader).count
-            let singles = try load.start(.singles, at: cluster.nodes.filter { $0 != leader })
+            let singles = try load.start(.singles, at: cluster.others(than: leader))
             try await Task.sleep(for: .seconds(2))
             try await cluster.stopNode(leader)
             try await Task.sleep(for: .seconds(1))
@@ -155,7 +154,7 @@ package final class EnduranceRun: LongRun {
     private func absent() async throws {
         let leader = try await cluster.awaitLeader()
         let victim = cluster.nodes.first { $0 != leader }!
-        let others = cluster.nodes.filter { $0 != victim }
+        let others = cluster.others(than: victim)
         let window = extent.windowSeconds
         func latency(_ words: String, _ work: () async throws -> Void) async throws -> Double {
             let loads = [try load.start(.singles, at: others), try load.start(.batches, at: others)]
@@ -184,10 +183,7 @@ package final class EnduranceRun: LongRun {
         }
         let during = try await latency("while it comes back") {
             try await Task.sleep(for: .seconds(3))
-            let seconds = try await timed {
-                try cluster.startNode(victim)
-                try await awaitReady([victim])
-            }
+            let seconds = try await timed { try await bringBack(victim) }
             say("  node \(victim) was ready after \(seconds) s")
             try await Task.sleep(for: .seconds(3))
         }

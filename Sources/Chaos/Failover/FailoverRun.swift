@@ -74,7 +74,7 @@ package struct FailoverRun: Sendable {
             throw ChaosError.late("not all nodes are ready before a round of \(kind.rawValue)")
         }
         let leader = try await cluster.awaitLeader()
-        let others = cluster.nodes.filter { $0 != leader }
+        let others = cluster.others(than: leader)
         func flow() async throws {
             try await cluster.client.run {
                 guard await prober.flow(seconds: 20) else {

@@ -133,8 +133,7 @@ extension ClusterFault {
             let data = cluster.layout.data(node)
             site.atEnd {
                 if file == .checkpoint, cluster.isNodeRunning(node) { return }
-                try await cluster.killNodes([node], withPostgres: true)
-                try await cluster.wipe(node)
+                try await cluster.loseDisk(node)
                 try await cluster.replace(node)
             }
             var kept: String?

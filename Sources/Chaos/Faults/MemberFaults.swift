@@ -30,8 +30,7 @@ extension ClusterFault {
             let node = try await site.victim(target)
             site.atEnd { try await cluster.replace(node) }
             let life = await cluster.view(node)?.identity?.life
-            try await cluster.killNodes([node], withPostgres: true)
-            try await cluster.wipe(node)
+            try await cluster.loseDisk(node)
             return { "node \(node) has nothing, life \(life ?? "?") is over" }
         }
     }

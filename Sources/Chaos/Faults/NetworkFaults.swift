@@ -24,7 +24,7 @@ extension ClusterFault {
         return ClusterFault(name, needs: [.network]) { site in
             let network = try site.cluster.namespaces()
             let node = try await site.node(target)
-            let others = site.cluster.nodes.filter { $0 != node }
+            let others = site.cluster.others(than: node)
             // One end of a bridge can't reach the leader, whichever node leads.
             site.excuse(isOfAll ? site.cluster.nodes : shape == .bridge ? [node, others[0]] : [node])
             site.atEnd { _ = try await network.restore(site.tag) }

@@ -93,8 +93,7 @@ extension UpgradeRun {
         let node = cluster.nodes[2]
         let before = try await left(node)
         try await cluster.killNode(node)
-        try cluster.startNode(node)
-        try await awaitReady([node])
+        try await bringBack(node)
         let after = try await left(node)
         expect(
             "node \(node) was killed with \(before) payments left to migrate, and went on with \(after)",

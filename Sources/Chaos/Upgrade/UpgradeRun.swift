@@ -86,13 +86,12 @@ package final class UpgradeRun: LongRun {
 
     /// As an operator upgrades a node: stopped in good order, started with the other program.
     func restart(_ node: Int, with program: Program, verifies: Bool = true) async throws {
-        let singles = try load.start(.singles, at: cluster.nodes.filter { $0 != node })
+        let singles = try load.start(.singles, at: cluster.others(than: node))
         let probe = DiskProbe(directory: cluster.layout.run)
         try await Task.sleep(for: .seconds(1))
         try await cluster.stopNode(node)
         use(program, for: node)
-        try cluster.startNode(node)
-        try await awaitReady([node])
+        try await bringBack(node)
         let result = try await end(singles)
         waits.append(result.max_ms)
         flushes.append(probe.end())
@@ -103,11 +102,10 @@ package final class UpgradeRun: LongRun {
 
     /// A node loses its disk while versions are mixed, and gets a snapshot from a leader of the other version.
     private func replace(_ node: Int, with program: Program) async throws {
-        let others = cluster.nodes.filter { $0 != node }
+        let others = cluster.others(than: node)
         let giver = others.first { runs($0, program.other) }!
         try await lead(giver)
-        try await cluster.killNodes([node], withPostgres: true)
-        try await cluster.wipe(node)
+        try await cluster.loseDisk(node)
         try await cluster.replace(node, seconds: 900)
         try await awaitReady([node])
         let log = String(decoding: cluster.log(of: node), as: UTF8.self)
@@ -142,8 +140,7 @@ package final class UpgradeRun: LongRun {
             try await Task.sleep(for: .milliseconds(milliseconds))
             try await cluster.killNode(node)
         }
-        try cluster.startNode(node)
-        try await awaitReady([node])
+        try await bringBack(node)
         try await verify("node \(node) was killed four times while it started with \(program.rawValue)")
     }
 
@@ -188,20 +185,16 @@ package final class UpgradeRun: LongRun {
         expect("the released version refuses to start: \(reasons.first ?? "-")", hasEnded && reasons.count == 1)
         try await cluster.killNode(node)
         use(.today, for: node)
-        try cluster.startNode(node)
-        try await awaitReady([node])
+        try await bringBack(node)
         try await verify("node \(node) runs today's version again")
     }
 
     /// A node of the released version that lost its disk may not return to an upgraded cluster.
     private func admitNoReleased(_ node: Int) async throws {
-        try await cluster.killNodes([node], withPostgres: true)
-        try await cluster.wipe(node)
+        try await cluster.loseDisk(node)
         use(.released, for: node)
         let logBytes = cluster.log(of: node).count
-        try cluster.startPostgres(node)
-        try await cluster.waitForPostgres(node)
-        try cluster.startNode(node)
+        try await cluster.startEmpty(node)
         let isTold = await holds(within: 20, every: 100) {
             String(decoding: cluster.log(of: node).dropFirst(logBytes), as: UTF8.self).contains(
                 "was upgraded to version")
