@@ -11,9 +11,12 @@ struct ForestBench {
     private static let script = "Benchmarks/isolation_forest.py"
 
     func run(seconds: Double) -> ForestBenchResult {
-        ForestBenchResult(
-            rows: table.rows, rowsPerSecond: batchRate(seconds).rounded(places: 0),
-            singleMicroseconds: singleMicroseconds().rounded(places: 3), scikitLearn: scikitLearn())
+        let rate = batchRate(seconds).rounded(places: 0)
+        let single = singleMicroseconds().rounded(places: 3)
+        let other = scikitLearn()
+        return ForestBenchResult(
+            rows: table.rows, rowsPerSecond: rate, singleMicroseconds: single, scikitLearn: other,
+            ratio: other.map { (rate / $0.batchRowsPerSecond).rounded(places: 1) })
     }
 
     private func batchRate(_ seconds: Double) -> Double {
@@ -71,14 +74,6 @@ struct ForestBenchResult: Encodable {
     @Nullable var scikitLearn: ScikitLearnResult?
     /// This forest's rate over scikit-learn's, in the same batches.
     @Nullable var ratio: Double?
-
-    init(rows: Int, rowsPerSecond: Double, singleMicroseconds: Double, scikitLearn: ScikitLearnResult?) {
-        self.rows = rows
-        self.rowsPerSecond = rowsPerSecond
-        self.singleMicroseconds = singleMicroseconds
-        self.scikitLearn = scikitLearn
-        ratio = scikitLearn.map { (rowsPerSecond / $0.batchRowsPerSecond).rounded(places: 1) }
-    }
 
     private enum CodingKeys: String, CodingKey {
         case rows

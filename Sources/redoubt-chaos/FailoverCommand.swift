@@ -47,7 +47,7 @@ struct FailoverCommand: AsyncParsableCommand {
         let samples = try await FailoverRun(kinds, rounds: rounds, settings: settings, seed: seed) { line in
             if !isQuiet { say(line) }
         }.perform()
-        try FailoverReport(samples).write(to: absolute(output))
+        try FailoverReport.write(samples, to: absolute(output))
         if json { say(String(decoding: try JSONEncoder().encode(samples), as: UTF8.self)) }
         if !samples.allSatisfy(\.isPass) { throw ExitCode.failure }
     }

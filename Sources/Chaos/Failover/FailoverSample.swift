@@ -39,22 +39,17 @@ package struct FailoverSample: Sendable, Codable {
     package var kind: FailoverKind
     /// For each round the time without an acknowledgement, milliseconds.
     package var pauses: [Double]
-    package var posts: Int
+    package var posts = 0
     /// Posts to running nodes that failed.
     package var failed: Int
     package var firstFailure: String?
     /// Rounds whose fault had no effect. They are not among the pauses.
     package var toothless: Int
 
-    package init(
-        kind: FailoverKind, pauses: [Double] = [], posts: Int = 0, failed: Int = 0, firstFailure: String? = nil,
-        toothless: Int = 0
-    ) {
+    package init(kind: FailoverKind, pauses: [Double] = [], failed: Int = 0, toothless: Int = 0) {
         self.kind = kind
         self.pauses = pauses
-        self.posts = posts
         self.failed = failed
-        self.firstFailure = firstFailure
         self.toothless = toothless
     }
 
@@ -93,22 +88,16 @@ package struct FailoverSample: Sendable, Codable {
 }
 
 /// The pauses of all rounds as JSON and as a picture, which has a dot for each round on a logarithmic scale.
-package struct FailoverReport {
-    private let samples: [FailoverSample]
-
-    package init(_ samples: [FailoverSample]) {
-        self.samples = samples
-    }
-
-    package func write(to directory: String) throws {
+package enum FailoverReport {
+    package static func write(_ samples: [FailoverSample], to directory: String) throws {
         try ClusterHome.makeDirectory(directory, permissions: 0o755)
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.prettyPrinted, .sortedKeys]
         try encoder.encode(samples).write(to: URL(fileURLWithPath: directory + "/failover.json"))
-        try picture().write(to: directory + "/failover.html")
+        try picture(samples).write(to: directory + "/failover.html")
     }
 
-    private func picture() -> SVGPage {
+    private static func picture(_ samples: [FailoverSample]) -> SVGPage {
         var page = SVGPage(title: "Pauses when the leader is lost", width: 1_000, height: 40 + samples.count * 50)
         for sample in samples { page.paragraph(sample.line) }
         // From 1 ms to 10 s.
