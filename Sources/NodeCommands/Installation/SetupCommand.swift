@@ -21,7 +21,7 @@ struct SetupCommand: ParsableCommand {
         defaultSubcommand: SetupFoundCommand.self)
 
     /// - Parameter settings: become variables of the script. None is a secret.
-    fileprivate static func perform(_ action: String, _ settings: [String: String?]) throws -> Never {
+    fileprivate static func perform(_ action: String, _ settings: [String: String?]...) throws -> Never {
         guard geteuid() == 0 else {
             throw CommandFailure("Only root can set up this host. `redoubt demo` runs a cluster as any user.")
         }
@@ -30,7 +30,9 @@ struct SetupCommand: ParsableCommand {
         let folder = String(decoding: template.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
         try ClusterScripts.unpack(into: folder)
         let script = #"trap 'rm -rf -- "$0"' EXIT; bash "$0/cluster/host/setup" "$1""#
-        try ClusterScripts.becomeBash(["-c", script, folder, action], environment: settings.mapValues { $0 ?? "" })
+        var environment: [String: String] = [:]
+        for (name, value) in settings.joined() { environment[name] = value ?? "" }
+        try ClusterScripts.becomeBash(["-c", script, folder, action], environment: environment)
     }
 }
 
@@ -127,9 +129,8 @@ struct SetupFoundCommand: ParsableCommand {
     }
 
     func run() throws {
-        var settings = ports.settings(address: address).merging(host.settings) { first, _ in first }
-        settings.updateValue(clusterId, forKey: "SETUP_CLUSTER_ID")
-        try SetupCommand.perform("found", settings)
+        try SetupCommand.perform(
+            "found", ports.settings(address: address), host.settings, ["SETUP_CLUSTER_ID": clusterId])
     }
 }
 
@@ -162,7 +163,7 @@ struct SetupInviteCommand: ParsableCommand {
 
     func run() throws {
         let own: [String: String?] = ["SETUP_NODE": "\(number)", "SETUP_INVITATION": output]
-        try SetupCommand.perform("invite", ports.settings(address: address).merging(own) { first, _ in first })
+        try SetupCommand.perform("invite", ports.settings(address: address), own)
     }
 }
 
@@ -178,8 +179,6 @@ struct SetupJoinCommand: ParsableCommand {
     @OptionGroup var host: SetupHostOptions
 
     func run() throws {
-        var settings = host.settings
-        settings.updateValue(invitation, forKey: "SETUP_INVITATION")
-        try SetupCommand.perform("join", settings)
+        try SetupCommand.perform("join", host.settings, ["SETUP_INVITATION": invitation])
     }
 }
