@@ -10,7 +10,7 @@ struct NamespaceNetworkTests {
     /// Each fault removes its own rules, whatever other faults add and remove meanwhile.
     @Test(.enabled(if: isPossible, "needs root and namespaces"))
     func overlappingCutsKeepApart() async throws {
-        let network: any ClusterNetwork = NamespaceNetwork(number: 98, nodes: [1, 2, 3])
+        let network = NamespaceNetwork(number: 98, nodes: [1, 2, 3])
         try await network.tearDown()
         try await network.setUp()
         do {
