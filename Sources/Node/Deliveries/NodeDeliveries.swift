@@ -25,8 +25,7 @@ final class NodeDeliveries: Service {
     private let settings: NodeConfiguration.Deliveries
     private let publisher: StreamPublisher?
     private let topicChannel: AlertTopicChannel?
-    private let forwarder: DeadLetterForwarder?
-    private let auditForwarder: AuditForwarder?
+    private let forwarder: TopicForwarder?
     private let logger: Logger
 
     init(
@@ -42,19 +41,13 @@ final class NodeDeliveries: Service {
         sender = WebhookSender(options: settings.webhooks)
         deliverer = AlertDeliverer(source: source, cursors: LedgerCursors(coordinator: coordinator), logger: logger)
         guard let kafka, kafka.alertsTopic != nil || kafka.deadLetterTopic != nil || kafka.auditTopic != nil else {
-            (publisher, topicChannel, forwarder, auditForwarder) = (nil, nil, nil, nil)
+            (publisher, topicChannel, forwarder) = (nil, nil, nil)
             return
         }
         let publisher = try StreamPublisher(kafka, logger: logger)
         self.publisher = publisher
         topicChannel = kafka.alertsTopic.map { AlertTopicChannel(publisher: publisher, topic: $0) }
-        auditForwarder = kafka.auditTopic.map {
-            AuditForwarder(coordinator: coordinator, store: store, publisher: publisher, topic: $0, logger: logger)
-        }
-        forwarder = kafka.deadLetterTopic.map {
-            DeadLetterForwarder(
-                coordinator: coordinator, store: store, publisher: publisher, topic: $0, logger: logger)
-        }
+        forwarder = TopicForwarder(coordinator: coordinator, publisher: publisher, kafka: kafka, logger: logger)
     }
 
     func run() async {
@@ -86,17 +79,10 @@ final class NodeDeliveries: Service {
         for await isLeading in coordinator.deliveries.leadershipChanges() {
             deliverer.setLeading(isLeading)
             forwarding?.cancel()
-            forwarding = isLeading ? Task { await forward() } : nil
+            forwarding = isLeading ? Task { if let forwarder { await forwarder.run() } } : nil
         }
         forwarding?.cancel()
         await forwarding?.value
-    }
-
-    private func forward() async {
-        await withTaskGroup(of: Void.self) { group in
-            group.addTask { await self.forwarder?.run() }
-            group.addTask { await self.auditForwarder?.run() }
-        }
     }
 
     /// Streams and channels hold alerts in memory, and must not send those of an erased customer later.
@@ -267,38 +253,5 @@ struct AlertTopicChannel: AlertChannel {
             return error.kind == .tooLarge
                 ? .refused(reason: error.message) : .failed(reason: error.message, retryAfter: nil)
         }
-    }
-}
-
-/// Sends dead letters to their topic while this node leads. Continues at the cursor in the ledger and sends each letter
-/// at least once, in order.
-struct DeadLetterForwarder: Sendable {
-    static let channelName = "kafka:dead-letters"
-    private static let pageLimit = 100
-    private static let deadlineMilliseconds = 5_000
-
-    let coordinator: Coordinator
-    let store: LedgerStore
-    let publisher: StreamPublisher
-    let topic: String
-    let logger: Logger
-
-    /// Runs until the task is cancelled.
-    func run() async { await keepForwarding("dead letters", logger: logger, forward) }
-
-    /// Sends one page; false if there was none.
-    private func forward() async throws -> Bool {
-        let position = try await coordinator.deliveries.state().channels[Self.channelName]?.position ?? .start
-        let page = try await store.deadLetters(
-            after: position, limit: Self.pageLimit, deadline: .now + .milliseconds(Self.deadlineMilliseconds))
-        guard let last = page.letters.last else { return false }
-        try await publisher.publish(
-            page.letters.map {
-                OutgoingRecord.deadLetter($0.letter, from: $0.partition, topic: topic)
-            })
-        try await coordinator.deliveries.note(
-            [.delivered(channel: Self.channelName, through: last.position)],
-            deadlineMilliseconds: Self.deadlineMilliseconds)
-        return true
     }
 }
