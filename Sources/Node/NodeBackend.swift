@@ -13,18 +13,15 @@ import Replica
 import Services
 
 /// Connects the gateway to this node.
-struct NodeBackend: GatewayBackend {
+struct NodeBackend: GatewayBackend, NodePart {
     /// If this node were elected, the cluster would wait until it has folded what it lacks.
     private static let heirLagEntries: UInt64 = 50
 
-    let coordinator: Coordinator
+    let core: NodeCore
     let recorder: AuditRecorder
     let alertService: AlertService
     let access: any AccessBackend
     let backtests: any BacktestBackend
-    let replica: Replica
-    let store: LedgerStore
-    let configuration: NodeConfiguration
     let identity: BootClaimDriver.Outcome
     let administrator: ClusterAdministrator
     let departure: Departure
@@ -81,11 +78,11 @@ struct NodeBackend: GatewayBackend {
         if administrator.maintenance { return "this node is in maintenance" }
         if let problem = problems(overview).first(where: \.takesOutOfService) { return problem.detail }
         let state = store.state
-        if overview.membership.contains(identity.identity.node), state != .ready {
+        if overview.membership.contains(node), state != .ready {
             return "PostgreSQL: \(Self.words(for: state).detail ?? "not connected")"
         }
         if let waiting { return waiting }
-        return overview.membership.isVoter(identity.identity.node) ? nil : "this node has no vote yet"
+        return overview.membership.isVoter(node) ? nil : "this node has no vote yet"
     }
 
     /// What an operator must repair.
@@ -109,7 +106,6 @@ struct NodeBackend: GatewayBackend {
     func report(to serviceManager: ServiceManager) {
         let overview = replica.overview.current
         guard let reason = reasonNotReady(overview) else { return serviceManager.report("ready", hasStarted: true) }
-        let node = identity.identity.node
         let hasItsPlace = overview.membership.isVoter(node) || overview.membership.contact(of: node)?.intent == .stay
         let isUpToDate = store.state == .ready && readinessWatch.look() == nil
         serviceManager.report(reason, hasStarted: hasItsPlace && isUpToDate && !departure.isUnderWay)
@@ -125,7 +121,7 @@ struct NodeBackend: GatewayBackend {
         try await administrator.perform(operation)
     }
 
-    func history(limit: Int) async throws(BackendError) -> ClusterHistory { try administrator.history.newest(limit) }
+    func history(limit: Int) async throws(BackendError) -> ClusterHistory { try core.history.newest(limit) }
 
     var alertStream: AlertStream {
         get throws(BackendError) {
@@ -172,7 +168,7 @@ struct NodeBackend: GatewayBackend {
     }
 
     private func member(_ id: NodeID, _ overview: ReplicaOverview.Content) -> ClusterStatus.Member {
-        let isSelf = id == identity.identity.node
+        let isSelf = id == node
         let progress = overview.members.first { $0.id == id }
         let match = isSelf ? overview.last : progress?.match
         let contact = overview.membership.contact(of: id)

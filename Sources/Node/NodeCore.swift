@@ -14,7 +14,10 @@ import Synchronization
 
 /// The node's copy of the ledger: the log, PostgreSQL, the fold, and the consensus that keeps them in step with the
 /// other nodes. It continues from the data directory.
-struct NodeCore {
+final class NodeCore: Sendable {
+    let configuration: NodeConfiguration
+    let directory: DataDirectory
+    let history: History
     let replica: Replica
     let store: LedgerStore
     let coordinator: Coordinator
@@ -23,10 +26,13 @@ struct NodeCore {
     private let log: RaftLog
 
     init(
-        _ configuration: NodeConfiguration, identity: NodeIdentity, directory: DataDirectory,
+        _ configuration: NodeConfiguration, identity: NodeIdentity, directory: DataDirectory, history: History,
         installation: SnapshotInstallation, loop: EventLoop, sealer: Sealer, blindIndex: BlindIndex, end: ProcessEnd,
         logger: Logger
     ) throws {
+        self.configuration = configuration
+        self.directory = directory
+        self.history = history
         if let path = installation.unfinished {
             logger.warning("an installation was cut short, and is done again", metadata: ["snapshot": "\(path)"])
         }
@@ -146,4 +152,22 @@ private final class DurabilityListener: Sendable {
 
     func attach(_ replica: Replica) { self.replica.withLock { $0 = replica } }
     func persisted(_ ticket: PersistTicket) { replica.withLock { $0 }?.persisted(ticket) }
+}
+
+/// A part of a node that works beside its core.
+protocol NodePart: Sendable {
+    var core: NodeCore { get }
+}
+
+extension NodePart {
+    /// With its present life, which the configuration does not know.
+    var node: NodeID { core.coordinator.node }
+    var configuration: NodeConfiguration { core.configuration }
+    var directory: DataDirectory { core.directory }
+    var history: History { core.history }
+    var replica: Replica { core.replica }
+    var store: LedgerStore { core.store }
+    var coordinator: Coordinator { core.coordinator }
+    var sealer: Sealer { core.coordinator.sealer }
+    var logger: Logger { core.coordinator.logger }
 }

@@ -88,45 +88,31 @@ public enum NodeService {
                 ?? "\(node), boot \(outcome.identity.record.boot)")
 
         let core = try NodeCore(
-            configuration, identity: outcome.identity, directory: directory, installation: installation, loop: loop,
-            sealer: sealer, blindIndex: blindIndex, end: end, logger: logger)
-        let membershipManager = MembershipManager(
-            node: node, configuration: configuration, replica: core.replica, store: core.store,
-            coordinator: core.coordinator, logger: logger)
-        let upgrade = Upgrade(
-            node: node, replica: core.replica, coordinator: core.coordinator, history: history, logger: logger)
-        let scrubber = Scrubber(
-            node: node, core: core, limits: configuration.limits, directory: directory, history: history, logger: logger
-        )
+            configuration, identity: outcome.identity, directory: directory, history: history,
+            installation: installation, loop: loop, sealer: sealer, blindIndex: blindIndex, end: end, logger: logger)
+        let membershipManager = MembershipManager(core)
+        let upgrade = Upgrade(core)
+        let scrubber = Scrubber(core)
         core.coordinator.checkSnapshots { [weak scrubber] in try await scrubber?.compareAll() }
         scrubber.registerMetrics(in: metrics)
         let administrator = ClusterAdministrator(
-            node: node, replica: core.replica, coordinator: core.coordinator, membershipManager: membershipManager,
-            upgrade: upgrade, repair: Repair(scrubber: scrubber, store: core.store, logger: logger),
-            directory: directory, history: history, logger: logger)
-        let clockWatch = ClockWatch(node: node, clock: core.coordinator.clock, replica: core.replica, logger: logger)
-        let backupsEnd = BackupsEnd(
-            node: node, hasTarget: configuration.backup != nil, replica: core.replica, coordinator: core.coordinator,
-            logger: logger)
+            core, membershipManager: membershipManager, upgrade: upgrade, repair: Repair(core, scrubber: scrubber))
+        let clockWatch = ClockWatch(core)
+        let backupsEnd = BackupsEnd(core)
         let events = ClusterEvents(
-            membershipManager: membershipManager, administrator: administrator, upgrade: upgrade,
-            clockWatch: clockWatch, backupsEnd: backupsEnd, scrubber: scrubber, bootClaimDriver: bootClaimDriver,
-            history: history, logger: logger)
+            core, membershipManager: membershipManager, administrator: administrator, upgrade: upgrade,
+            clockWatch: clockWatch, backupsEnd: backupsEnd, scrubber: scrubber, bootClaimDriver: bootClaimDriver)
         core.coordinator.start()
         try await bootClaimDriver.handOver(to: core.replica, delegate: core.coordinator, cluster: events)
         await administrator.start()
         await scrubber.damageReport.tick()
 
-        let learning = LearningService(
-            configuration.learning, configurationPath: configurationPath, directory: directory, node: node,
-            replica: core.replica, coordinator: core.coordinator, history: history, logger: logger)
+        let learning = LearningService(core, configurationPath: configurationPath)
         let backups = try BackupScheduler(
-            configuration, at: configurationPath, core: core, members: membershipManager, scrubber: scrubber,
-            sealer: sealer,
-            logger: logger)
+            core, configurationPath: configurationPath, members: membershipManager, scrubber: scrubber)
         let services = try await services(
-            configuration, core, directory, identity: outcome, membershipManager, administrator, upgrade, sealer,
-            blindIndex, backups, scrubber.damageReport, certificates, serviceManager, metrics: metrics, logger: logger)
+            core, identity: outcome, membershipManager, administrator, upgrade, backups, scrubber.damageReport,
+            certificates, serviceManager, metrics: metrics, logger: logger)
         let watches = Clock {
             while await sleepUntilNext(.seconds(1)) {
                 await clockWatch.tick()
@@ -156,23 +142,15 @@ public enum NodeService {
     /// The services beside consensus. The last one is stopped first; each of the others waits until the next one has
     /// ended.
     private static func services(
-        _ configuration: NodeConfiguration, _ core: NodeCore, _ directory: DataDirectory,
-        identity: BootClaimDriver.Outcome,
+        _ core: NodeCore, identity: BootClaimDriver.Outcome,
         _ membershipManager: MembershipManager, _ administrator: ClusterAdministrator, _ upgrade: Upgrade,
-        _ sealer: Sealer, _ blindIndex: BlindIndex, _ backups: BackupScheduler?, _ damageReport: DamageReport,
-        _ certificates: CertificateWatcher,
-        _ serviceManager: ServiceManager?, metrics: PrometheusRegistry,
-        logger: Logger
+        _ backups: BackupScheduler?, _ damageReport: DamageReport, _ certificates: CertificateWatcher,
+        _ serviceManager: ServiceManager?, metrics: PrometheusRegistry, logger: Logger
     ) async throws -> [ServiceGroupConfiguration.ServiceConfiguration] {
+        let (configuration, directory) = (core.configuration, core.directory)
         let (coordinator, replica) = (core.coordinator, core.replica)
-        let kafka = try configuration.kafka.map {
-            try NodeStreams(
-                $0, node: configuration, coordinator: coordinator, sealer: sealer, blindIndex: blindIndex,
-                logger: logger)
-        }
-        let deliveries = try NodeDeliveries(
-            coordinator: coordinator, store: core.store, settings: configuration.deliveries, kafka: configuration.kafka,
-            logger: logger)
+        let kafka = try configuration.kafka.map { try NodeStreams(core, $0) }
+        let deliveries = try NodeDeliveries(core)
         let departure = Departure(
             drain: .milliseconds(configuration.gateway.drainMilliseconds),
             limit: .milliseconds(2 * configuration.consensus.electionMilliseconds), logger: logger,
@@ -185,12 +163,9 @@ public enum NodeService {
         let audit = coordinator.audit.makeRecorder(path: directory.audit, recordsReads: configuration.auditsReads)
         let space = DiskSpace(log: directory.path)
         let backend = NodeBackend(
-            coordinator: coordinator, recorder: audit, alertService: AlertService(coordinator), access: core.access,
-            backtests: core.backtests, replica: replica, store: core.store, configuration: configuration,
-            identity: identity, administrator: administrator, departure: departure,
-            readinessWatch: ReadinessWatch(
-                node: identity.identity.node, joins: configuration.joins, replica: replica, store: core.store,
-                coordinator: coordinator, membershipManager: membershipManager, directory: directory), streams: kafka,
+            core: core, recorder: audit, alertService: AlertService(coordinator), access: core.access,
+            backtests: core.backtests, identity: identity, administrator: administrator, departure: departure,
+            readinessWatch: ReadinessWatch(core, membershipManager: membershipManager), streams: kafka,
             sending: deliveries, scheduler: backups, damageReport: damageReport, space: space)
         // Before the first request.
         _ = backend.health
@@ -228,11 +203,7 @@ public enum NodeService {
         }
         var services = [ServiceGroupConfiguration.ServiceConfiguration(service: clock)]
         services.append(.init(service: tokens))
-        services.append(
-            .init(
-                service: Housekeeping(
-                    configuration, node: identity.identity.node, sealer: sealer, coordinator: coordinator,
-                    directory: directory, logger: logger)))
+        services.append(.init(service: Housekeeping(core)))
         if let backups { services.append(.init(service: backups)) }
         if let kafka { services.append(.init(service: kafka)) }
         services.append(.init(service: AuditEnd(audit: audit)))

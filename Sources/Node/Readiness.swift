@@ -79,29 +79,15 @@ package struct Readiness: Sendable {
 }
 
 /// Follows how far this node is, and lets it answer reads once it has held all that the cluster held.
-final class ReadinessWatch: Sendable {
-    private let node: NodeID
-    private let joins: Bool
-    private let replica: Replica
-    private let store: LedgerStore
-    private let coordinator: Coordinator
+final class ReadinessWatch: NodePart {
+    let core: NodeCore
     private let membershipManager: MembershipManager
-    private let directory: DataDirectory
     private let state: Mutex<(readiness: Readiness, isIncomplete: Bool)>
 
-    /// - Parameter joins: the node's configuration says that it founds no cluster.
-    init(
-        node: NodeID, joins: Bool, replica: Replica, store: LedgerStore, coordinator: Coordinator,
-        membershipManager: MembershipManager, directory: DataDirectory
-    ) {
-        self.node = node
-        self.joins = joins
-        self.replica = replica
-        self.store = store
-        self.coordinator = coordinator
+    init(_ core: NodeCore, membershipManager: MembershipManager) {
+        self.core = core
         self.membershipManager = membershipManager
-        self.directory = directory
-        state = Mutex((Readiness(), directory.isIncomplete))
+        state = Mutex((Readiness(), core.directory.isIncomplete))
     }
 
     /// Why this node is not up to date, in words; nil if it is. To be called at least once a second.
@@ -110,7 +96,7 @@ final class ReadinessWatch: Sendable {
         let isRemoved = membershipManager.isRemoved
         guard overview.membership.contains(node), !isRemoved else {
             let reason =
-                !isRemoved && (node.life != 0 || joins)
+                !isRemoved && (node.life != 0 || configuration.joins)
                 ? "this node is no member: it waits until the cluster admits it"
                 : "this node was removed from the cluster"
             coordinator.setStanding(.outsider(reason))

@@ -14,7 +14,7 @@ import Services
 import Synchronization
 
 /// Runs the backups. The leader ships the log and assigns another node, which makes full backups and tests restores.
-final class BackupScheduler: Service {
+final class BackupScheduler: Service, NodePart {
     private static let tick = Duration.milliseconds(250)
     /// The assigned node may be not ready for so long.
     private static let patience = Duration.seconds(15)
@@ -23,36 +23,26 @@ final class BackupScheduler: Service {
     /// For the last entries of a node that stops.
     private static let stopTime = Duration.seconds(3)
 
+    let core: NodeCore
     private let settings: BackupSettings
-    private let configuration: NodeConfiguration
     private let configurationPath: String
     private let archive: Archive
     private let shipper: LogShipper
-    private let sealer: Sealer
-    private let replica: Replica
-    private let coordinator: Coordinator
     private let members: MembershipManager
     private let scrubber: Scrubber
     /// The last witness that had another digest.
     private let dissenter = Mutex<NodeID?>(nil)
-    private let logger: Logger
 
     /// Nil without a target. Works while the target is away.
-    init?(
-        _ configuration: NodeConfiguration, at path: String, core: NodeCore, members: MembershipManager,
-        scrubber: Scrubber, sealer: Sealer, logger: Logger
-    ) throws {
-        guard let settings = configuration.backup else { return nil }
+    init?(_ core: NodeCore, configurationPath path: String, members: MembershipManager, scrubber: Scrubber) throws {
+        guard let settings = core.configuration.backup else { return nil }
+        self.core = core
         self.settings = settings
-        self.configuration = configuration
         configurationPath = path
-        archive = try settings.archive(of: configuration.clusterID)
-        (replica, coordinator) = (core.replica, core.coordinator)
-        shipper = LogShipper(archive, settings, replica: replica, coordinator: coordinator, logger: logger)
+        archive = try settings.archive(of: core.configuration.clusterID)
+        shipper = LogShipper(core, archive, settings)
         self.members = members
         self.scrubber = scrubber
-        self.sealer = sealer
-        self.logger = logger
     }
 
     private var isLeading: Bool {
@@ -174,7 +164,7 @@ final class BackupScheduler: Service {
         defer { if !isExported { _ = DedicatedThread(name: "backup-full") { try? writer.abandon() } } }
         let (exchange, start) = (scrubber.exchange, ContinuousClock.now)
         let (point, witness) = try await exchange.witnessedPoint(
-            of: coordinator, bytesPerSecond: settings.bytesPerSecond, dissenter: dissenter.withLock { $0 })
+            bytesPerSecond: settings.bytesPerSecond, dissenter: dissenter.withLock { $0 })
         let (snapshot, digest) = try await coordinator.exportBackup(of: point, pace: pace) { try writer.append($0) }
         var confirmedBy: UInt64?
         // The witness reads half as much as this node.

@@ -9,22 +9,12 @@ internal import Synchronization
 
 /// Notes in the replicated state that the cluster has no backups any more, so that erasures and new keys do not wait for
 /// them. One node that lacks the target is not enough: its configuration may be wrong, or may not be updated yet.
-final class BackupsEnd: Sendable {
-    private let node: NodeID
-    private let hasTarget: Bool
-    private let replica: Replica
-    private let coordinator: Coordinator
-    private let logger: Logger
+final class BackupsEnd: NodePart {
+    let core: NodeCore
     /// When each member last said that it has no target.
     private let withoutTarget = Mutex<[NodeID: ContinuousClock.Instant]>([:])
 
-    init(node: NodeID, hasTarget: Bool, replica: Replica, coordinator: Coordinator, logger: Logger) {
-        self.node = node
-        self.hasTarget = hasTarget
-        self.replica = replica
-        self.coordinator = coordinator
-        self.logger = logger
-    }
+    init(_ core: NodeCore) { self.core = core }
 
     /// - Parameter hasTarget: nil if the member does not say.
     func heard(from member: NodeID, hasTarget: Bool?) {
@@ -37,7 +27,7 @@ final class BackupsEnd: Sendable {
     /// To be called about once a second.
     func tick() async {
         let (overview, said) = (replica.overview.current, withoutTarget.withLock { $0 })
-        guard !hasTarget, coordinator.backups.progress.log != nil, overview.status.leader == node,
+        guard configuration.backup == nil, coordinator.backups.progress.log != nil, overview.status.leader == node,
             coordinator.clusterVersion >= .v0_3,
             overview.membership.members.allSatisfy({ member in
                 member == node || said[member].map { .now - $0 <= MemberVersions.validity } == true

@@ -12,7 +12,7 @@ import Synchronization
 
 /// Ships committed entries to the backup while this node leads. Each file begins at the position in the replicated state,
 /// so a new leader has nothing to take over.
-final class LogShipper: Sendable {
+final class LogShipper: NodePart {
     /// The committed entries after the shipped ones, as far as they were looked at.
     private struct Backlog {
         let position: ChainPosition
@@ -26,21 +26,17 @@ final class LogShipper: Sendable {
     /// As many as a node keeps digests of.
     private static let verificationsKept = 16
 
+    let core: NodeCore
     private let archive: Archive
     private let waitMicroseconds: Int64
-    private let replica: Replica
-    private let coordinator: Coordinator
-    private let logger: Logger
     private let backlog = Mutex<Backlog?>(nil)
     /// Shipped verifications whose digests are yet to be recorded.
     private let verifications = Mutex<[(index: LogIndex, chain: UInt64)]>([])
 
-    init(_ archive: Archive, _ settings: BackupSettings, replica: Replica, coordinator: Coordinator, logger: Logger) {
+    init(_ core: NodeCore, _ archive: Archive, _ settings: BackupSettings) {
+        self.core = core
         self.archive = archive
         waitMicroseconds = Int64(settings.logSeconds) * 1_000_000
-        self.replica = replica
-        self.coordinator = coordinator
-        self.logger = logger
     }
 
     /// When the oldest entry was accepted that the backup lacks; nil if it lacks none. Every node knows.

@@ -1,4 +1,5 @@
 internal import Basics
+internal import Coordinator
 internal import Logging
 internal import PeerTransport
 internal import Raft
@@ -6,19 +7,15 @@ internal import Replica
 internal import Synchronization
 
 /// Compares this node's clock with those of the other members, and keeps the node from leading while it is off.
-final class ClockWatch: Sendable {
-    private let node: NodeID
+final class ClockWatch: NodePart {
+    let core: NodeCore
     private let clock: ClusterClock
-    private let replica: Replica
-    private let logger: Logger
     private let wasSound = Atomic(true)
 
     /// To be made before the node can lead.
-    init(node: NodeID, clock: ClusterClock, replica: Replica, logger: Logger) {
-        self.node = node
-        self.clock = clock
-        self.replica = replica
-        self.logger = logger
+    init(_ core: NodeCore) {
+        self.core = core
+        clock = core.coordinator.clock
         compare()
     }
 

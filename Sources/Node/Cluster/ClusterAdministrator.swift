@@ -11,7 +11,7 @@ import Replica
 import Synchronization
 
 /// Handles operators' requests, at any node. The leader performs operations on the cluster, this node those on itself.
-final class ClusterAdministrator: Sendable {
+final class ClusterAdministrator: NodePart {
     /// The time limit of a request; elections count.
     private static let deadline: Duration = .seconds(10)
     /// The number of operators' snapshots that are kept.
@@ -19,32 +19,19 @@ final class ClusterAdministrator: Sendable {
 
     private typealias Waiter = CheckedContinuation<ClusterResponse, Never>
 
-    private let node: NodeID
-    private let replica: Replica
-    private let coordinator: Coordinator
+    let core: NodeCore
     private let membershipManager: MembershipManager
     private let upgrade: Upgrade
-    private let directory: DataDirectory
     let repair: Repair
-    let history: History
-    private let logger: Logger
     private let waiters = Mutex<(last: UInt64, open: [UInt64: Waiter])>((UInt64.random(in: 0...(.max / 2)), [:]))
     private let isInMaintenance: Mutex<Bool>
 
-    init(
-        node: NodeID, replica: Replica, coordinator: Coordinator, membershipManager: MembershipManager,
-        upgrade: Upgrade, repair: Repair, directory: DataDirectory, history: History, logger: Logger
-    ) {
-        self.node = node
-        self.replica = replica
-        self.coordinator = coordinator
+    init(_ core: NodeCore, membershipManager: MembershipManager, upgrade: Upgrade, repair: Repair) {
+        self.core = core
         self.membershipManager = membershipManager
         self.upgrade = upgrade
         self.repair = repair
-        self.directory = directory
-        self.history = history
-        self.logger = logger
-        isInMaintenance = Mutex(directory.isInMaintenance)
+        isInMaintenance = Mutex(core.directory.isInMaintenance)
     }
 
     var maintenance: Bool { isInMaintenance.withLock { $0 } }

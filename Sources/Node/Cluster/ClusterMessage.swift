@@ -51,7 +51,8 @@ extension NodeConfiguration {
 }
 
 /// Receives cluster events on the event loop and forwards each to the part of the node that handles it.
-final class ClusterEvents: ClusterDelegate {
+final class ClusterEvents: ClusterDelegate, NodePart {
+    let core: NodeCore
     private let membershipManager: MembershipManager
     private let administrator: ClusterAdministrator
     private let upgrade: Upgrade
@@ -59,15 +60,13 @@ final class ClusterEvents: ClusterDelegate {
     private let backupsEnd: BackupsEnd
     private let scrubber: Scrubber
     private let bootClaimDriver: BootClaimDriver
-    private let history: History
-    private let logger: Logger
     private let lastLeaderTerm = Mutex<Term>(.zero)
 
     init(
-        membershipManager: MembershipManager, administrator: ClusterAdministrator, upgrade: Upgrade,
-        clockWatch: ClockWatch, backupsEnd: BackupsEnd, scrubber: Scrubber, bootClaimDriver: BootClaimDriver,
-        history: History, logger: Logger
+        _ core: NodeCore, membershipManager: MembershipManager, administrator: ClusterAdministrator, upgrade: Upgrade,
+        clockWatch: ClockWatch, backupsEnd: BackupsEnd, scrubber: Scrubber, bootClaimDriver: BootClaimDriver
     ) {
+        self.core = core
         self.membershipManager = membershipManager
         self.administrator = administrator
         self.upgrade = upgrade
@@ -75,8 +74,6 @@ final class ClusterEvents: ClusterDelegate {
         self.backupsEnd = backupsEnd
         self.scrubber = scrubber
         self.bootClaimDriver = bootClaimDriver
-        self.history = history
-        self.logger = logger
     }
 
     func statusChanged(_ status: Status) {

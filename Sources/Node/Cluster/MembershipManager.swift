@@ -15,16 +15,11 @@ import Synchronization
 ///
 /// Its state is either in the replicated membership or sent regularly by the nodes that wait, so the next leader can
 /// continue.
-actor MembershipManager {
+actor MembershipManager: NodePart {
     /// How long a request waits for its node, or for its change to be committed.
     private static let requestTime: Duration = .seconds(4)
 
-    private let node: NodeID
-    private let configuration: NodeConfiguration
-    private let replica: Replica
-    private let store: LedgerStore
-    private let coordinator: Coordinator
-    private let logger: Logger
+    nonisolated let core: NodeCore
     private var applicants = JoinRequests()
     /// The numbers of nodes that operators' requests are about to admit.
     private var expected: Set<UInt64> = []
@@ -37,17 +32,7 @@ actor MembershipManager {
     /// The newest membership that other members know, and that this node is not in.
     private let removal = Mutex(LogIndex.zero)
 
-    init(
-        node: NodeID, configuration: NodeConfiguration, replica: Replica, store: LedgerStore, coordinator: Coordinator,
-        logger: Logger
-    ) {
-        self.node = node
-        self.configuration = configuration
-        self.replica = replica
-        self.store = store
-        self.coordinator = coordinator
-        self.logger = logger
-    }
+    init(_ core: NodeCore) { self.core = core }
 
     private var overview: ReplicaOverview.Content { replica.overview.current }
     private var leads: Bool { overview.status.role == .leader && overview.status.established }

@@ -9,22 +9,12 @@ import Services
 import Synchronization
 
 /// Raises the cluster's version once every member knows the new one: see `ClusterVersion`.
-final class Upgrade: Sendable {
-    private let node: NodeID
-    private let replica: Replica
-    private let coordinator: Coordinator
-    private let history: History
-    private let logger: Logger
+final class Upgrade: NodePart {
+    let core: NodeCore
     private let members = Mutex(MemberVersions())
     private let hasRespelledLists = Atomic(false)
 
-    init(node: NodeID, replica: Replica, coordinator: Coordinator, history: History, logger: Logger) {
-        self.node = node
-        self.replica = replica
-        self.coordinator = coordinator
-        self.history = history
-        self.logger = logger
-    }
+    init(_ core: NodeCore) { self.core = core }
 
     /// - Parameter version: nil: the member runs 0.1, which does not say.
     func heard(from member: NodeID, version: UInt8?) {

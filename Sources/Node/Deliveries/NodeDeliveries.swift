@@ -13,30 +13,25 @@ import ServiceLifecycle
 import Services
 
 /// Delivers alerts: to live streams at every node, and to webhooks and topics while this node leads.
-final class NodeDeliveries: Service {
+final class NodeDeliveries: Service, NodePart {
     private static let refreshPause = Duration.seconds(1)
     private static let flushMilliseconds = 1_000
 
+    let core: NodeCore
     let stream: AlertStream
     let sender: WebhookSender
-    private let coordinator: Coordinator
     private let source: LedgerAlerts
     private let deliverer: AlertDeliverer
     private let settings: NodeConfiguration.Deliveries
     private let publisher: StreamPublisher?
     private let topicChannel: AlertTopicChannel?
     private let forwarder: TopicForwarder?
-    private let logger: Logger
 
-    init(
-        coordinator: Coordinator, store: LedgerStore, settings: NodeConfiguration.Deliveries,
-        kafka: StreamConfiguration?,
-        logger: Logger
-    ) throws(KafkaError) {
-        self.coordinator = coordinator
-        self.settings = settings
-        self.logger = logger
-        source = LedgerAlerts(coordinator: coordinator, store: store)
+    init(_ core: NodeCore) throws(KafkaError) {
+        let (coordinator, kafka, logger) = (core.coordinator, core.configuration.kafka, core.coordinator.logger)
+        self.core = core
+        settings = core.configuration.deliveries
+        source = LedgerAlerts(core: core)
         stream = AlertStream(source: source, logger: logger)
         sender = WebhookSender(options: settings.webhooks)
         deliverer = AlertDeliverer(source: source, cursors: LedgerCursors(coordinator: coordinator), logger: logger)
@@ -145,18 +140,12 @@ extension WebhookEndpoint {
 }
 
 /// The alerts in this node's PostgreSQL, for channels and live streams.
-final class LedgerAlerts: AlertSource {
+struct LedgerAlerts: AlertSource, NodePart {
     private static let deadlineMilliseconds = 5_000
     private static let patience = Duration.seconds(5)
 
+    let core: NodeCore
     let news = AlertNews()
-    private let coordinator: Coordinator
-    private let store: LedgerStore
-
-    init(coordinator: Coordinator, store: LedgerStore) {
-        self.coordinator = coordinator
-        self.store = store
-    }
 
     func alerts(after position: EntryPosition, limit: Int) async throws -> OutgoingAlerts {
         let page = try await coordinator.deliveries.alerts(

@@ -21,10 +21,9 @@ final class NodeStreams: Service {
     private let coordinator: Coordinator
     private let metrics = StreamMetrics()
 
-    init(
-        _ configuration: StreamConfiguration, node: NodeConfiguration, coordinator: Coordinator, sealer: Sealer,
-        blindIndex: BlindIndex, logger: Logger
-    ) throws(KafkaError) {
+    init(_ core: NodeCore, _ configuration: StreamConfiguration) throws(KafkaError) {
+        let (node, coordinator) = (core.configuration, core.coordinator)
+        let (sealer, blindIndex, logger) = (coordinator.sealer, coordinator.blindIndex, coordinator.logger)
         self.coordinator = coordinator
         worker = try StreamWorker(
             configuration, memberID: "\(node.clusterID)-\(node.nodeID.number)",

@@ -17,34 +17,23 @@ import Synchronization
 ///
 /// Each step is a process of its own (`redoubt learn`), which reads this node's PostgreSQL. What it finds out becomes a
 /// change of the log like an operator's, and only if the models in use are still those that it compared.
-final class LearningService: Service {
+final class LearningService: Service, NodePart {
     private static let author: Author = "redoubt"
     private static let firstStepSeconds = 60
 
+    let core: NodeCore
     private let settings: NodeConfiguration.Learning
     private let configurationPath: String
     private let modelPath: String
-    private let node: NodeID
-    private let replica: Replica
-    private let coordinator: Coordinator
-    private let history: History
-    private let logger: Logger
     /// Of the step under way.
     private let process = Mutex<pid_t?>(nil)
     private let timer = Timer(label: "redoubt_learning_step_seconds")
 
-    init(
-        _ settings: NodeConfiguration.Learning, configurationPath: String, directory: DataDirectory, node: NodeID,
-        replica: Replica, coordinator: Coordinator, history: History, logger: Logger
-    ) {
-        self.settings = settings
+    init(_ core: NodeCore, configurationPath: String) {
+        self.core = core
+        settings = core.configuration.learning
         self.configurationPath = configurationPath
-        modelPath = directory.path + "/learned.model"
-        self.node = node
-        self.replica = replica
-        self.coordinator = coordinator
-        self.history = history
-        self.logger = logger
+        modelPath = core.directory.path + "/learned.model"
     }
 
     func run() async {

@@ -11,31 +11,20 @@ import Synchronization
 
 /// This node's part in changes of the sealing key, retention and erasure: it follows the key file, purges its files, and
 /// sweeps while it leads.
-final class Housekeeping: Service {
+final class Housekeeping: Service, NodePart {
+    let core: NodeCore
     private let keyPath: String
-    private let node: UInt64
     private let rowsPerSecond: Int
-    private let sealer: Sealer
-    private let coordinator: Coordinator
-    private let directory: DataDirectory
     private let record: PurgeRecord
-    private let logger: Logger
     /// The last purge, nil if the cluster knows it best, and the keys that this process found if it looked for them.
     private let purged: Mutex<(number: UInt64?, keys: [KeyID]?)>
 
-    init(
-        _ configuration: NodeConfiguration, node: NodeID, sealer: Sealer, coordinator: Coordinator,
-        directory: DataDirectory, logger: Logger
-    ) {
-        keyPath = configuration.sealingKeyPath
-        self.node = node.number
-        record = PurgeRecord(in: directory, of: node)
+    init(_ core: NodeCore) {
+        self.core = core
+        keyPath = core.configuration.sealingKeyPath
+        record = PurgeRecord(in: core.directory, of: core.coordinator.node)
         purged = Mutex((record.read(), nil))
-        rowsPerSecond = configuration.limits.sweepRowsPerSecond
-        self.sealer = sealer
-        self.coordinator = coordinator
-        self.directory = directory
-        self.logger = logger
+        rowsPerSecond = core.configuration.limits.sweepRowsPerSecond
     }
 
     func run() async {
@@ -92,7 +81,7 @@ final class Housekeeping: Service {
     private func report() async throws {
         /// Nil if the cluster knows it all.
         func news(_ state: ControlState) -> NodeReport? {
-            let (known, purged) = (state.purges.report(of: node), purged.withLock { $0 })
+            let (known, purged) = (state.purges.report(of: node.number), purged.withLock { $0 })
             var report = known
             report.keys = sealer.ring.keyIDs
             (report.purge, report.foundKeys) = (purged.number ?? known.purge, purged.keys ?? known.foundKeys)
@@ -120,7 +109,7 @@ final class Housekeeping: Service {
 
     private func advance(_ pending: inout Purge?) async throws {
         func done(_ state: ControlState) -> UInt64 {
-            purged.withLock { $0.number } ?? state.purges.report(of: node).purge
+            purged.withLock { $0.number } ?? state.purges.report(of: node.number).purge
         }
         if pending == nil, coordinator.known({ done($0) < $0.purges.due }) {
             let state = try await coordinator.control()

@@ -10,7 +10,7 @@ internal import Synchronization
 
 /// What the comparisons have shown about this node's tables. A node that differs stays out of service, also across
 /// restarts, until it is repaired or gets a snapshot.
-final class DamageReport: Sendable {
+final class DamageReport: NodePart {
     /// If no other node leads for so long, this one may. Otherwise payments would stop, and a repair could not begin.
     private static let leaderlessPatience = Duration.seconds(10)
     /// The outcome of a comparison from before a repair may arrive so late.
@@ -23,20 +23,11 @@ final class DamageReport: Sendable {
         var ledAt = ContinuousClock.now
     }
 
-    private let node: NodeID
-    private let replica: Replica
-    private let coordinator: Coordinator
-    private let directory: DataDirectory
-    private let history: History
-    private let logger: Logger
+    let core: NodeCore
     private let content = Mutex(Content())
 
-    init(node: NodeID, core: NodeCore, directory: DataDirectory, history: History, logger: Logger) {
-        self.node = node
-        self.directory = directory
-        self.history = history
-        self.logger = logger
-        (replica, coordinator) = (core.replica, core.coordinator)
+    init(_ core: NodeCore) {
+        self.core = core
         show(directory.damagedPiece)
     }
 

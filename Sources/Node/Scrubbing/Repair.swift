@@ -9,21 +9,19 @@ internal import Synchronization
 
 /// Goes through this node's tables, and replaces each piece that differs by the rows of the majority. The node keeps its
 /// log and its vote.
-final class Repair: Sendable {
+final class Repair: NodePart {
     /// A wrong row can keep a right one out until its own piece is replaced.
     private static let passes = 3
     /// For one piece, while members start again or elect a leader.
     private static let patience = Duration.seconds(20)
 
+    let core: NodeCore
     private let scrubber: Scrubber
-    private let store: LedgerStore
-    private let logger: Logger
     private let progress = Mutex<RepairStatus?>(nil)
 
-    init(scrubber: Scrubber, store: LedgerStore, logger: Logger) {
+    init(_ core: NodeCore, scrubber: Scrubber) {
+        self.core = core
         self.scrubber = scrubber
-        self.store = store
-        self.logger = logger
     }
 
     private var exchange: ScrubExchange { scrubber.exchange }
@@ -35,9 +33,9 @@ final class Repair: Sendable {
     ///
     /// - Parameter number: the member whose rows count instead of the majority's.
     func begin(from number: UInt64?) throws(BackendError) -> RepairStatus {
-        let membership = exchange.replica.overview.current.membership
+        let membership = replica.overview.current.membership
         let source = number.flatMap(membership.member(number:))
-        guard membership.members.count > 1, number == nil || source != nil && source != exchange.node else {
+        guard membership.members.count > 1, number == nil || source != nil && source != node else {
             throw .conflict(
                 code: .memberUnknown,
                 detail: "there is no other member" + (number.map { " with the number \($0)" } ?? ""))
@@ -82,7 +80,7 @@ final class Repair: Sendable {
                 let piece = try await scrubber.piece(of: table, from: key, at: source.map { [$0] } ?? exchange.others)
                 let comparison = try await scrubber.compare(piece, isScheduled: false)
                 let right = try rightDigest(comparison, source)
-                guard let own = comparison.digests[exchange.node.number] else {
+                guard let own = comparison.digests[node.number] else {
                     throw Scrubber.Failure("this node's PostgreSQL can't read \(piece)")
                 }
                 if own != right,
@@ -132,7 +130,7 @@ final class Repair: Sendable {
                 throw Scrubber.Failure(
                     "node \(donor.number) has not sent \(piece): \(answers[donor]?.reason ?? "it is away")")
             }
-            let voters = exchange.replica.overview.current.membership.voters
+            let voters = replica.overview.current.membership.voters
             guard
                 isNamed
                     || Comparison(piece, digests: answers.compactMapValues(\.digest), voters: voters).majority == digest

@@ -28,22 +28,20 @@ package enum ScrubAnswer: Codable, Equatable, Sendable {
 }
 
 /// Asks members about their tables, and answers them. A node asks itself in the same way.
-final class ScrubExchange: Sendable {
+final class ScrubExchange: NodePart {
     /// For a database to reach the entry.
     static let reachTime = Duration.seconds(2)
     private static let answerTime = Duration.seconds(10)
     /// Rows travel in Base64, in one frame.
     private static let rowBytesMaximum = 11 << 20
 
-    let node: NodeID
-    let replica: Replica
-    private let store: LedgerStore
+    let core: NodeCore
     private let witness: Witness
     private let waiters = Mutex<[UInt64: AsyncStream<ScrubAnswer>.Continuation]>([:])
 
-    init(node: NodeID, core: NodeCore) {
-        self.node = node
-        (replica, store, witness) = (core.replica, core.store, Witness(coordinator: core.coordinator))
+    init(_ core: NodeCore) {
+        self.core = core
+        witness = Witness(coordinator: core.coordinator)
     }
 
     /// The other members that this node reaches.

@@ -11,28 +11,23 @@ internal import ServiceLifecycle
 internal import Synchronization
 
 /// Compares the members' tables piece by piece, again and again. The leader asks, and tells all members the outcome.
-final class Scrubber: Service {
+final class Scrubber: Service, NodePart {
     struct Failure: Error, CustomStringConvertible {
         let description: String
         init(_ description: String) { self.description = description }
     }
 
+    let core: NodeCore
     let exchange: ScrubExchange
     let damageReport: DamageReport
-    private let coordinator: Coordinator
     private let limits: NodeConfiguration.Limits
-    private let logger: Logger
     private let state: Mutex<(schedule: ScrubSchedule, comparedAt: ContinuousClock.Instant)>
 
-    init(
-        node: NodeID, core: NodeCore, limits: NodeConfiguration.Limits, directory: DataDirectory, history: History,
-        logger: Logger
-    ) {
-        exchange = ScrubExchange(node: node, core: core)
-        damageReport = DamageReport(node: node, core: core, directory: directory, history: history, logger: logger)
-        coordinator = core.coordinator
-        self.limits = limits
-        self.logger = logger
+    init(_ core: NodeCore) {
+        self.core = core
+        exchange = ScrubExchange(core)
+        damageReport = DamageReport(core)
+        limits = core.configuration.limits
         state = Mutex((ScrubSchedule(rest: .seconds(limits.scrubRestSeconds), now: .now), .now))
     }
 
@@ -40,17 +35,17 @@ final class Scrubber: Service {
 
     /// False while a member may not know the questions, or there is nobody to ask.
     var isInUse: Bool {
-        coordinator.clusterVersion >= .v0_3 && exchange.replica.overview.current.membership.members.count > 1
+        coordinator.clusterVersion >= .v0_3 && replica.overview.current.membership.members.count > 1
     }
 
     func run() async {
         await cancelWhenGracefulShutdown { [self] in
             while await sleepUntilNext(.seconds(1)) {
-                while isInUse, exchange.replica.overview.status.leader == exchange.node, !Task.isCancelled,
+                while isInUse, replica.overview.status.leader == node, !Task.isCancelled,
                     let (table, first) = state.withLock({ $0.schedule.next(now: .now) })
                 {
                     do {
-                        let piece = try await piece(of: table, from: first, bytes: pace.pieceBytes, at: [exchange.node])
+                        let piece = try await piece(of: table, from: first, bytes: pace.pieceBytes, at: [node])
                         guard try await compare(piece, isScheduled: true).digests.count > 1 else {
                             throw Failure("no second member has answered")
                         }
@@ -76,14 +71,14 @@ final class Scrubber: Service {
         for table in LedgerTable.allCases {
             var first: UInt128? = 0
             while let key = first {
-                let piece = try await piece(of: table, from: key, at: [exchange.node])
+                let piece = try await piece(of: table, from: key, at: [node])
                 var comparison = try await compare(piece, isScheduled: false)
                 for _ in 0..<3 where comparison.digests.count < 2 && exchange.others.count > 1 {
                     try await Task.sleep(for: .seconds(1))
                     comparison = try await compare(piece, isScheduled: false)
                 }
                 // This outcome is new, also right after a repair.
-                if comparison.standing(of: exchange.node.number) == .differs { try damageReport.mark(piece) }
+                if comparison.standing(of: node.number) == .differs { try damageReport.mark(piece) }
                 guard comparison.digests.count > 1 else {
                     return logger.warning("no second member can compare its tables with this node's")
                 }
@@ -110,18 +105,18 @@ final class Scrubber: Service {
         var answers: [NodeID: ScrubAnswer] = [:]
         for attempt in ScrubExchange.attempts {
             let index = try await exchange.upcomingIndex(attempt: attempt).rawValue
-            answers = await exchange.ask(exchange.others + [exchange.node]) { _ in
+            answers = await exchange.ask(exchange.others + [node]) { _ in
                 .content(piece, index: index, wantsRows: false)
             }
             guard answers.values.contains(.missed) else { break }
         }
-        let voters = exchange.replica.overview.current.membership.voters
+        let voters = replica.overview.current.membership.voters
         let comparison = Comparison(piece, digests: answers.compactMapValues(\.digest), voters: voters)
         guard comparison.digests.count > 1 else { return comparison }
         let message = ClusterMessage.comparison(comparison, isScheduled: isScheduled).frame()
-        for member in exchange.others { exchange.replica.send(message, to: member) }
+        for member in exchange.others { replica.send(message, to: member) }
         heard(comparison, isScheduled: isScheduled)
-        if case .digest(_, let bytes, _) = answers[exchange.node] {
+        if case .digest(_, let bytes, _) = answers[node] {
             let unscheduled = Duration.seconds(Double(bytes) / Double(limits.backgroundBytesPerSecond))
             try await Task.sleep(for: isScheduled ? pace.pause(after: bytes, took: .now - began) : unscheduled)
         }
@@ -129,7 +124,7 @@ final class Scrubber: Service {
     }
 
     func heard(_ comparison: Comparison, isScheduled: Bool) {
-        let isOwn = comparison.standing(of: exchange.node.number) != nil
+        let isOwn = comparison.standing(of: node.number) != nil
         state.withLock { state in
             if isScheduled { state.schedule.compared(comparison.piece, now: .now) }
             if isOwn { state.comparedAt = .now }

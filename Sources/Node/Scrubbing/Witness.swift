@@ -51,7 +51,7 @@ extension ScrubExchange {
     ///
     /// - Parameter dissenter: had another digest the last time, and is asked last.
     func witnessedPoint(
-        of coordinator: Coordinator, bytesPerSecond: Int, dissenter: NodeID?
+        bytesPerSecond: Int, dissenter: NodeID?
     ) async throws -> (BackupPoint, witness: NodeID?) {
         let overview = replica.overview.current
         let voters = coordinator.clusterVersion < .v0_3 ? [] : others.filter(overview.membership.isVoter)
