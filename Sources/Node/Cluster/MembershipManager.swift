@@ -242,9 +242,7 @@ actor MembershipManager: NodePart {
         _ number: UInt64, by addition: MemberAddition
     ) async throws(BackendError) -> MembershipReceipt {
         let membership = overview.membership
-        guard let old = membership.member(number: number) else {
-            throw .conflict(code: .memberUnknown, detail: "no member has the number \(number)")
-        }
+        let old = try membership.requiredMember(number: number)
         guard !overview.reachable.contains(old), old != node else {
             throw .conflict(code: .memberAlive, detail: "node \(number) can be reached")
         }
@@ -294,10 +292,7 @@ actor MembershipManager: NodePart {
 
     private func remove(_ number: UInt64) async throws(BackendError) -> MembershipReceipt {
         let overview = overview
-        let old = overview.membership.members.filter { $0.number == number }
-        guard !old.isEmpty else {
-            throw .conflict(code: .memberUnknown, detail: "no member has the number \(number)")
-        }
+        _ = try overview.membership.requiredMember(number: number)
         let voters = overview.membership.voters.filter { $0.number != number }
         guard !voters.isEmpty else {
             throw .conflict(code: .lastVoter, detail: "node \(number) is the only one that votes")
@@ -318,12 +313,7 @@ actor MembershipManager: NodePart {
 
     private func transfer(to number: UInt64?) async throws(BackendError) -> TransferReceipt {
         var target: NodeID?
-        if let number {
-            target = overview.membership.member(number: number)
-            guard target != nil else {
-                throw .conflict(code: .memberUnknown, detail: "no member has the number \(number)")
-            }
-        }
+        if let number { target = try overview.membership.requiredMember(number: number) }
         let start = ContinuousClock.now
         let outcome = await replica.transferLeadership(to: target)
         let pause = ContinuousClock.now - start
@@ -387,6 +377,11 @@ extension Membership {
     func member(number: UInt64) -> NodeID? {
         let lives = members.filter { $0.number == number }
         return lives.first(where: isVoter) ?? lives.last
+    }
+
+    fileprivate func requiredMember(number: UInt64) throws(BackendError) -> NodeID {
+        if let found = member(number: number) { return found }
+        throw .conflict(code: .memberUnknown, detail: "no member has the number \(number)")
     }
 
     /// Whether another life of this number is a member.
