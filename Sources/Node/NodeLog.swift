@@ -31,11 +31,8 @@ package struct NodeLogHandler: LogHandler {
     }
 
     package func log(event: LogEvent) {
-        var now = timespec()
-        clock_gettime(CLOCK_REALTIME, &now)
-        let microseconds = Int64(now.tv_sec) * 1_000_000 + Int64(now.tv_nsec) / 1_000
         // A single call, so that lines of several threads are not mixed.
-        line(event, microseconds: microseconds).withUnsafeBytes { line in
+        line(event, microseconds: wallClockMicroseconds()).withUnsafeBytes { line in
             try? FileSystem.write(line, to: STDERR_FILENO, "standard error")
         }
     }

@@ -39,9 +39,7 @@ extension Responder {
         query.deviceID = try given.text(.deviceID)
         query.ip = try given.address()
         query.limit = try given.limit()
-        query.after = try given.value("cursor", "is not one that a page gave as \"next_cursor\"") {
-            EntryPosition(sentBack: $0)
-        }
+        query.after = try given.value("cursor", QueryParameters.cursorFault) { EntryPosition(sentBack: $0) }
         query.consistency = try given.consistency()
         let wantsLines = try given.value("format", "must be \"json\" or \"ndjson\"") {
             ["json": false, "ndjson": true][$0]
