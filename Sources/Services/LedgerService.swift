@@ -24,15 +24,10 @@ extension LedgerService {
             decision: stored.scored, scores: stored.judging, label: stored.label)
     }
 
-    func views(_ alerts: [StoredAlert]) throws(BackendError) -> [AlertView] {
-        var views: [AlertView] = []
-        for alert in alerts {
-            views.append(
-                AlertView(
-                    position: alert.position, createdAtMicroseconds: alert.createdAtMicroseconds,
-                    userKey: alert.userKey, standing: alert.standing, transaction: try view(alert.transaction)))
-        }
-        return views
+    func alertView(_ alert: StoredAlert) throws(BackendError) -> AlertView {
+        AlertView(
+            position: alert.position, createdAtMicroseconds: alert.createdAtMicroseconds,
+            userKey: alert.userKey, standing: alert.standing, transaction: try view(alert.transaction))
     }
 
     /// Decrypts a transaction's body.

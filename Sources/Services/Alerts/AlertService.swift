@@ -69,7 +69,7 @@ public final class AlertService: LedgerService {
         let page = try await coordinator.query(query.consistency) {
             try await $0.alerts(filter, limit: query.limit, after: query.after, atLeast: $1, deadline: $2)
         }
-        return Page(try views(page.alerts), next: page.next)
+        return Page(try page.alerts.map(alertView), next: page.next)
     }
 
     /// An alert with its newest 200 reviews, oldest first; nil if the transaction has none.
@@ -82,9 +82,8 @@ public final class AlertService: LedgerService {
         else {
             return nil
         }
-        var reviews: [AlertReview] = []
-        for review in history.reviews { reviews.append(try view(review)) }
-        return (try views([history.alert])[0], reviews)
+        let reviews: [AlertReview] = try history.reviews.map(view)
+        return (try alertView(history.alert), reviews)
     }
 
     /// The number of alerts in each state, and of those that are assigned to `author`.
@@ -210,7 +209,7 @@ public final class AlertService: LedgerService {
             }
             let id = free.transaction.id
             defer { alertsInAssignment.withLock { $0[id] = nil } }
-            var alert = try views([free])[0]
+            var alert = try alertView(free)
             let review = ReviewRequest(
                 action: .assign(to: assignee), expectedRevision: free.standing.revision, number: number)
             let made = try await commit([proposed(review, of: id, author: author)], by: author, memo: id.encoded)

@@ -45,7 +45,7 @@ public struct DeliveryService: LedgerService {
         let stored = try await coordinator.reading {
             try await store.alerts(after: position, limit: limit, deadline: deadline)
         }
-        let alerts = try views(stored.alerts)
+        let alerts = try stored.alerts.map(alertView)
         // After a crash the database may lack alerts that were already delivered.
         let last = stored.hasMore ? alerts.last?.position ?? position : EntryPosition.end(of: stored.applied)
         return (alerts, through: max(position, last), hasMore: stored.hasMore)

@@ -92,8 +92,7 @@ public struct KafkaService: LedgerService {
             try await store.deadLetters(
                 after: position, limit: limit, atLeast: coordinator.foldedIndex, deadline: coordinator.requestDeadline)
         }
-        var letters: [DeadLetterView] = []
-        for letter in stored.letters { letters.append(try view(letter)) }
+        let letters: [DeadLetterView] = try stored.letters.map(view)
         return Page(letters, next: stored.hasMore ? letters.last?.position : nil)
     }
 

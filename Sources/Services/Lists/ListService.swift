@@ -38,8 +38,7 @@ public struct ListService: LedgerService {
     ) async throws(BackendError) -> ListPage {
         let (registry, changes) = try await coordinator.registry.current(consistency)
         guard let list = registry.list(name) else { throw .notFound(what: "list \"\(name)\"") }
-        var entries: [ListPage.Entry] = []
-        for value in list.page(offset: offset, limit: limit) { entries.append(try entry(value)) }
+        let entries = try list.page(offset: offset, limit: limit).map(entry)
         let next = offset + entries.count
         return ListPage(
             list: ListSummary(name, list, changes), entries: entries, nextOffset: next < list.count ? next : nil)

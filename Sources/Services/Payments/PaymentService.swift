@@ -59,8 +59,7 @@ public struct PaymentService: LedgerService {
         let stored = try await coordinator.query(consistency) {
             try await $0.transaction(id, atLeast: $1, deadline: $2)
         }
-        guard let stored else { return nil }
-        return try view(stored)
+        return try stored.map(view)
     }
 
     public func transactions(
@@ -72,9 +71,7 @@ public struct PaymentService: LedgerService {
             try await $0.transactions(
                 filter, limit: query.limit, after: query.after, atLeast: $1, deadline: $2)
         }
-        var views: [TransactionView] = []
-        for stored in page.transactions { views.append(try view(stored)) }
-        return Page(views, next: page.next)
+        return Page(try page.transactions.map(view), next: page.next)
     }
 
     /// Who shares devices and addresses with a customer, or who uses a device or an address.

@@ -102,9 +102,7 @@ public struct PrivacyService: LedgerService {
     // MARK: Single customers
 
     public func holds() async throws(BackendError) -> HoldCollection {
-        var holds: [Hold] = []
-        for hold in try await coordinator.control().privacy.holds { holds.append(try view(hold)) }
-        return HoldCollection(holds: holds)
+        HoldCollection(holds: try await coordinator.control().privacy.holds.map(view))
     }
 
     private func view(_ hold: LegalHold) throws(BackendError) -> Hold {
