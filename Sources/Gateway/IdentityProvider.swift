@@ -109,7 +109,8 @@ public final class IdentityProvider: Sendable {
     private func discover() async throws -> Endpoints {
         let issuer = settings.policy.issuer
         let address = try url((issuer.hasSuffix("/") ? issuer : issuer + "/") + ".well-known/openid-configuration")
-        guard let endpoints = try? JSONDocument.decode(Endpoints.self, from: try await get(address)) else {
+        let document = try await get(address)
+        guard let endpoints = try? JSONDocument.decode(Endpoints.self, from: document) else {
             throw ProviderFault("\(address) has no issuer and jwks_uri")
         }
         guard endpoints.issuer == issuer else {

@@ -114,6 +114,9 @@ class Tokens(ClusterTest):
         cluster = self.cluster(tokens={"provider": settings})
         cluster.script("up", "--no-sample")
         pids = [cluster.pid(node) for node in NODES]
+        with self.subTest("the log does not blame the provider's document"):
+            eventually("the warning", lambda: "provider's keys cannot be read" in cluster.log(1))
+            self.assertNotIn("has no issuer", cluster.log(1))
         with self.subTest("the secret changes under load"):
             self.rotate_under_load(cluster)
         with self.subTest("a key pair comes and goes"):
