@@ -45,6 +45,7 @@ struct RunCommand: AsyncParsableCommand {
     @OptionGroup var cluster: TestClusterOptions
 
     func validate() throws {
+        guard (0.1...10_000).contains(minutes ?? 1) else { throw ValidationError("--minutes must be 0.1 to 10000.") }
         guard brokers == nil || cluster.loopback else {
             throw ValidationError("--brokers needs --loopback: network namespaces don't reach them.")
         }
