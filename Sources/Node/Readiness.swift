@@ -6,8 +6,8 @@ import Synchronization
 
 /// Judges whether a node is up to date and hears a leader, so that it should get requests.
 ///
-/// A node that starts, or that was out of touch, first has to hold everything that was committed at that moment. From then
-/// on it may lag a little. Elections and other short troubles don't count, because the node carries requests across them.
+/// A node that starts, or that was without a leader or its PostgreSQL, first has to hold everything that was committed at
+/// that moment. From then on it may lag a little. Short troubles don't count: the node carries requests across them.
 package struct Readiness: Sendable {
     /// Trouble that lasts longer counts.
     static let patience: Duration = .seconds(2)
@@ -23,6 +23,7 @@ package struct Readiness: Sendable {
         package var held: LogIndex
         /// All nodes do that at the same entry and lag together, so it must not take them out of service.
         package var isDroppingPartition = false
+        package var isDatabaseAway = false
 
         package init(silence: String? = nil, committed: LogIndex?, held: LogIndex) {
             self.silence = silence
@@ -51,9 +52,14 @@ package struct Readiness: Sendable {
         _ observation: Observation, now: ContinuousClock.Instant
     ) -> String? {
         let isBehind = observation.lag > Self.lagMaximum
+        let outage = observation.silence ?? (observation.isDatabaseAway ? "PostgreSQL stores no entries" : nil)
         switch phase {
         case .catchingUp(let goal):
-            if let silence = observation.silence { return silence }
+            if let outage {
+                // An earlier goal would leave out what is committed meanwhile.
+                phase = .catchingUp(through: nil)
+                return outage
+            }
             guard let committed = observation.committed else { return "no leader has sent its commit index yet" }
             let hasReachedGoal = observation.held >= goal ?? committed
             guard hasReachedGoal, !isBehind else {
@@ -65,7 +71,7 @@ package struct Readiness: Sendable {
         case .upToDate(let troubledSince):
             let lagging =
                 isBehind && !observation.isDroppingPartition ? "this node is \(observation.lag) entries behind" : nil
-            guard let trouble = observation.silence ?? lagging else {
+            guard let trouble = outage ?? lagging else {
                 phase = .upToDate(troubledSince: nil)
                 return nil
             }
@@ -107,7 +113,9 @@ final class ReadinessWatch: NodePart {
             overview.status.leader == nil
             ? "no leader is known" : overview.isInTouch ? nil : "the leader has not been heard from lately"
         var observation = Readiness.Observation(silence: silence, committed: overview.clusterCommit, held: held)
-        observation.isDroppingPartition = store.progress.isDroppingPartition
+        let progress = store.progress
+        observation.isDroppingPartition = progress.isDroppingPartition
+        observation.isDatabaseAway = progress.state != .ready || progress.obstacle != nil
         return state.withLock { state in
             var reason = state.readiness.reasonNotReady(observation, now: .now)
             if let snapshot = overview.incomingSnapshot {

@@ -60,6 +60,19 @@ import Testing
         #expect(reason(&readiness, at: 61_900, committed: 9_005, held: 8_000) == nil)
     }
 
+    @Test func `whose PostgreSQL was away catches up first, also with what it missed in a second outage`() {
+        var readiness = Readiness()
+        var away = Readiness.Observation(committed: LogIndex(50), held: LogIndex(5))
+        away.isDatabaseAway = true
+        #expect(reason(&readiness, at: 0, committed: 5, held: 5) == nil)
+        for seconds in [1, 3] { _ = readiness.reasonNotReady(away, now: start + .seconds(seconds)) }
+        #expect(
+            reason(&readiness, at: 9_000, committed: 400, held: 5) == "this node catches up: it has 5 of 400 entries")
+        #expect(readiness.reasonNotReady(away, now: start + .seconds(10)) == "PostgreSQL stores no entries")
+        #expect(reason(&readiness, at: 20_000, committed: 900, held: 400) != nil)
+        #expect(reason(&readiness, at: 21_000, committed: 950, held: 900) == nil)
+    }
+
     @Test func `that was cut off for long catches up first`() {
         var readiness = Readiness()
         #expect(reason(&readiness, at: 0, committed: 5, held: 5) == nil)
