@@ -50,6 +50,8 @@ private struct ActivityRing: Sendable, Equatable {
 
     private let step: Activity.Step
     private var places: [Place]
+    /// Counts instead of its place. Every entry changes a copy of the state, and would otherwise copy all places.
+    private var latest: Place?
 
     init(_ step: Activity.Step) {
         self.step = step
@@ -59,7 +61,8 @@ private struct ActivityRing: Sendable, Equatable {
     private func position(of number: Int64) -> Int { Int(number % Int64(places.count)) }
 
     subscript(number: Int64) -> Activity.Payments {
-        let place = places[position(of: number)]
+        let index = position(of: number)
+        let place = if let latest, position(of: latest.step) == index { latest } else { places[index] }
         return place.step == number ? place.payments : Activity.Payments()
     }
 
@@ -73,9 +76,19 @@ private struct ActivityRing: Sendable, Equatable {
             case .block: payments.block &+= 1
             }
         }
-        // Empty places are all equal, as a checkpoint brings them back.
-        places[position(of: number)] =
-            payments == Activity.Payments() ? Place() : Place(step: number, payments: payments)
+        if let latest, latest.step != number { places[position(of: latest.step)] = latest }
+        latest = Place(step: number, payments: payments)
+    }
+
+    /// The places that have payments.
+    private var filled: [Place] {
+        var places = places
+        if let latest { places[position(of: latest.step)] = latest }
+        return places.filter { $0.payments != Activity.Payments() }
+    }
+
+    static func == (left: Self, right: Self) -> Bool {
+        (left.latest == right.latest && left.places == right.places) || left.filled == right.filled
     }
 }
 
@@ -97,10 +110,7 @@ extension Activity: ByteCodable {
 }
 
 extension ActivityRing {
-    /// Writes the places that have payments.
-    func encode(into writer: inout ByteWriter) {
-        writer.writeArray(places.filter { $0.payments != Activity.Payments() })
-    }
+    func encode(into writer: inout ByteWriter) { writer.writeArray(filled) }
 
     mutating func decode(from reader: inout ByteReader) throws(MalformedBytes) {
         for place in try reader.readArray(of: Place.self, atMost: places.count) {
