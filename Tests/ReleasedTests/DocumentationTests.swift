@@ -5,21 +5,25 @@ import Testing
 /// options that are shown.
 @Suite struct `The documentation` {
     static let pages = ["README.md", "CONTRIBUTING.md"] + Repository.files(in: "docs").filter { $0.hasSuffix(".md") }
+    /// Hundreds of links lead to the longest pages.
+    private static let parsed = Result { Dictionary(uniqueKeysWithValues: try pages.map { ($0, try Page($0)) }) }
+
+    private static func page(_ path: String) throws -> Page { try parsed.get()[path] ?? Page(path) }
 
     @Test(arguments: pages) func `has links that lead somewhere`(path: String) throws {
-        let page = try Page(path)
+        let page = try Self.page(path)
         for link in page.links where !link.contains(":") {
             let parts = link.split(separator: "#", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
             let target = parts[0].isEmpty ? path : page.resolve(parts[0])
             #expect(Repository.exists(target), "\(link)")
             if parts.count == 2, target.hasSuffix(".md"), Repository.exists(target) {
-                #expect(try Page(target).anchors.contains(parts[1]), "\(link)")
+                #expect(try Self.page(target).anchors.contains(parts[1]), "\(link)")
             }
         }
     }
 
     @Test(arguments: pages) func `names paths that exist`(path: String) throws {
-        let page = try Page(path)
+        let page = try Self.page(path)
         // Folders that were there once count too: a path into one that is gone is a mistake.
         let folders = Set(["Sources", "Tests", "Benchmarks", "cluster", "chaos", "docs", "console", ".ci"])
         for word in page.spans.flatMap({ $0.split(separator: " ").map(String.init) }) {
@@ -32,7 +36,7 @@ import Testing
     private static let tools = Task { try await Tools() }
 
     @Test(arguments: pages) func `shows commands as they are`(path: String) async throws {
-        let page = try Page(path)
+        let page = try Self.page(path)
         let tools = try await Self.tools.value
         for command in page.commands {
             if let fault = tools.fault(in: command) { Issue.record("\(command.joined(separator: " ")): \(fault)") }
@@ -57,13 +61,14 @@ private struct Page {
         self.path = path
         var fence: Substring?
         var text = ""
+        let (fenceLine, headingLine) = (/\s*```(\w*)/, /#+ (.*)/)
         for line in try Repository.text(path).split(separator: "\n", omittingEmptySubsequences: false) {
-            if let mark = line.firstMatch(of: /^\s*```(\w*)/) {
+            if let mark = line.prefixMatch(of: fenceLine) {
                 fence = fence == nil ? mark.1 : nil
             } else if let fence {
                 if ["sh", "bash"].contains(fence) { shellLines.append(String(line)) }
             } else {
-                if let heading = line.wholeMatch(of: /#+ (.*)/) { addAnchor(String(heading.1)) }
+                if let heading = line.wholeMatch(of: headingLine) { addAnchor(String(heading.1)) }
                 text += line + "\n"
             }
         }
