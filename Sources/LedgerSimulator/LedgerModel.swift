@@ -87,13 +87,17 @@ struct LedgerModel {
                 try require(outcome, is: answer(review, outcome, observed), "alerts: the answer to a review")
             }
         case (.import(let batch), .import(let outcome)): try follow(batch, outcome, observed)
+        case (.change(_, let change as VersionChange, _), _):
+            if change.version > version { noteChange() }
+            version = max(version, change.version)
+        // A deposed leader may have missed an upgrade. The check of freshness shows that no client gets its answer.
+        case (.change(_, let change, _), _)
+        where type(of: change).kind.since > version || (change as? RegistryChange)?.refusal(in: version) != nil:
+            try require(take.command == nil, "upgrade: a change is made before the cluster has its version")
         case (.change(_, let change as PrivacyChange, _), let outcome):
             try follow(change, outcome.decoded(as: PrivacyChange.self), observed)
         case (.change(_, let change as StreamChange, let onlyIfUnknown), _):
             if onlyIfUnknown == nil || offsets[change.partition] == nil { move(change) }
-        case (.change(_, let change as VersionChange, _), _):
-            if change.version > version { noteChange() }
-            version = max(version, change.version)
         default: try settings.follow(observed)
         }
         try require(
