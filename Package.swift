@@ -91,7 +91,7 @@ let package = Package(
         .module("Security", ["Basics", "COpenSSL"]),
         .module("Postgres", ["CLibpq", "Basics", logging]),
         .module("Kafka", ["CRdkafka", "CRdkafkaShims", "Basics", deque, logging]),
-        .module("Detection", ["Basics", "CScoring", .product(name: "Yams", package: "Yams")]),
+        .module("Detection", ["Basics", "Security", "CScoring", .product(name: "Yams", package: "Yams")]),
         .module("Training", ["API", "Tables", "Detection", "Basics", "COpenBLAS"]),
         .module("Generator", ["Detection", "Basics"]),
         .module("RaftLog", ["Raft", "Basics", "CChecksum", deque, logging]),

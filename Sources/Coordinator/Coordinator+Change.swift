@@ -88,7 +88,7 @@ extension Coordinator {
             case _ where clusterVersion < .v0_3: nil
             // These have numbers of their own, or change nothing.
             case .audit, .verification: nil
-            case .labels: number(of: author, memo: memo)
+            case .labels, .outcomes: number(of: author, memo: memo)
             default: number(of: author, memo: memo) ?? RequestNumber(.random(in: .min ... .max))
             }
         let (index, outcome) = try await forwarder.submit(

@@ -1,4 +1,5 @@
 import Basics
+public import Detection
 public import Ledger
 import LedgerStore
 import Raft
@@ -14,14 +15,55 @@ public enum StreamOutcome: Sendable, Equatable {
 
 /// Payments.
 extension Coordinator {
-    /// Refuses payments that a node of an older version can't read, while there may be one.
-    public func check(_ submission: Submission) async throws(BackendError) {
+    /// Refuses own fields that are not what the rules declare, and payments that a node of an older version can't read,
+    /// while there may be one.
+    public func check(_ transactions: [SubmittedTransaction]) async throws(BackendError) {
+        func mistyped(_ rules: RuleProgram) -> [InvalidField] {
+            let faults = transactions.enumerated().flatMap { place, submitted in
+                submitted.transaction.faults(against: rules).map { fault in
+                    transactions.count == 1
+                        ? fault
+                        : InvalidField(field: fault.field, reason: "of transaction \(place + 1) \(fault.reason)")
+                }
+            }
+            return Array(faults.prefix(TransactionParser.maxReportedFaults))
+        }
+        if transactions.contains(where: { !$0.transaction.fields.isEmpty }), !mistyped(activeRules).isEmpty {
+            // This node's rules may be old.
+            let faults = mistyped(try await control().registry.program)
+            guard faults.isEmpty else { throw .invalid(faults) }
+        }
         func unreadable(in version: ClusterVersion) -> [InvalidField] {
-            submission.transactions.flatMap { $0.transaction.unreadableFields(in: version) }
+            transactions.flatMap { $0.transaction.unreadableFields(in: version) }
         }
         if unreadable(in: clusterVersion).isEmpty { return }
         let fields = unreadable(in: try await currentVersion())
         guard fields.isEmpty else { throw .invalid(fields) }
+    }
+
+    /// As far as this node has folded the log.
+    public var activeRules: RuleProgram { known { $0.registry.program } }
+
+    /// What the payment would get after all that is acknowledged. Stores and counts nothing.
+    public func dryRun(_ submitted: SubmittedTransaction) async throws(BackendError) -> ScoredDecision {
+        try await check([submitted])
+        let record = ProposedRecord(
+            sealing: submitted.transaction, id: ids.next(), isOccurrenceGiven: true, sealer, blindIndex)
+        let decision = try await read(.linearizable) { [sealer, clock] state, judge in
+            try? state.dryRun(record, nowMicroseconds: clock.now, sealer: sealer, judge: judge)
+        }
+        guard let decision else { throw .internal("a node can't open what it has sealed") }
+        return decision
+    }
+
+    /// The id of the stored payment with each reference; nil where there is none.
+    public func ids(
+        ofReferences references: [String], consistency: ReadConsistency = .linearizable
+    ) async throws(BackendError) -> [TransactionID?] {
+        guard !references.isEmpty else { return [] }
+        let keys = references.map { IdempotencyKey(reference: $0.inNormalForm, blindIndex) }
+        let known = try await query(consistency) { try await $0.lookUp(ids: [], keys: keys, atLeast: $1, deadline: $2) }
+        return keys.map { known.keys[$0]?.first }
     }
 
     /// Proposes a submission and returns once it is committed on a majority.
@@ -32,7 +74,7 @@ extension Coordinator {
         if clusterVersion < .v0_2, let sent = submission.asSent(), try await currentVersion() < .v0_2 {
             submission = sent
         }
-        try await check(submission)
+        try await check(submission.transactions)
         let group = try seal(submission)
         let deadline = ContinuousClock.now + .milliseconds(submission.deadlineMilliseconds)
         let (index, outcome) = try await forwarder.submit(.groups([group]), deadline: deadline)
@@ -49,12 +91,20 @@ extension Coordinator {
                 switch outcome {
                 case .accepted(let decision): .init(id: record.id, isDuplicate: false, decision: decision)
                 case .duplicate: .init(id: record.id, isDuplicate: true, decision: nil)
+                case .duplicateOf(let id): .init(id: id, isDuplicate: true, decision: nil)
                 }
             }
         case .duplicateKey(let first, let count):
             // The ids of the first request with this key: the client's own, or consecutive ones.
             let given = submission.transactions.compactMap(\.id)
-            let ids = given.isEmpty ? (0..<count).map { first.advanced(by: $0) } : given
+            var ids = given.isEmpty ? (0..<count).map { first.advanced(by: $0) } : given
+            // A reference may have named an even earlier payment.
+            let named = zip(ids.indices, submission.transactions).compactMap { place, submitted in
+                submitted.transaction.reference.map { (place: place, reference: $0) }
+            }
+            for (name, id) in zip(named, try await self.ids(ofReferences: named.map(\.reference))) {
+                if let id { ids[name.place] = id }
+            }
             items = ids.map { .init(id: $0, isDuplicate: true, decision: nil) }
         // Only what is known already is submitted again, so nothing is stored in another form.
         case .keyReused:
@@ -66,6 +116,12 @@ extension Coordinator {
                 throw .transactionIDReused(ids)
             }
             return try await submit(sent)
+        case .referenceReused(let ids):
+            let reused = Set(ids)
+            throw .referenceReused(
+                zip(group.records, submission.transactions).compactMap {
+                    reused.contains($0.id) ? $1.transaction.reference : nil
+                })
         case .streamed, .streamRefused: throw .internal("a request was answered like a stretch of a stream")
         }
         let filled = submission.wantsDecisions ? await withDecisions(items, at: index, deadline) : items
@@ -159,7 +215,7 @@ extension Coordinator {
         switch outcomes[0] {
         case .streamed(let receipt): return .success(.taken(receipt, commitIndex: index.rawValue))
         case .streamRefused(let refusal): return .success(.refused(refusal))
-        case .accepted, .duplicateKey, .keyReused, .idReused:
+        case .accepted, .duplicateKey, .keyReused, .idReused, .referenceReused:
             return .failure(.internal("a batch of a stream was answered like a request"))
         }
     }

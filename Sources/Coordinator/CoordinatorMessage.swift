@@ -21,7 +21,7 @@ package enum CoordinatorMessage: Sendable {
         case forwardImport = 24
         case committedImport
         /// From version 0.3 on.
-        case forwardAnswer, committedBefore
+        case forwardAnswer, committedBefore, forwardOutcomes, committedOutcomes
     }
 
     package func encode() -> [UInt8] {
@@ -65,6 +65,7 @@ extension Proposal {
         switch self {
         case .groups: Kind.forwardGroups.rawValue
         case .labels: Kind.forwardLabels.rawValue
+        case .outcomes: Kind.forwardOutcomes.rawValue
         case .import: Kind.forwardImport.rawValue
         case .audit: Kind.forwardAudit.rawValue
         case .reviews: Kind.forwardReviews.rawValue
@@ -80,6 +81,7 @@ extension Proposal {
         switch self {
         case .groups(let groups): writer.writeArray(groups)
         case .labels(let labels): writer.writeArray(labels)
+        case .outcomes(let reports): writer.writeArray(reports)
         case .import(let batch): batch.encode(into: &writer)
         case .audit(let batch): batch.encode(into: &writer)
         case .reviews(let reviews): writer.writeArray(reviews)
@@ -100,6 +102,7 @@ extension Proposal {
         switch Kind(rawValue: kind) {
         case .forwardGroups: self = .groups(try reader.readArray())
         case .forwardLabels: self = .labels(try reader.readArray())
+        case .forwardOutcomes: self = .outcomes(try reader.readArray())
         case .forwardImport: self = .import(try ProposedImport(from: &reader))
         case .forwardAudit: self = .audit(try AuditBatch(from: &reader))
         case .forwardReviews: self = .reviews(try reader.readArray())
@@ -131,6 +134,7 @@ extension ProposalOutcome: ByteCodable {
         switch self {
         case .groups: Kind.committedGroups.rawValue
         case .labels: Kind.committedLabels.rawValue
+        case .outcomes: Kind.committedOutcomes.rawValue
         case .import: Kind.committedImport.rawValue
         case .reviews: Kind.committedReviews.rawValue
         case .nothing: Kind.committedNothing.rawValue
@@ -143,6 +147,7 @@ extension ProposalOutcome: ByteCodable {
         switch self {
         case .groups(let outcomes): writer.writeArray(outcomes)
         case .labels(let outcomes): writer.writeArray(outcomes)
+        case .outcomes(let results): writer.writeArray(results)
         case .import(let outcome): outcome.encode(into: &writer)
         case .reviews(let outcomes): writer.writeArray(outcomes)
         case .nothing: break
@@ -155,6 +160,7 @@ extension ProposalOutcome: ByteCodable {
         switch Kind(rawValue: kind) {
         case .committedGroups: self = .groups(try reader.readArray())
         case .committedLabels: self = .labels(try reader.readArray())
+        case .committedOutcomes: self = .outcomes(try reader.readArray())
         case .committedImport: self = .import(try ImportOutcome(from: &reader))
         case .committedReviews: self = .reviews(try reader.readArray())
         case .committedNothing: self = .nothing

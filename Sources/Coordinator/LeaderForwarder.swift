@@ -126,6 +126,12 @@ package final class LeaderForwarder: Sendable {
             let error: BackendError =
                 switch refusal {
                 case .unreadable: .internal("the leader can't open what this node sealed: their sealing keys differ")
+                case .tooLarge:
+                    .invalid([
+                        InvalidField(
+                            field: "transaction_id",
+                            reason: "names payments of more than 12 MiB together; send at most 500 in one request")
+                    ])
                 case .keyReused: .idempotencyKeyReused
                 default: .overloaded(reason: "the leader's queue is full", retryAfterSeconds: 1)
                 }
@@ -196,7 +202,7 @@ private struct ForwardedRequest: Sendable {
 /// The state of a forwarder.
 private struct ForwarderQueues: Sendable {
     enum Lane: Int, CaseIterable {
-        /// Certainly new payments: the node made their ids, they have no idempotency key, and they are sent for the
+        /// Certainly new payments: the node made their ids, they have no key or reference, and they are sent for the
         /// first time.
         case new
         /// Payments that may be repetitions.
@@ -209,6 +215,8 @@ private struct ForwarderQueues: Sendable {
         case `import`
         /// Labels and reviews of alerts.
         case labels
+        /// They may be as many as payments, and analysts must not wait for them.
+        case outcomes
         /// A revocation must not wait for the look-ups of labels.
         case changes
 
@@ -222,11 +230,12 @@ private struct ForwarderQueues: Sendable {
                     if groups.contains(where: { $0.stream != nil }) {
                         .stream
                     } else {
-                        groups.contains { $0.mayBeKnown || $0.key != nil } ? .repeatable : .new
+                        groups.contains { $0.mayBeKnown || !$0.allKeys.isEmpty } ? .repeatable : .new
                     }
                 case .audit: .audit
                 case .import: .import
                 case .labels, .reviews: .labels
+                case .outcomes: .outcomes
                 case .change(_, let change, _): change is StreamChange ? .stream : .changes
                 case .verification, .answer: .changes
                 case .numbered(_, let proposal): Lane(proposal)
@@ -339,7 +348,7 @@ private struct ForwarderQueues: Sendable {
             case .overloaded where request.mayHaveBeenTaken:
                 // An earlier copy may still be committed, so the request must not be reported as not taken.
                 putBack(request, mayHaveBeenTaken: true)
-            case .overloaded, .unreadable, .keyReused:
+            case .overloaded, .unreadable, .keyReused, .tooLarge:
                 forget(request)
                 final.append(request)
             }

@@ -9,6 +9,8 @@ package enum Proposal: Sendable {
     case labels([ProposedLabel])
     /// At least one.
     case reviews([ProposedReview])
+    /// At least one. From version 0.3 on.
+    case outcomes([OutcomeReport])
     /// A batch of an import. From version 0.2 on.
     case `import`(ProposedImport)
     case change(author: String, any Change, if: Precondition? = nil)
@@ -30,6 +32,8 @@ package enum ProposalOutcome: Sendable, Equatable {
     case labels([LabelOutcome])
     /// One for each review.
     case reviews([ReviewOutcome])
+    /// One for each report.
+    case outcomes([ReportResult])
     case `import`(ImportOutcome)
     case change(EncodedOutcome)
     /// The answer to a verification or audit records.
@@ -43,6 +47,7 @@ package enum ProposalOutcome: Sendable, Equatable {
         case .labels(let outcomes): outcomes.allSatisfy { $0 == .unknownTransaction }
         case .reviews(let outcomes):
             outcomes.allSatisfy { if case .conflict = $0 { true } else { $0 == .unknownAlert } }
+        case .outcomes(let results): results.allSatisfy { $0 == .unknownTransaction || $0 == .conflict }
         case .import(let outcome): !outcome.reused.isEmpty
         case .change(let outcome): outcome.outcome?.effect == .refused
         case .groups, .nothing, .repeated: false
@@ -69,6 +74,8 @@ package enum ProposalReply: Sendable {
         case unreadable
         /// The request's number belongs to another content. Nothing was taken.
         case keyReused
+        /// An entry can't hold the bodies of all the payments that it names. Nothing was taken. From version 0.3 on.
+        case tooLarge
     }
 }
 
@@ -82,6 +89,8 @@ extension Proposal {
             }
         // The leader adds the payments' bodies.
         case .labels(let labels): labels.count * 320
+        // So many that those which travel together fit an entry.
+        case .outcomes(let reports): reports.count * 8_192
         case .reviews(let reviews): reviews.reduce(0) { $0 + 1_280 + ($1.note?.count ?? 0) }
         case .import(let batch): batch.records.reduce(64 + batch.labels.count * 320) { $0 + $1.body.count + 72 }
         case .audit(let batch): batch.byteCount
@@ -98,6 +107,7 @@ extension Proposal {
         case .labels(let labels): labels.count
         case .import(let batch): batch.records.count + batch.labels.count
         case .reviews(let reviews): reviews.count
+        case .outcomes(let reports): reports.count
         case .audit, .change, .verification, .answer: 0
         case .numbered(_, let proposal): proposal.recordCount
         }
@@ -118,10 +128,10 @@ extension Proposal {
 
     var isPayments: Bool { if case .groups = self { true } else { false } }
 
-    /// Whether both can be merged: two proposals of groups, or two of labels.
+    /// Whether both can be merged: two proposals of groups, of labels or of outcomes.
     func isJoinable(with other: Proposal) -> Bool {
         switch (self, other) {
-        case (.groups, .groups), (.labels, .labels): true
+        case (.groups, .groups), (.labels, .labels), (.outcomes, .outcomes): true
         default: false
         }
     }
@@ -131,15 +141,17 @@ extension Proposal {
         guard proposals.count > 1 else { return proposals[0] }
         var groups: [ProposedGroup] = []
         var labels: [ProposedLabel] = []
+        var reports: [OutcomeReport] = []
         for proposal in proposals {
             switch proposal {
             case .groups(let own): groups += own
             case .labels(let own): labels += own
+            case .outcomes(let own): reports += own
             default: preconditionFailure("such a proposal travels alone")
             }
         }
-        precondition(groups.isEmpty || labels.isEmpty, "proposals of two kinds are not joined")
-        return groups.isEmpty ? .labels(labels) : .groups(groups)
+        precondition(proposals.allSatisfy(proposals[0].isJoinable), "proposals of two kinds are not joined")
+        return !groups.isEmpty ? .groups(groups) : reports.isEmpty ? .labels(labels) : .outcomes(reports)
     }
 }
 
@@ -147,17 +159,17 @@ extension ProposalOutcome {
     /// Removes and returns the answer to `proposal` from the front of the answer to a merged proposal. Nil if the rest
     /// is too short or of another kind.
     package mutating func removeFirst(for proposal: Proposal) -> ProposalOutcome? {
-        switch (proposal, self) {
-        case (.groups(let groups), .groups(let outcomes)):
-            guard outcomes.count >= groups.count else { return nil }
-            self = .groups(Array(outcomes.dropFirst(groups.count)))
-            return .groups(Array(outcomes.prefix(groups.count)))
-        case (.labels(let labels), .labels(let outcomes)):
-            guard outcomes.count >= labels.count else { return nil }
-            self = .labels(Array(outcomes.dropFirst(labels.count)))
-            return .labels(Array(outcomes.prefix(labels.count)))
-        case (.groups, _), (.labels, _): return nil
-        default: return self
+        func split<Part>(_ all: [Part], _ count: Int, _ make: ([Part]) -> Self) -> Self? {
+            guard all.count >= count else { return nil }
+            self = make(Array(all.dropFirst(count)))
+            return make(Array(all.prefix(count)))
+        }
+        return switch (proposal, self) {
+        case (.groups(let own), .groups(let all)): split(all, own.count, Self.groups)
+        case (.labels(let own), .labels(let all)): split(all, own.count, Self.labels)
+        case (.outcomes(let own), .outcomes(let all)): split(all, own.count, Self.outcomes)
+        case (.groups, _), (.labels, _), (.outcomes, _): nil
+        default: self
         }
     }
 }

@@ -47,6 +47,8 @@ public struct Submission: Sendable, Equatable {
         self.deadlineMilliseconds = deadlineMilliseconds
     }
 
+    public var hasReferences: Bool { transactions.contains { $0.transaction.reference != nil } }
+
     /// The same with transactions as they were sent, which is how version 0.1 stored them. Nil: none differs.
     func asSent(where isMeant: (SubmittedTransaction) -> Bool = { _ in true }) -> Submission? {
         var isOther = false
@@ -104,6 +106,8 @@ public enum BackendError: Error, Sendable, Equatable {
     case idempotencyKeyReused
     /// These transaction ids belong to other payments. Nothing of the request was taken.
     case transactionIDReused([TransactionID])
+    /// The same for these references.
+    case referenceReused([String])
     /// The request is invalid in these fields.
     case invalid([InvalidField])
     /// The requested thing does not exist, such as "model 0123456789abcdef". Nothing was changed.

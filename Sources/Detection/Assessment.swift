@@ -5,6 +5,11 @@ public enum Decision: UInt8, Sendable, CaseIterable {
     case approve = 0
     case review = 1
     case block = 2
+    /// Ask for 3-D Secure or a second factor. Only a rule decides it, from version 0.3 on.
+    case challenge = 3
+
+    /// Whether analysts get the payment.
+    public var isAlert: Bool { self == .review || self == .block }
 
     /// As the API and the database spell it.
     public var name: String {
@@ -12,6 +17,7 @@ public enum Decision: UInt8, Sendable, CaseIterable {
         case .approve: "approve"
         case .review: "review"
         case .block: "block"
+        case .challenge: "challenge"
         }
     }
 

@@ -2,6 +2,9 @@
 public struct CurrencyTag: Hashable, Sendable, CustomStringConvertible {
     public let rawValue: UInt32
 
+    /// XXX, which ISO 4217 has for transactions without money.
+    public static let noMoney = CurrencyTag(rawValue: 0x58_5858)
+
     public init(rawValue: UInt32) { self.rawValue = rawValue }
 
     /// Nil unless `code` is three capital ASCII letters.
@@ -27,7 +30,8 @@ public struct CountryTag: Hashable, Sendable, CustomStringConvertible {
         rawValue = UInt16(packed)
     }
 
-    public var description: String { self == .unknown ? "unknown" : unpackedCapitals(UInt32(rawValue), count: 2) }
+    public var code: String? { self == .unknown ? nil : unpackedCapitals(UInt32(rawValue), count: 2) }
+    public var description: String { code ?? "unknown" }
 }
 
 private func packedCapitals(_ letters: some Sequence<UInt8>, count: Int) -> UInt32? {

@@ -1,4 +1,5 @@
 import API
+import Basics
 import Coordinator
 import Ledger
 import NIOCore
@@ -76,6 +77,20 @@ struct DocumentFields {
             return fault(name, "must have 1 to \(maxLength) characters")
         }
         return text
+    }
+
+    /// A string or an integer, in the form and the limits of this field of a payment.
+    mutating func optionalID(_ name: String, as field: PaymentField) -> String? {
+        guard isPresent(name) else { return nil }
+        let text: String
+        switch required(name) {
+        case .string(let given): text = given.inNormalForm
+        case .number(let digits) where JSONNumber.isInteger(digits.utf8): text = digits
+        default: return fault(name, "must be a string or an integer")
+        }
+        var found: [InvalidField] = []
+        Transaction.check(text, field, &found)
+        return found.isEmpty ? text : fault(name, found[0].reason)
     }
 
     mutating func boolean(_ name: String) -> Bool? {

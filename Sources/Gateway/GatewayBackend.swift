@@ -25,6 +25,7 @@ public protocol GatewayBackend: Sendable {
     var alerts: any AlertBackend { get }
     var rules: any RuleBackend { get }
     var backtests: any BacktestBackend { get }
+    var counters: any CounterBackend { get }
     var lists: any ListBackend { get }
     var models: any ModelBackend { get }
     var registry: any RegistryBackend { get }

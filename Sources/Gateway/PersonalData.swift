@@ -1,5 +1,6 @@
 import API
 import Coordinator
+import Detection
 import HTTPTypes
 import Ledger
 import Security
@@ -8,13 +9,15 @@ import Services
 /// What a viewer gets instead of personal data. Analysts and higher roles get everything.
 extension Request {
     private static let mask = "***"
-    private static let personalParameters = ["user_id", "device_id", "ip", "contains"]
+    private static let personalParameters = ["user_id", "device_id", "ip", "contains", "reference"]
 
     private var seesPersonalData: Bool { principal.may(.analyst) }
 
     /// A search would show whom the masked results belong to.
-    func checkSearch() throws(Problem) {
-        guard !seesPersonalData, let name = Self.personalParameters.first(where: { query[$0] != nil }) else { return }
+    func checkSearch(by given: String? = nil) throws(Problem) {
+        guard !seesPersonalData, let name = given ?? Self.personalParameters.first(where: { query[$0] != nil }) else {
+            return
+        }
         throw Problem(
             .forbidden, "a search by \"\(name)\" takes the role \"analyst\"",
             fields: [.wwwAuthenticate: "Bearer realm=\"redoubt\", error=\"insufficient_scope\""])
@@ -24,8 +27,10 @@ extension Request {
         guard !seesPersonalData else { return view }
         var view = view
         for field in PaymentField.texts where field.row.isPersonal {
-            view.transaction[field] = field.row.isRequired ? Self.mask : nil
+            view.transaction[field] = field.row.isFixed ? Self.mask : nil
         }
+        view.transaction.country = nil
+        view.transaction.fields = OwnFields(view.transaction.fields.all.map { OwnFields.Field($0.name, Self.mask) })
         view.decision = ScoredDecision(
             decision: view.decision.decision, score: view.decision.score, reasons: Self.masked(view.decision.reasons))
         return view

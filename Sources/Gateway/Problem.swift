@@ -32,6 +32,8 @@ struct Problem: Error {
             "idempotency-key-reused", .conflict, "The idempotency key belongs to another request")
         static let transactionIDReused = Kind(
             "transaction-id-reused", .conflict, "A transaction id belongs to another transaction")
+        static let referenceReused = Kind("reference-reused", .conflict, "A reference belongs to another transaction")
+        static let outcomeDiffers = Kind("outcome-differs", .conflict, "The transaction has another outcome")
         static let tooLarge = Kind("too-large", .contentTooLarge, "The request is too large")
         static let targetTooLong = Kind("target-too-long", .uriTooLong, "The request target is too long")
         static let unsupportedContentType = Kind(
@@ -182,6 +184,13 @@ extension Problem {
                 .transactionIDReused, "nothing was taken: transaction ids were used before, with other content",
                 faults: ids.prefix(TransactionBatchParser.maxReportedFaults).map {
                     InputFault(field: "transaction_id", detail: "\($0) was used before, with other content")
+                })
+        case .referenceReused(let references):
+            self.init(
+                .referenceReused,
+                "nothing was taken: a reference names one attempt; put an order number that attempts share into \"fields\"",
+                faults: references.prefix(TransactionBatchParser.maxReportedFaults).map {
+                    InputFault(field: "reference", detail: "\"\($0)\" was used before, with other content")
                 })
         case .invalid(let fields): self.init(fields)
         case .conflict(let code, let detail):

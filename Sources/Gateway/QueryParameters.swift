@@ -72,7 +72,7 @@ struct QueryParameters: Sendable {
     }
 
     func decision() throws(Problem) -> Decision? {
-        try value("decision", "must be \"approve\", \"review\" or \"block\"") { Decision(name: $0) }
+        try value("decision", "must be \"approve\", \"challenge\", \"review\" or \"block\"") { Decision(name: $0) }
     }
 
     func times() throws(Problem) -> (from: Int64?, to: Int64?) {

@@ -15,7 +15,7 @@ extension Route {
     static let impersonalPaths: Set<String> = [
         "/activity", "/merchants/{id}/profile",
         "/alerts/counts", "/alerts/statistics", "/alerts/budget",
-        "/rules", "/rules/history", "/rules/backtest", "/rules/backtest/{id}",
+        "/rules", "/rules/history", "/rules/backtest", "/rules/backtest/{id}", "/counters",
         "/models", "/models/compare", "/models/{id}", "/models/{id}/artifact",
         "/webhooks", "/webhooks/{name}", "/pipeline", "/revocations", "/keys", "/retention", "/erasures/{number}",
         "/cluster", "/cluster/digest/{index}", "/cluster/history", "/cluster/backup",
@@ -55,6 +55,7 @@ final class AuditNotes: Sendable {
     func name(entries: [String], of kind: String?) {
         if kind == nil || kind == "user" { name(.user, entries) }
         if kind == nil || kind == "device" { name(.device, entries) }
+        if kind == nil || kind == "ip" { name(.address, entries.filter(Transaction.isAddress)) }
     }
 
     /// The description is stored as it is, so it must not name a customer.

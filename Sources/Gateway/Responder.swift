@@ -145,9 +145,11 @@ final class Responder: Sendable {
     /// The subject and roles of the request's token. Throws if they don't suffice.
     private func principal(_ request: Request, _ access: RouteAccess) throws(Problem) -> Principal {
         let principal = try verified(try request.token())
-        if case .role(let role) = access, !principal.may(role) {
+        if case .role(let role) = access == .reporter && !principal.may(.ingest) ? .analyst : access,
+            !principal.may(role)
+        {
             throw Problem(
-                .forbidden, "this takes the role \"\(role.rawValue)\"",
+                .forbidden, "this takes the role \"\(role.rawValue)\"" + (access == .reporter ? " or \"ingest\"" : ""),
                 fields: [.wwwAuthenticate: "Bearer realm=\"redoubt\", error=\"insufficient_scope\""])
         }
         return principal

@@ -14,6 +14,8 @@ enum RouteAccess: Sendable, Equatable {
     /// Everybody with a valid token.
     case anyRole
     case role(AccessRole)
+    /// The application and analysts: both learn of frauds.
+    case reporter
 
     static let ingest = RouteAccess.role(.ingest)
     static let viewer = RouteAccess.role(.viewer)
@@ -78,7 +80,9 @@ final class Route: Sendable {
         self.body = body
         self.handler = handler
         // Payments have keys of their own kind.
-        self.keeps = method == .GET || access == .ingest || !access.needsToken ? .nothing : keeps
+        self.keeps =
+            method == .GET || ["/transactions", "/transactions/batch"].contains(path) || !access.needsToken
+            ? .nothing : keeps
         auditKind = Self.auditKind(method, path, access)
         parameterNames = path.split(separator: "/").filter { $0.hasPrefix("{") }.map {
             String($0.dropFirst().dropLast())
@@ -87,7 +91,8 @@ final class Route: Sendable {
 
     /// The rows are in the files of their features.
     static let all: [Route] = [
-        payments, labels, imports, exports, alerts, rules, lists, models, access, deliveries, keys, privacy, kafka,
+        payments, labels, outcomes, imports, exports, alerts, rules, counters, lists, models, access, deliveries, keys,
+        privacy, kafka,
         audit, cluster, backups, console, health,
     ].flatMap(\.self)
 
@@ -101,6 +106,8 @@ final class Route: Sendable {
                 + "transaction_id; it then has its effect once"
         case "/labels", "/transactions/{id}/label":
             "labels may or may not have been taken. Repeat the request; a label that was taken has its effect once"
+        case "/outcomes", "/transactions/{id}/outcome":
+            "outcomes may or may not have been taken. Repeat the request; an outcome has its effect once"
         case "/import": "the batch may or may not have been taken. Repeat it; it then has its effect once"
         case "/alerts/next":
             "an alert may or may not be assigned to you. Repeat the request with the same Idempotency-Key, or look at GET "

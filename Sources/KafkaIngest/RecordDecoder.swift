@@ -18,6 +18,7 @@ public struct RecordDecoder: Sendable {
     private let clusterVersion: @Sendable () -> ClusterVersion
     /// The cluster's time, since 1970 UTC.
     var clock: @Sendable () -> Int64 = wallClockMicroseconds
+    var faults: @Sendable (Transaction) -> [InvalidField] = { _ in [] }
     private let parser = TransactionParser()
 
     public init(
@@ -158,7 +159,7 @@ public struct RecordDecoder: Sendable {
             case .fields: throw RecordFault(.invalidFields, "\(error)")
             }
         }
-        let unreadable = submitted.transaction.unreadableFields(in: clusterVersion())
+        let unreadable = submitted.transaction.unreadableFields(in: clusterVersion()) + faults(submitted.transaction)
         guard unreadable.isEmpty else {
             throw RecordFault(.invalidFields, "\(TransactionParserError.fields(unreadable))")
         }
@@ -265,7 +266,7 @@ public enum Envelope {
         if submitted.id != nil { given.append(givenID) }
         if submitted.isOccurrenceGiven { given.append(givenOccurrence) }
         return KafkaRecord(
-            topic: topic, key: key(ofUser: transaction.userID, blindIndex), value: sealed,
+            topic: topic, key: key(ofUser: transaction.customer(of: id), blindIndex), value: sealed,
             headers: [
                 KafkaHeader(Header.envelope, version), KafkaHeader(Header.key, KeyID(ofSealed: sealed)!.description),
                 KafkaHeader(Header.schema, schema), KafkaHeader(Header.id, id.description),

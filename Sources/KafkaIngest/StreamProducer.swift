@@ -82,7 +82,8 @@ public final class StreamProducer: Sendable {
     /// payments are not in the log yet.
     /// - Throws: `overloaded` or `unavailable` if nothing was taken; `deadlineExceeded` if that is unknown.
     public func submit(_ submission: Submission) async throws(BackendError) -> SubmissionReceipt {
-        if submission.idempotencyKey != nil || submission.wantsDecisions || !hasStart() {
+        // Only the log knows the id of a repetition.
+        if submission.idempotencyKey != nil || submission.hasReferences || submission.wantsDecisions || !hasStart() {
             return try await direct(submission)
         }
         let named = name(submission)

@@ -2,6 +2,7 @@ import API
 public import Basics
 import DequeModule
 public import Kafka
+public import Ledger
 public import Logging
 public import Security
 import Synchronization
@@ -32,10 +33,12 @@ public final class StreamWorker: Sendable {
     /// - Parameters:
     ///   - memberID: the node's permanent name in the group. Live nodes need different ones.
     ///   - clusterVersion: what all nodes can read.
+    ///   - faults: what the active rules find wrong with a payment.
     public init(
         _ configuration: StreamConfiguration, memberID: String, sink: any StreamSink, sealer: Sealer,
         blindIndex: BlindIndex, clusterVersion: @escaping @Sendable () -> ClusterVersion = { .latest },
-        clock: (@Sendable () -> Int64)? = nil, logger: Logger
+        clock: (@Sendable () -> Int64)? = nil,
+        faults: @escaping @Sendable (Transaction) -> [InvalidField] = { _ in [] }, logger: Logger
     ) throws(KafkaError) {
         try configuration.validate()
         _ = try configuration.consumer(memberID: memberID).properties()
@@ -45,6 +48,7 @@ public final class StreamWorker: Sendable {
         self.logger = logger
         var decoder = RecordDecoder(sealer: sealer, blindIndex: blindIndex, clusterVersion: clusterVersion)
         if let clock { decoder.clock = clock }
+        decoder.faults = faults
         self.decoder = decoder
         lookUp = try KafkaLookUp(configuration.connection, logger: logger)
     }

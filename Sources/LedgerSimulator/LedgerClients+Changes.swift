@@ -95,7 +95,9 @@ extension LedgerClients {
         if version >= .v0_2, random.chance(percent: 30) {
             return .setAlertLimit(random.pick([nil, .perDay(5), .perThousand(100)]))
         }
-        return .putRules(text: Self.rules(limit: random.pick([200, 500])), comment: "", restores: nil, expecting: nil)
+        let counters = version >= .v0_3 && random.chance(percent: 80) ? Self.countingRules : ""
+        return .putRules(
+            text: Self.rules(limit: random.pick([200, 500])) + counters, comment: "", restores: nil, expecting: nil)
     }
 
     fileprivate func offset() -> StreamChange {

@@ -46,9 +46,10 @@ extension LedgerClients {
     func newPayment(_ node: LedgerMachine.Process, isKnown: Bool = true) -> ClientPayment {
         let age = random.chance(percent: 40) ? Int64(random.next(below: 20 * Int(SimulatedTime.day))) : 0
         let amount = Amount(minorUnits: Int64(random.within(100...100_000)), currency: Currency("EUR")!)!
-        let transaction = Transaction(
+        var transaction = Transaction(
             userID: random.pick(Self.users), amount: amount, merchant: "shop \(random.next(below: 3))",
             location: "Berlin, DE", occurredAtMicroseconds: world.time.now - age)
+        if version >= .v0_3 { addOwnData(to: &transaction) }
         let payment = ClientPayment(id: newID(node), transaction: transaction)
         if isKnown { cluster.after(100 * millisecond) { self.memory.payments.append(payment) } }
         return payment
@@ -67,6 +68,7 @@ extension LedgerClients {
             return newPayment(node)
         }
         if random.chance(percent: 10) { payment.transaction.merchant = "another shop" }
+        if payment.transaction.reference != nil, random.chance(percent: 50) { payment.id = newID(node) }
         return payment
     }
 

@@ -29,6 +29,8 @@ final class LedgerClients: @unchecked Sendable {
             Operation(weight: 8) { $0.send(.labels($0.labels($2)), to: $1) },
             Operation(weight: 4) { $0.send(.reviews([$0.review($2)]), to: $1) },
             Operation(weight: 4) { if $0.version >= .v0_2 { $0.send(.import($0.batch($2)), to: $1) } },
+            Operation(weight: 4) { clients, machine, _ in clients.reportOutcomes(at: machine) },
+            Operation(weight: 4) { $0.fillCounters(at: $1, $2) },
             Operation(weight: 3) { clients, machine, _ in clients.repeatWithKey(at: machine) },
             Operation { clients, machine, _ in clients.audit(at: machine) },
             Operation { clients, machine, _ in clients.send(.verification(id: clients.nextNumber()), to: machine) },
@@ -126,7 +128,7 @@ final class LedgerClients: @unchecked Sendable {
         let hasKey = random.chance(percent: 40)
         switch proposal {
         case _ where version < .v0_3, .groups, .audit, .verification, .numbered: return proposal
-        case .labels where !hasKey: return proposal
+        case .labels where !hasKey, .outcomes where !hasKey: return proposal
         default: break
         }
         let numbered = Proposal.numbered(RequestNumber(UInt128(nextNumber()), fingerprint: hasKey ? 1 : nil), proposal)

@@ -7,10 +7,13 @@ internal import Ledger
 struct Stored {
     var records: ArraySlice<LedgerRecord> = []
     var labels: ArraySlice<LedgerLabel> = []
+    var letters: [(StreamPartition?, Int64)] = []
 
     init(_ command: Command?) {
         switch command {
-        case .transactions(_, let groups, _): records = groups.flatMap(\.records)[...]
+        case .transactions(_, let groups, _):
+            records = groups.flatMap(\.records)[...]
+            letters = groups.flatMap { group in group.deadLetters.map { (group.source?.partition, $0.offset) } }
         case .labels(_, let own): labels = own[...]
         case .import(_, let batch): (records, labels) = (batch.records[...], batch.labels.map(\.label)[...])
         default: break
@@ -27,6 +30,13 @@ extension LedgerModel {
         payments[record.id]?.fingerprint ?? (stored.has(record) ? nil : deleted[record.id]?.fingerprint)
     }
 
+    /// The payment that has the reference of a record whose id is not stored. A deleted one may keep it for a while.
+    private func holder(of record: ProposedRecord, _ stored: Stored) -> (id: TransactionID, fingerprint: UInt64)? {
+        guard payments[record.id] == nil, let first = record.reference.flatMap({ references[$0] }) else { return nil }
+        let isNext = stored.records.first?.id == record.id && stored.records.first?.fingerprint == record.fingerprint
+        return payments[first.id] != nil || !isNext ? first : nil
+    }
+
     /// Returns the payment's decision, which is the detector's and not the model's business.
     private mutating func store(
         _ record: ProposedRecord, raisesAlert: Bool, _ stored: inout Stored, _ observed: ObservedTake
@@ -35,11 +45,14 @@ extension LedgerModel {
             throw Violation(description: "durability: a new payment is not in the entry: \(record.id)")
         }
         if deleted.removeValue(forKey: record.id) != nil { count(Counted.storedAgain) }
+        var bodies = BodyReader(sealer: sealer)
+        let event = try? bodies.event(row.id, row.userKey, row.body, group: 0)
+        if let reference = record.reference { references[reference] = (record.id, record.fingerprint) }
         payments[record.id] = Payment(
             fingerprint: record.fingerprint, user: record.userKey, occurredAt: record.occurredAtMicroseconds,
-            takenAt: observed.at, alert: raisesAlert && row.decision != .approve ? .new : nil)
+            takenAt: observed.at, alert: raisesAlert && row.decision.isAlert ? .new : nil, outcome: event?.outcome)
         paymentCount += 1
-        paymentsOfUsers[record.userKey, default: 0] += 1
+        if event?.kind == .payment { paymentsOfUsers[record.userKey, default: 0] += 1 }
         noteChange()
         return ScoredDecision(decision: row.decision, score: row.score, reasons: row.reasons)
     }
@@ -50,12 +63,21 @@ extension LedgerModel {
         for record in records {
             let other = (payments[record.id]?.fingerprint ?? seen[record.id]).map { $0 != record.fingerprint }
             try require(other != true || refused.contains(record.id), "durability: a used id is taken: \(record.id)")
-            if other == nil, deleted[record.id] == nil { seen[record.id] = record.fingerprint }
+            if other == nil, deleted[record.id] == nil, record.reference == nil { seen[record.id] = record.fingerprint }
         }
+        try checkCause(ofRefusing: refused, among: records)
+    }
+
+    /// Each must share its id or its reference with other content.
+    private func checkCause(ofRefusing refused: [TransactionID], among records: [ProposedRecord]) throws(Violation) {
         for id in refused {
-            let known = payments[id]?.fingerprint ?? deleted[id]?.fingerprint ?? seen[id]
-            let own = records.filter { $0.id == id }.map(\.fingerprint)
-            try require(Set(own + [known ?? own[0]]).count > 1, "answer: a payment is refused for its own id: \(id)")
+            let reference = records.first { $0.id == id }?.reference
+            let known = [
+                payments[id]?.fingerprint, deleted[id]?.fingerprint, reference.flatMap { references[$0]?.fingerprint },
+            ]
+            let own = records.filter { $0.id == id || reference != nil && $0.reference == reference }.map(\.fingerprint)
+            try require(
+                Set(own + known.compactMap(\.self)).count > 1, "answer: a payment is refused for its own id: \(id)")
         }
     }
 
@@ -71,9 +93,18 @@ extension LedgerModel {
             return try require(outcome == expected, "exactly once: a repeated key is answered as \(outcome.kind)")
         }
         if case .idReused(let ids) = outcome { return try checkReuse(of: group.records, refused: ids) }
+        if case .referenceReused(let ids) = outcome { return try checkCause(ofRefusing: ids, among: group.records) }
         try checkReuse(of: group.records, refused: [])
         var expected: [RecordOutcome] = []
         for record in group.records {
+            if let first = holder(of: record, stored), case .accepted(let given) = outcome,
+                deleted[record.id] == nil || given[expected.count] != .duplicate
+            {
+                try require(first.fingerprint == record.fingerprint, "durability: a payment passes for another")
+                count(Counted.answer("duplicateOf"))
+                expected.append(.duplicateOf(first.id))
+                continue
+            }
             let known = fingerprint(of: record, stored)
             try require(known ?? record.fingerprint == record.fingerprint, "durability: a payment passes for another")
             expected.append(
@@ -111,6 +142,13 @@ extension LedgerModel {
             if isErased(record.userKey, at: offset) {
                 count(Counted.droppedUnread)
                 dropped += 1
+            } else if let first = holder(of: record, stored) {
+                // The id of a deleted payment may decide instead of the reference.
+                let possible = [first.fingerprint, deleted[record.id]?.fingerprint ?? first.fingerprint]
+                let isLetter = stored.letters.contains { $0 == (partition, offset) }
+                try require(possible.contains { ($0 != record.fingerprint) == isLetter }, "streams: a used reference")
+                if isLetter { own.append(Letter(partition: partition, offset: offset, user: record.userKey, at: time)) }
+                dropped += isLetter ? 0 : 1
             } else if known == nil || payments[record.id] == nil && stored.records.first?.id == record.id {
                 _ = try store(record, raisesAlert: true, &stored, observed)
                 accepted += 1
@@ -216,6 +254,12 @@ extension LedgerModel {
             switch step {
             case .payment(let place):
                 let record = batch.records[place]
+                if let first = holder(of: record, stored), first.id != record.id {
+                    try require(
+                        first.fingerprint == record.fingerprint || deleted[record.id] != nil,
+                        "durability: a payment passes for another")
+                    continue
+                }
                 let wasDeleted = version >= .v0_3 && deleted[record.id]?.at ?? .max < sentAt[number] ?? 0
                 guard wasDeleted || fingerprint(of: record, stored) == nil else { continue }
                 _ = try store(record, raisesAlert: false, &stored, observed)

@@ -3,6 +3,7 @@ internal import Coordinator
 internal import Detection
 internal import Ledger
 internal import RaftSimulator
+internal import Security
 
 /// What the ledger must answer and hold, said plainly: it forgets nothing, undoes nothing, and has no database.
 ///
@@ -16,6 +17,7 @@ struct LedgerModel {
         let takenAt: Microseconds
         var label: (verdict: Verdict, at: Int64)?
         var alert: AlertStanding?
+        var outcome: PaymentOutcome?
     }
 
     /// Where a dead letter is from, whose it is, and when it was taken.
@@ -34,6 +36,10 @@ struct LedgerModel {
     var payments: [TransactionID: Payment] = [:]
     var deleted: [TransactionID: (fingerprint: UInt64, at: Microseconds)] = [:]
     var deletions = 0
+    var hasExpired = false
+    /// The payment that was last stored with each.
+    var references: [IdempotencyKey: (id: TransactionID, fingerprint: UInt64)] = [:]
+    let sealer = Sealer(Keys.ring)
     var letters: [Letter] = []
     var offsets: [StreamPartition: Int64] = [:]
     /// The erased users, and the offset at which their records count again.
@@ -85,6 +91,11 @@ struct LedgerModel {
         case (.reviews(let reviews), .reviews(let outcomes)):
             for (review, outcome) in zip(reviews, outcomes) {
                 try require(outcome, is: answer(review, outcome, observed), "alerts: the answer to a review")
+            }
+        case (.outcomes(let reports), .outcomes(let results)):
+            for (report, result) in zip(reports, results) {
+                try require(result, is: answer(report, result), "outcomes: the answer")
+                if result == .conflict { count(Counted.answer("conflict")) }
             }
         case (.import(let batch), .import(let outcome)): try follow(batch, outcome, observed)
         case (.change(_, let change as VersionChange, _), _):
@@ -156,7 +167,9 @@ struct LedgerModel {
                 return hasExpired(payment.occurredAt, days) && !holds.contains(payment.user)
             }
             letters.removeAll { hasExpired($0.at, expiry.policy.days) }
-            if payments.count < before { count(Counted.expired) }
+            guard payments.count < before else { return }
+            self.hasExpired = true
+            count(Counted.expired)
         case .setRetention(let policy): settings.retention = policy
         case .hold(let users, _, _): settings.holds.formUnion(users)
         case .release(let users): settings.holds.subtract(users)

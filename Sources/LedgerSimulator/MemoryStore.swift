@@ -1,5 +1,6 @@
 import Detection
 package import Ledger
+import LedgerStore
 package import Raft
 package import RaftLog
 package import Security
@@ -12,9 +13,14 @@ package struct MemoryStore: Equatable, Sendable {
         let userKey: UInt64
         let occurredAt: Int64
         var body: [UInt8]
-        let isFlagged: Bool
+        let decision: Decision
+        let reference: IdempotencyKey?
+        let index: LogIndex
         var label: LedgerLabel?
         var alert: AlertStanding?
+        /// These two by the entries that brought them.
+        var verdicts: [LogIndex: Verdict] = [:]
+        var outcomes: [LogIndex: OutcomeReport] = [:]
     }
 
     struct Letter: Equatable {
@@ -36,6 +42,10 @@ package struct MemoryStore: Equatable, Sendable {
         var known = KnownDuplicates(through: applied)
         for id in ids { known.ids[id] = payments[id]?.fingerprint }
         for key in keys { known.keys[key] = self.keys[key] }
+        for (id, row) in payments {
+            guard let key = row.reference, keys.contains(key) else { continue }
+            known.keys[key] = KnownKey(first: id, count: 1, fingerprint: row.fingerprint, acceptedAtMicroseconds: 0)
+        }
         return known
     }
 
@@ -44,11 +54,32 @@ package struct MemoryStore: Equatable, Sendable {
         for id in ids {
             guard let row = payments[id] else { continue }
             known.payments[id] = KnownPayment(
-                userKey: row.userKey, body: row.body, judged: JudgedPayment(isFlagged: row.isFlagged),
+                userKey: row.userKey, body: row.body, judged: JudgedPayment(isFlagged: row.decision.isAlert),
                 verdict: row.label?.verdict, alert: row.alert)
+            known.payments[id]?.decision = row.decision
+            known.payments[id]?.outcome = row.outcomes.values.first
             known.labelledAtMicroseconds[id] = row.label?.labelledAtMicroseconds
         }
         return known
+    }
+
+    /// As `LedgerStore.nextStep`, for counters that began at this entry.
+    func nextStep(of filling: Filling, began: LogIndex, limit: Int) -> (step: FillStep, payments: [SettledPayment]) {
+        let rows = payments.filter {
+            ($1.occurredAt, $0.rawValue) < (filling.reached.occurredAtMicroseconds, filling.reached.id)
+        }
+        .sorted { ($0.value.occurredAt, $0.key) > ($1.value.occurredAt, $1.key) }.prefix(limit)
+        let end = rows.dropFirst(limit - 1).first.map {
+            Filling.Place(occurredAtMicroseconds: $1.occurredAt, id: $0.rawValue)
+        }
+        let settled = rows.filter { $1.index < began }.map { id, row in
+            SettledPayment(
+                id: id, userKey: row.userKey, body: row.body, acceptedAtMicroseconds: row.occurredAt,
+                decision: row.decision,
+                verdict: row.verdicts.filter { $0.key < began }.max { $0.key < $1.key }?.value,
+                outcome: row.outcomes.first { $0.key < began }?.value)
+        }
+        return (FillStep(from: filling, through: end), settled)
     }
 
     package mutating func apply(_ entry: LogEntry, _ sealer: Sealer) throws {
@@ -70,6 +101,11 @@ package struct MemoryStore: Equatable, Sendable {
             try insert(batch.records, raisesAlerts: false)
             try insert(batch.labels.map(\.label))
         case .labels(_, let labels): try insert(labels)
+        case .outcomes(_, let outcomes):
+            for report in outcomes.map(\.report) {
+                try require(payments[report.id]?.outcomes == [:], "outcomes: \(report.id) is deleted or has one")
+                payments[report.id]?.outcomes = [applied: report]
+            }
         case .reviews(_, let reviews):
             try insert(reviews.compactMap(\.label))
             for review in reviews { payments[review.id]?.alert = review.standing }
@@ -82,10 +118,13 @@ package struct MemoryStore: Equatable, Sendable {
     private mutating func insert(_ records: [LedgerRecord], raisesAlerts: Bool) throws(Violation) {
         for record in records {
             try require(payments[record.id] == nil, "exactly once: \(record.id) is stored a second time")
-            let isFlagged = record.decision != .approve
+            try require(
+                record.reference == nil || !payments.values.contains { $0.reference == record.reference },
+                "exactly once: the reference of \(record.id) is stored a second time")
             payments[record.id] = Payment(
                 fingerprint: record.fingerprint, userKey: record.userKey, occurredAt: record.occurredAtMicroseconds,
-                body: record.body, isFlagged: isFlagged, alert: isFlagged && raisesAlerts ? .new : nil)
+                body: record.body, decision: record.decision, reference: record.reference, index: applied,
+                alert: record.decision.isAlert && raisesAlerts ? .new : nil)
         }
     }
 
@@ -94,6 +133,7 @@ package struct MemoryStore: Equatable, Sendable {
             try require(payments[label.id] != nil, "erasure: a label brings the deleted \(label.id) back")
             try require(label.previous == payments[label.id]?.label?.verdict, "labels: a wrong previous verdict")
             payments[label.id]?.label = label
+            payments[label.id]?.verdicts[applied] = label.verdict
         }
     }
 

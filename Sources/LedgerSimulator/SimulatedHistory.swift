@@ -87,6 +87,7 @@ final class SimulatedHistory {
                 try require(found.allSatisfy { $0 == bytes }, "agreement: the nodes' states differ at \(entry.index)")
                 let read = try LedgerState(decoding: bytes[...], configuration: memories)
                 try require(read.control == state.control, "codec: a checkpoint lacks a part of the control state")
+                try model.recount(read)
             }
             if let found = stores[entry.index] {
                 try require(found.allSatisfy { $0 == store }, "agreement: the nodes' tables differ at \(entry.index)")
@@ -130,6 +131,7 @@ final class SimulatedHistory {
             case .import(_, let batch): batch.records.map(\.body) + batch.labels.map(\.label.body)
             case .labels(_, let labels): labels.map(\.body)
             case .reviews(_, let reviews): reviews.compactMap(\.label?.body) + reviews.compactMap(\.note)
+            case .outcomes(_, let outcomes): outcomes.map(\.body)
             default: []
             }
         try require(bodies.allSatisfy { KeyID(ofSealed: $0) == key }, "keys: an entry is sealed with an earlier key")

@@ -1,4 +1,5 @@
 internal import Coordinator
+internal import Detection
 internal import Ledger
 
 /// What a large batch of simulations must have exercised.
@@ -10,13 +11,15 @@ enum Counted {
     static let storedAgain = "a deleted payment was stored again"
     static let droppedUnread = "an erased customer's record was dropped"
     static let expired = "a payment expired"
+    static let recounted = "a counter was recounted"
+    static let evicted = "a counter made room"
 
     static func entry(_ kind: String) -> String { "entry: \(kind)" }
     static func answer(_ kind: String) -> String { "answer: \(kind)" }
     static func turn(_ memory: String) -> String { "turn of the memory of \(memory)" }
 
     private static let entries: [String] =
-        ["transactions", "verify", "labels", "reviews", "import", "audit", "answer"]
+        ["transactions", "verify", "labels", "reviews", "import", "audit", "answer", "outcomes"]
         + [
             ("RegistryChange", "putRules putList addToList removeFromList deleteList setAlertLimit"),
             ("AccessChange", "revoke lift request close expire"), ("KeyChange", "activate reseal finishResealing"),
@@ -24,10 +27,13 @@ enum Counted {
         ].flatMap { kind, cases in cases.split(separator: " ").map { "\(kind).\($0)" } }
 
     static let all: [String] =
-        [clockOff, undo, snapshot, lookUp, storedAgain, droppedUnread, expired]
+        [clockOff, undo, snapshot, lookUp, storedAgain, droppedUnread, expired, recounted, evicted]
         + (entries + ControlState.kinds.map { $0.kind.name }).map(entry)
         + LedgerState().memoryTurns.map { turn($0.memory) }
-        + ["accepted", "duplicateKey", "keyReused", "idReused", "streamed", "streamRefused", "outdated", "repeated"]
+        + [
+            "accepted", "duplicateKey", "keyReused", "idReused", "streamed", "streamRefused", "outdated", "repeated",
+            "referenceReused", "duplicateOf", "conflict",
+        ]
         .map(answer)
 }
 
@@ -59,6 +65,7 @@ extension Proposal {
                 return "payments \(source)\(group.key.map { "key \($0.digest) " } ?? "")\(name(group.records))"
             }
         case .labels(let labels): labels.map { "label \($0.number) of \($0.id.rawValue & 0xFFFF_FFFF)" }
+        case .outcomes(let reports): reports.map { "\($0.outcome) of \($0.id.rawValue & 0xFFFF_FFFF)" }
         case .reviews(let reviews): ["reviews \(reviews.map { ($0.number, $0.id.rawValue & 0xFFFF_FFFF) })"]
         case .import(let batch): ["import \(name(batch.records))" + batch.labels.map(name).joined()]
         case .change(let author, let change, _): ["\(type(of: change).kind.name) by \(author)"]
@@ -78,6 +85,7 @@ extension ProposalOutcome {
         switch self {
         case .groups(let outcomes): outcomes.map { .groups([$0]) }
         case .labels(let outcomes): outcomes.map { .labels([$0]) }
+        case .outcomes(let results): results.map { .outcomes([$0]) }
         default: [self]
         }
     }
@@ -87,7 +95,7 @@ extension ProposalOutcome {
         guard case .groups(let outcomes) = self else { return "\(self)".replacing("Ledger.", with: "") }
         return outcomes.map { outcome in
             guard case .accepted(let records) = outcome else { return outcome.kind }
-            return records.map { $0 == .duplicate ? "duplicate" : "new" }.joined(separator: " ")
+            return records.map { if case .accepted = $0 { "new" } else { "\($0)" } }.joined(separator: " ")
         }.joined(separator: "; ")
     }
 }
@@ -99,6 +107,7 @@ extension GroupOutcome {
         case .duplicateKey: "duplicateKey"
         case .keyReused: "keyReused"
         case .idReused: "idReused"
+        case .referenceReused: "referenceReused"
         case .streamed: "streamed"
         case .streamRefused: "streamRefused"
         }

@@ -1,14 +1,17 @@
+import Basics
 public import Detection
 public import Ledger
 public import Postgres
 public import Raft
-public import Security
 
-/// A transaction, a label or a change, as the log brought it.
+/// What the log brought.
 public enum LedgerHistoryItem: Sendable, Equatable {
     case transaction(HistoryTransaction)
     case label(HistoryLabel)
     case change(HistoryChange)
+    case outcome(LedgerOutcome, LogIndex)
+    /// `LedgerHistory.payments(of:)` has its payments.
+    case fill(FillStep, LogIndex)
 }
 
 public struct HistoryTransaction: Sendable, Equatable {
@@ -53,6 +56,9 @@ public final class LedgerHistory {
     public let through: LogIndex
     /// Transactions up to there.
     public let transactions: Int
+
+    /// Those with items that the database has.
+    private let tables: [LedgerTable]
 
     /// Log entries read at once: as many as hold about so many rows.
     private static let rowsAtOnce = 5_000
@@ -101,6 +107,8 @@ public final class LedgerHistory {
         guard row.rowCount == 1 else { throw PostgresError(.unexpectedResult, "the database holds no ledger") }
         through = try row.index(0, 0)
         transactions = Int(try row.int8(0, 1))
+        tables = LedgerTable.all(inSchema: try LedgerSchema.foundVersion(connection))
+            .filter { [.transactions, .labels, .detectionChanges, .outcomes, .counterFills].contains($0) }
     }
 
     /// How far somebody has read.
@@ -138,7 +146,7 @@ public final class LedgerHistory {
 
     /// The entry before the next one that has brought a row. A restore skips far too many to go through.
     private func endOfGap(after index: UInt64) throws(PostgresError) -> UInt64 {
-        let firsts = [LedgerTable.transactions, .labels, .detectionChanges].map {
+        let firsts = tables.map {
             "(SELECT min(log_index) - 1 FROM \($0.rawValue) WHERE log_index > $1)"
         }
         return try connection.query(
@@ -184,6 +192,7 @@ public final class LedgerHistory {
         let range: [PostgresParameter] = [.bits(after), .bits(through)]
         let limited = range + [.int8(Int64(limit))]
         var parts: [[Ranked]] = [try transactions(limited), try labels(limited)]
+        if tables.contains(.outcomes) { parts += [try outcomes(limited), try fills(limited)] }
         guard parts.allSatisfy({ $0.count < limit }) else { return nil }
         parts.append(try changes(range).map { (LedgerHistoryItem.change($0), 0) })
         parts.removeAll(where: \.isEmpty)
@@ -235,6 +244,34 @@ public final class LedgerHistory {
         }
     }
 
+    private func outcomes(_ range: [PostgresParameter]) throws(PostgresError) -> [Ranked] {
+        let result = try connection.query(
+            """
+            SELECT t.id, o.outcome, o.code, t.user_key, t.decision, t.body, o.log_index
+            FROM outcomes o, \(LedgerStore.transaction(withID: "o.transaction_id"))
+            WHERE o.log_index > $1 AND o.log_index <= $2 ORDER BY o.log_index, o.position LIMIT $3
+            """, range)
+        return try result.mapRows { (row) throws(PostgresError) -> Ranked in
+            let outcome = try LedgerOutcome(
+                result.outcome(row, 1, of: result.id(row, 0))!, userKey: result.bits(row, 3),
+                decision: result.decision(row, 4), body: result.bytea(row, 5))
+            return (.outcome(outcome, try result.index(row, 6)), 0)
+        }
+    }
+
+    private func fills(_ range: [PostgresParameter]) throws -> [Ranked] {
+        let result = try connection.query(
+            "SELECT step, log_index FROM counter_fills WHERE log_index > $1 AND log_index <= $2 ORDER BY 2 LIMIT $3",
+            range)
+        return try (0..<result.rowCount).map {
+            try (.fill(FillStep(decoding: result.bytea($0, 0)), result.index($0, 1)), 0)
+        }
+    }
+
+    public func payments(of step: FillStep) throws(PostgresError) -> [SettledPayment] {
+        try connection.payments(of: step)
+    }
+
     private func changes(_ range: [PostgresParameter]) throws -> [HistoryChange] {
         let result = try connection.query(
             """
@@ -255,82 +292,7 @@ extension LedgerHistoryItem {
         case .transaction(let transaction): transaction.logIndex
         case .label(let label): label.logIndex
         case .change(let change): change.logIndex
+        case .outcome(_, let index), .fill(_, let index): index
         }
-    }
-}
-
-/// Lives through the history again: the profiles and the registry as they were at each payment, by the code that made
-/// them the first time. So what is scored by them is scored as it was then.
-public struct LedgerHistoryReplay {
-    public private(set) var profiles: Profiles
-    public private(set) var registry = DetectionRegistry()
-    private var opener: HistoryOpener
-
-    /// - Parameters:
-    ///   - configuration: the cluster's: what is forgotten when depends on it.
-    ///   - merchantNames: for merchants that lists have by their names.
-    public init(configuration: LedgerConfiguration, sealer: Sealer, merchantNames: BlindIndex? = nil) {
-        profiles = Profiles(users: configuration.users, merchants: configuration.merchants)
-        profiles.hasAmounts = false
-        opener = HistoryOpener(sealer: sealer, merchantNames: merchantNames)
-        opener.countsArrival = false
-    }
-
-    /// One payment as it was met.
-    public struct Moment {
-        public let transaction: HistoryTransaction
-        public let event: PaymentEvent
-        public let observation: Observation
-        /// The user's tokens before it.
-        public let history: TokenSequence
-    }
-
-    /// Takes the next thing in. A payment is shown to `body` before it is folded: the profiles and the registry are
-    /// then as they were when it was judged.
-    public mutating func take(
-        _ item: LedgerHistoryItem, _ body: (Moment, borrowing LedgerHistoryReplay) throws -> Void
-    ) throws {
-        switch item {
-        case .transaction(let transaction):
-            let event = try opener.event(of: transaction)
-            let observation = profiles.observe(event)
-            let history = profiles[user: event.userKey]?.sequence ?? TokenSequence()
-            try body(
-                Moment(transaction: transaction, event: event, observation: observation, history: history), self)
-            profiles.fold(event, observation.token)
-        case .label(let label):
-            profiles.fold(try opener.event(of: label))
-        case .change(let change):
-            let outcome = registry.apply(
-                change.change, author: change.author, timeMicroseconds: change.changedAtMicroseconds)
-            guard case .changed = outcome else { throw LedgerError.impossibleChange(index: change.logIndex) }
-            if case .upgrade = change.change {
-                opener.countsArrival = true
-                profiles.hasAmounts = true
-            }
-        }
-    }
-}
-
-/// Opens what the history holds sealed: the numbers of payments and of what labels say of them.
-public struct HistoryOpener {
-    private var bodies: BodyReader
-    /// Whether channels count and times are held against arrival, as in the ledger since version 0.2.
-    fileprivate var countsArrival = true
-
-    public init(sealer: Sealer, merchantNames: BlindIndex? = nil) {
-        bodies = BodyReader(sealer: sealer, merchantNames: merchantNames)
-    }
-
-    public mutating func event(of transaction: HistoryTransaction) throws(LedgerError) -> PaymentEvent {
-        // An imported payment is stored with its own time, and did not arrive before those that it follows.
-        if countsArrival { bodies.arrival = max(bodies.arrival ?? 0, transaction.acceptedAtMicroseconds) }
-        return try bodies.event(transaction.id, transaction.userKey, transaction.body, group: 0)
-    }
-
-    public mutating func event(of label: HistoryLabel) throws(LedgerError) -> LabelEvent {
-        LabelEvent(
-            payment: try bodies.event(label.id, label.userKey, label.body, group: 0), verdict: label.verdict,
-            previous: label.previous, labelledAtMicroseconds: label.labelledAtMicroseconds)
     }
 }

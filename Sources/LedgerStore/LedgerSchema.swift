@@ -11,6 +11,9 @@ package enum LedgerSchema {
         package let script: String
         /// What takes longer. `BackgroundWorker` does it while entries are applied.
         package var steps: [BackgroundStep] = []
+        /// What older programs don't notice. It runs at every start, also before the upgrade is finished, so queries need
+        /// not ask for the version. A transaction could not use a new value of an enum that it has added itself.
+        package var ahead: String?
     }
 
     /// Every database has this version, or a later one. Later ones wait for the entry that finishes an upgrade.
@@ -18,6 +21,8 @@ package enum LedgerSchema {
     static var latestVersion: Int { migrations.count }
     /// The version that brought `payment_links`, `alert_search`, `background_steps` and partitions.
     static let linksVersion = 4
+    /// The version that brought references, outcomes and counters.
+    static let countersVersion = 5
 
     package static let migrations: [Migration] = [
         Migration(
@@ -322,6 +327,33 @@ package enum LedgerSchema {
                 .alertSearch, .index(name: "alerts_score", on: "alerts (state, (-score), log_index, position)"),
                 .paymentLinks, UserIndex.step, LedgerHistory.indexStep,
             ]),
+        Migration(
+            version: 5, script: "SELECT",
+            ahead: """
+                DO $$ BEGIN
+                IF to_regclass('counter_fills') IS NOT NULL THEN RETURN; END IF;
+                ALTER TYPE decision ADD VALUE IF NOT EXISTS 'challenge';
+
+                -- The keyed hashes of the clients' own ids.
+                CREATE TABLE payment_references (
+                    key uuid PRIMARY KEY, transaction_id uuid NOT NULL, fingerprint bigint NOT NULL);
+                CREATE INDEX payment_references_transaction_id ON payment_references (transaction_id);
+
+                -- Those that were reported after their payments. The others are in the bodies.
+                CREATE TABLE outcomes (
+                    log_index bigint NOT NULL,
+                    position integer NOT NULL,
+                    transaction_id uuid NOT NULL,
+                    outcome text NOT NULL,
+                    code text,
+                    CONSTRAINT outcomes_pkey PRIMARY KEY (log_index, position)
+                );
+                CREATE INDEX outcomes_transaction_id ON outcomes (transaction_id);
+
+                -- Which stored payments new counters got at which entry, for backtests: see `FillStep`.
+                CREATE TABLE counter_fills (log_index bigint PRIMARY KEY, step bytea NOT NULL);
+                END $$
+                """),
     ]
 
     static var steps: [BackgroundStep] { migrations.flatMap(\.steps) }
@@ -337,12 +369,14 @@ package enum LedgerSchema {
                     version integer PRIMARY KEY, applied_at timestamptz NOT NULL DEFAULT now())
                 """)
             let found = try foundVersion(connection)
-            guard found < firstVersion else { return found }
-            try run(migrations[found..<firstVersion], connection)
-            try connection.query(
-                "INSERT INTO ledger (cluster_id, node_id) VALUES ($1, $2) ON CONFLICT DO NOTHING",
-                [.text(owner.clusterID), .bits(owner.nodeID.rawValue)])
-            return firstVersion
+            if found < firstVersion {
+                try run(migrations[found..<firstVersion], connection)
+                try connection.query(
+                    "INSERT INTO ledger (cluster_id, node_id) VALUES ($1, $2) ON CONFLICT DO NOTHING",
+                    [.text(owner.clusterID), .bits(owner.nodeID.rawValue)])
+            }
+            for script in migrations.dropFirst(found).compactMap(\.ahead) { try connection.execute(script) }
+            return max(found, firstVersion)
         }
         guard reached <= latestVersion else { throw LedgerStoreError.newerSchema(found: reached, known: latestVersion) }
         return reached

@@ -14,9 +14,20 @@ package enum LedgerTable: String, CaseIterable, Codable, Sendable {
     case alerts
     case alertReviews = "alert_reviews"
     case auditLog = "audit_log"
+    case references = "payment_references"
+    case outcomes
+    case counterFills = "counter_fills"
 
     /// The tables that this version of the schema has.
-    static func all(inSchema version: Int) -> [LedgerTable] { allCases.filter { $0 != .auditLog || version >= 4 } }
+    static func all(inSchema version: Int) -> [LedgerTable] { allCases.filter { $0.firstSchema <= version } }
+
+    private var firstSchema: Int {
+        switch self {
+        case .auditLog: 4
+        case .references, .outcomes, .counterFills: LedgerSchema.countersVersion
+        default: 0
+        }
+    }
 
     var columnList: String {
         switch self {
@@ -37,6 +48,9 @@ package enum LedgerTable: String, CaseIterable, Codable, Sendable {
         case .alertReviews:
             "log_index, position, transaction_id, revision, reviewed_at, author, action, state, assignee, number, note"
         case .auditLog: "log_index, first_at, last_at, records"
+        case .references: "key, transaction_id, fingerprint"
+        case .outcomes: "log_index, position, transaction_id, outcome, code"
+        case .counterFills: "log_index, step"
         }
     }
 
@@ -44,9 +58,9 @@ package enum LedgerTable: String, CaseIterable, Codable, Sendable {
     var order: String {
         switch self {
         case .transactions: "id"
-        case .idempotencyKeys: "key"
-        case .labels: "log_index, position"
-        case .detectionChanges, .auditLog: "log_index"
+        case .idempotencyKeys, .references: "key"
+        case .labels, .outcomes: "log_index, position"
+        case .detectionChanges, .auditLog, .counterFills: "log_index"
         case .streamOffsets: "topic, partition"
         case .deadLetters, .alerts, .alertReviews: "log_index, position"
         }
@@ -86,6 +100,13 @@ extension PostgresResult {
     func verdict(_ row: Int, _ column: Int) throws(PostgresError) -> Verdict {
         try named(row, column, Verdict.init(name:))
     }
+    /// The outcome in this column with the code in the next; nil if there is none.
+    func outcome(_ row: Int, _ column: Int, of id: TransactionID) throws(PostgresError) -> OutcomeReport? {
+        guard !isNull(row, column) else { return nil }
+        return OutcomeReport(
+            id: id, outcome: try named(row, column, PaymentOutcome.init(name:)),
+            code: try optional(row, column + 1, text))
+    }
     func alertState(_ row: Int, _ column: Int) throws(PostgresError) -> AlertState {
         try named(row, column, AlertState.init(name:))
     }
@@ -107,6 +128,7 @@ extension BinaryCopyEncoder {
         case .approve: append("approve" as StaticString)
         case .review: append("review" as StaticString)
         case .block: append("block" as StaticString)
+        case .challenge: append("challenge" as StaticString)
         }
     }
 

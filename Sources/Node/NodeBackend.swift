@@ -39,7 +39,7 @@ struct NodeBackend: GatewayBackend, NodePart {
         // Until a restored cluster is resumed, the topic may be the old cluster's.
         if let streams, !(coordinator.backups.isPaused ?? configuration.joins) {
             try coordinator.checkWrites()
-            try await coordinator.check(submission)
+            try await coordinator.check(submission.transactions)
             return try await streams.producer.submit(submission)
         }
         return try await coordinator.submit(submission)
@@ -54,6 +54,7 @@ struct NodeBackend: GatewayBackend, NodePart {
     var exports: any ExportBackend { coordinator.exports }
     var audit: any AuditBackend { coordinator.audit }
     var rules: any RuleBackend { coordinator.rules }
+    var counters: any CounterBackend { coordinator.counters }
     var lists: any ListBackend { coordinator.lists }
     var models: any ModelBackend { coordinator.models }
     var registry: any RegistryBackend { coordinator.registry }

@@ -4,7 +4,7 @@
 /// Each domain has its own key, so a user and a merchant with the same name get different numbers.
 public struct BlindIndex: Sendable {
     public enum Domain: String, Sendable, CaseIterable {
-        case user, merchant, device, address, idempotencyKey, content
+        case user, merchant, device, address, idempotencyKey, content, field
     }
 
     private let user: SipHash
@@ -13,6 +13,8 @@ public struct BlindIndex: Sendable {
     private let address: SipHash
     private let idempotencyKey: SipHash
     private let content: SipHash
+    /// For what counters and lists read of a payment's texts.
+    package let field: SipHash
 
     public init(key: SealingKey) { self.init(KeyRing(key)) }
 
@@ -26,6 +28,7 @@ public struct BlindIndex: Sendable {
         address = hash(.address)
         idempotencyKey = hash(.idempotencyKey)
         content = hash(.content)
+        field = hash(.field)
     }
 
     /// Never zero, because zero means "unknown" for optional keys.
@@ -56,6 +59,7 @@ public struct BlindIndex: Sendable {
         case .address: address
         case .idempotencyKey: idempotencyKey
         case .content: content
+        case .field: field
         }
     }
 }

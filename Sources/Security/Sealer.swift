@@ -38,6 +38,8 @@ public final class Sealer: Sendable {
     /// The longest content. More is a programming error.
     public static let maximumContentByteCount = 1 << 30
 
+    /// That of the ring. It stays the same when keys change.
+    public let blindIndex: BlindIndex
     private let keys: Mutex<(ring: KeyRing, active: KeyID)>
     private let sealing: Lanes<SealingSession>
     private let opening: Lanes<Sessions>
@@ -49,6 +51,7 @@ public final class Sealer: Sendable {
     public convenience init(_ ring: KeyRing) { self.init(ring, sealsPerSession: 1 << 32) }
 
     package init(_ ring: KeyRing, sealsPerSession: UInt64) {
+        blindIndex = BlindIndex(ring)
         keys = Mutex((ring, ring.keys[0].keyID))
         sealing = Lanes { SealingSession(key: ring.keys[0], limit: sealsPerSession) }
         opening = Lanes { Sessions(ring, isEncrypting: false) }

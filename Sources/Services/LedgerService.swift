@@ -1,5 +1,6 @@
 import Basics
 package import Coordinator
+import Detection
 import Ledger
 import LedgerStore
 import Raft
@@ -18,8 +19,12 @@ extension LedgerService {
     var clusterVersion: ClusterVersion { coordinator.clusterVersion }
 
     func view(_ stored: StoredTransaction) throws(BackendError) -> TransactionView {
-        TransactionView(
-            id: stored.id, transaction: try open(stored.body, of: stored.id),
+        var transaction = try open(stored.body, of: stored.id)
+        if let later = stored.outcome {
+            (transaction.outcome, transaction.outcomeCode) = (later.outcome.name, later.code)
+        }
+        return TransactionView(
+            id: stored.id, transaction: transaction,
             acceptedAtMicroseconds: stored.acceptedAtMicroseconds, logIndex: stored.logIndex.rawValue,
             decision: stored.scored, scores: stored.judging, label: stored.label)
     }
@@ -66,6 +71,7 @@ extension Coordinator {
     package var labels: LabelService { LabelService(coordinator: self) }
     package var registry: RegistryService { RegistryService(coordinator: self) }
     package var rules: RuleService { RuleService(coordinator: self) }
+    package var counters: CounterService { CounterService(coordinator: self) }
     package var lists: ListService { ListService(coordinator: self) }
     package var models: ModelService { ModelService(coordinator: self) }
     package var keys: KeyService { KeyService(coordinator: self) }

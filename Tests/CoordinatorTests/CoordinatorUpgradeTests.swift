@@ -52,9 +52,9 @@ import Testing
         try await node.coordinator.change(VersionChange(to: .latest), by: "ada")
         let restarted = try node.restarted()
         defer { restarted.stop() }
-        try await restarted.coordinator.check(submission(merchant: "Books"))
+        try await restarted.coordinator.check(submission(merchant: "Books").transactions)
         #expect(restarted.coordinator.clusterVersion == .v0_1)
-        try await restarted.coordinator.check(submission())
+        try await restarted.coordinator.check(submission().transactions)
         #expect(restarted.coordinator.clusterVersion == .latest)
     }
 

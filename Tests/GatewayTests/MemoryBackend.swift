@@ -14,7 +14,8 @@ import Synchronization
 
 /// Replaces a node: remembers what it was asked for, gives the answers that a test has put there, and fails on
 /// request.
-final class MemoryBackend: GatewayBackend, LedgerBackend, PaymentBackend, LabelBackend, ImportBackend, ExportBackend,
+final class MemoryBackend: GatewayBackend, LedgerBackend, PaymentBackend, CounterBackend, LabelBackend, ImportBackend,
+    ExportBackend,
     AuditBackend, AlertBackend, RuleBackend, BacktestBackend, ListBackend, ModelBackend, RegistryBackend,
     DeliveryBackend, KafkaBackend, BackupBackend
 {
@@ -111,6 +112,7 @@ final class MemoryBackend: GatewayBackend, LedgerBackend, PaymentBackend, LabelB
     var alerts: any AlertBackend { self }
     var rules: any RuleBackend { self }
     var backtests: any BacktestBackend { self }
+    var counters: any CounterBackend { self }
     var lists: any ListBackend { self }
     var models: any ModelBackend { self }
     var registry: any RegistryBackend { self }
@@ -362,6 +364,20 @@ final class MemoryBackend: GatewayBackend, LedgerBackend, PaymentBackend, LabelB
         return LinkGraph(
             nodes: [start, .init(kind: .address, id: "::1", distance: 1, sharedByMany: true)],
             links: [.init(from: 0, to: 1, payments: 7)], complete: false)
+    }
+
+    func counters(consistency: ReadConsistency) -> CounterList { CounterList(counters: []) }
+
+    func dryRun(_ submitted: SubmittedTransaction) -> ScoredDecision {
+        ScoredDecision(decision: .approve, score: 0, reasons: [])
+    }
+
+    func ids(ofReferences references: [String], consistency: ReadConsistency) -> [TransactionID?] {
+        references.map { _ in nil }
+    }
+
+    func report(_ reports: [OutcomeReport], by author: Author) -> Committed<[ReportResult]> {
+        Committed(reports.map { _ in .accepted }, index: 1)
     }
 
     func activity(per step: Activity.Step, consistency: ReadConsistency) async throws(BackendError) -> ActivityAnswer {

@@ -116,7 +116,7 @@ import Testing
         var indexes: [LogIndex] = []
         try reader.read { item in
             indexes.append(item.logIndex)
-            try replay.take(item) { moment, replay in
+            try replay.take(item, of: reader) { moment, replay in
                 judge.adopt(replay.registry)
                 judge.stage(moment.event, moment.observation, history: moment.history)
                 let limit = replay.registry.alertLimit
@@ -124,6 +124,7 @@ import Testing
                 let assessment = judge.judgeStaged(&budgets, within: limit, at: time)[0].assessment
                 again.append((moment.transaction.id, assessment.decision, assessment.score))
                 stored.append((moment.transaction.id, moment.transaction.decision, moment.transaction.score))
+                return assessment.decision
             }
         }
         #expect(indexes == indexes.sorted())

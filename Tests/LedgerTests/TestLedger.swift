@@ -128,7 +128,7 @@ struct TestDatabase {
             let group = LedgerGroup(key: nil, records: batch.records)
             apply(.transactions(timeMicroseconds: time, groups: [group], models: batch.models), at: index)
             apply(.labels(timeMicroseconds: time, batch.labels.map(\.label)), at: index)
-        case .verify, .audit, .change, .answer: break
+        case .verify, .audit, .change, .answer, .outcomes: break
         }
     }
 
@@ -159,10 +159,11 @@ extension Taken<[GroupOutcome]> {
         outcome.map { outcome in
             switch outcome {
             case .accepted(let records):
-                records.map { if case .duplicate = $0 { "duplicate" } else { "new" } }.joined(separator: " ")
+                records.map { if case .accepted = $0 { "new" } else { "duplicate" } }.joined(separator: " ")
             case .duplicateKey(let first, let count): "key of \(first.rawValue) +\(count)"
             case .keyReused: "key reused"
             case .idReused(let ids): "reused " + ids.map { "\($0.rawValue)" }.joined(separator: " ")
+            case .referenceReused(let ids): "reference of " + ids.map { "\($0.rawValue)" }.joined(separator: " ")
             case .streamed(let receipt): "streamed to \(receipt.nextOffset)"
             case .streamRefused(let refusal): "\(refusal)"
             }

@@ -57,7 +57,7 @@ struct JSONCursor {
     var isAtEnd: Bool { position == count }
 
     /// The next byte; zero, which never occurs in JSON, at the end.
-    private var current: UInt8 { position < count ? base[position] : 0 }
+    var current: UInt8 { position < count ? base[position] : 0 }
 
     func failure(_ reason: String) -> JSONSyntaxError { JSONSyntaxError(offset: position, reason: reason) }
 

@@ -52,17 +52,14 @@ public struct TransactionParser: Sendable {
 
 /// A document that is being parsed: the positions of its fields, and the faults found so far.
 private struct DocumentScan {
-    private static let required = PaymentField.allCases.reduce(UInt16(0)) {
-        $1.row.isRequired ? $0 | 1 << $1.rawValue : $0
-    }
-
     private let bytes: UnsafeBufferPointer<UInt8>
     private var cursor: JSONCursor
-    private var texts = InlineArray<16, JSONText>(repeating: .absent)
+    private var texts = InlineArray<20, JSONText>(repeating: .absent)
+    private var own = OwnFieldsScan()
     /// One bit for each field whose key has occurred.
-    private var seen: UInt16 = 0
+    private var seen: UInt32 = 0
     /// One bit for each field that has a fault and is not checked again.
-    private var wrong: UInt16 = 0
+    private var wrong: UInt32 = 0
     private var faults: [InvalidField] = []
     /// Faults of unknown and repeated fields.
     private var strayFaults: [InvalidField] = []
@@ -95,18 +92,25 @@ private struct DocumentScan {
         cursor.skipSpace()
         try cursor.expect(UInt8(ascii: ":"), "a colon is expected")
         cursor.skipSpace()
+        let field = field(of: key)
+        if field == .fields, !isSeen(.fields), cursor.take(UInt8(ascii: "{")) {
+            seen |= 1 << PaymentField.fields.rawValue
+            return try own.run(&cursor)
+        }
         let value = try cursor.value()
-        guard let field = field(of: key) else {
-            noteStray(string(key), "is not a field of a transaction")
+        guard let field else {
+            noteStray(string(key), "is not a field of a transaction; put your own data into \"fields\"")
             return
         }
-        let bit = UInt16(1) << UInt16(field.rawValue)
+        let bit = UInt32(1) << UInt32(field.rawValue)
         guard seen & bit == 0 else {
             noteStray(field.name, "appears in the document more than once")
             return
         }
         seen |= bit
         switch value {
+        case .string where field == .fields:
+            note(field, mustBe(field) + ", not a string")
         case .string(let text):
             texts[field.rawValue] = text
         case .number(let text):
@@ -115,8 +119,7 @@ private struct DocumentScan {
             } else {
                 note(field, mustBe(field) + ", not " + (field.takesIntegers ? JSONNumber.nonInteger : "a number"))
             }
-        case .null:
-            if field.row.isRequired { note(field, "is required and must not be null") }
+        case .null: break
         case .boolean:
             note(field, mustBe(field) + ", not a boolean")
         case .array:
@@ -127,6 +130,7 @@ private struct DocumentScan {
     }
 
     private func mustBe(_ field: PaymentField) -> String {
+        if field == .fields { return "must be an object" }
         if field.takesIntegers { return "must be a string or an integer" }
         return field == .amount ? "must be a number or a string" : "must be a string"
     }
@@ -137,7 +141,7 @@ private struct DocumentScan {
     }
 
     private mutating func note(_ field: PaymentField, _ reason: String) {
-        wrong |= 1 << UInt16(field.rawValue)
+        wrong |= 1 << UInt32(field.rawValue)
         faults.append(InvalidField(field: field.name, reason: reason))
     }
 
@@ -157,20 +161,45 @@ private struct DocumentScan {
         if let currency { amount = readAmount(in: currency) }
         let occurredAt = readOccurredAt()
         let id = readTransactionID()
-        if faults.isEmpty, strayFaults.isEmpty, let amount, seen & Self.required == Self.required {
-            var sent = Transaction(amount: amount, occurredAtMicroseconds: occurredAt ?? otherwise)
-            for field in PaymentField.texts { sent[field] = present(field) }
-            let isInNormalForm = sent.isInNormalForm
-            let transaction = isInNormalForm ? sent : sent.inNormalForm
-            let invalid = transaction.validate() + transaction.faults(arrivingAt: now)
-            guard !invalid.isEmpty else {
-                return SubmittedTransaction(
-                    transaction: transaction, id: id, isOccurrenceGiven: occurredAt != nil,
-                    sent: isInNormalForm ? nil : sent)
-            }
-            throw .fields(inSchemaOrder(invalid))
+        var sent = Transaction(amount: amount ?? .noMoney, occurredAtMicroseconds: occurredAt ?? otherwise)
+        for field in PaymentField.texts where isPresent(field) { sent[field] = present(field) }
+        sent.country = readCountry()
+        if own.faults.isEmpty { sent.fields = own.fields }
+        let isInNormalForm = sent.isInNormalForm
+        let transaction = isInNormalForm ? sent : sent.inNormalForm
+        checkPresence(in: transaction)
+        let invalid = transaction.validate() + transaction.faults(arrivingAt: now)
+        if faults.isEmpty, strayFaults.isEmpty, own.faults.isEmpty, invalid.isEmpty {
+            return SubmittedTransaction(
+                transaction: transaction, id: id, isOccurrenceGiven: occurredAt != nil,
+                sent: isInNormalForm ? nil : sent)
         }
-        throw .fields(allFaults(amount: amount, occurredAt: occurredAt, now: now))
+        if currency == nil, isPresent(.amount) { checkAmountForm() }
+        let named = Set(faults.map(\.field))
+        throw .fields(inSchemaOrder(faults + invalid.filter { !named.contains($0.field) }) + own.faults + strayFaults)
+    }
+
+    private mutating func checkPresence(in transaction: Transaction) {
+        // An unknown kind is the fault, and not what a payment would need.
+        let kind = transaction.kind.map { EventKind(name: $0) ?? .login } ?? .payment
+        let hasMoney = isPresent(.amount) || isPresent(.currency)
+        for field in [PaymentField.userID, .amount, .currency, .merchant, .location] where !isWrong(field) {
+            if isPresent(field) {
+                if field.limit != nil, transaction[field] == nil { note(field, "must not be empty") }
+            } else if field.isRequired(for: kind) || (hasMoney && field.limit == nil) {
+                note(field, isSeen(field) ? "is required and must not be null" : "is required")
+            }
+        }
+    }
+
+    private func isPresent(_ field: PaymentField) -> Bool { texts[field.rawValue].isPresent }
+    private func isSeen(_ field: PaymentField) -> Bool { seen >> field.rawValue & 1 == 1 }
+
+    private mutating func readCountry() -> CountryTag? {
+        guard let text = present(.country) else { return nil }
+        if let country = Country.meant(by: Array(text.inNormalForm.utf8)) { return country }
+        note(.country, "must be a country of ISO 3166, such as \"US\", \"USA\", 840 or \"United States\"")
+        return nil
     }
 
     /// The text of a field that is present.
@@ -222,27 +251,6 @@ private struct DocumentScan {
 
     // MARK: Listing the faults
 
-    /// All faults. Missing and invalid fields get harmless values, so that the transaction's own validation can check
-    /// the others.
-    private mutating func allFaults(amount: Amount?, occurredAt: Int64?, now: Int64) -> [InvalidField] {
-        for field in PaymentField.allCases where field.row.isRequired && seen >> UInt16(field.rawValue) & 1 == 0 {
-            note(field, "is required")
-        }
-        let hasCurrency = texts[PaymentField.currency.rawValue].isPresent && !isWrong(.currency)
-        if !hasCurrency, texts[PaymentField.amount.rawValue].isPresent { checkAmountForm() }
-        var trial = Transaction(
-            amount: amount ?? Amount(minorUnits: 1, currency: Self.anyCurrency)!,
-            occurredAtMicroseconds: occurredAt ?? now)
-        for field in PaymentField.texts { trial[field] = present(field) ?? (field.row.isRequired ? "x" : nil) }
-        trial = trial.inNormalForm
-        let named = Set(faults.map(\.field))
-        let others = trial.validate() + trial.faults(arrivingAt: now)
-        return inSchemaOrder(faults + others.filter { !named.contains($0.field) }) + strayFaults
-    }
-
-    /// A placeholder; any currency will do.
-    private static let anyCurrency = Currency("EUR")!
-
     /// Checks only the form of the amount, because the currency is unknown.
     private mutating func checkAmountForm() {
         let reason = withContent(texts[PaymentField.amount.rawValue]) { (content) -> String? in
@@ -252,7 +260,7 @@ private struct DocumentScan {
         if let reason { note(.amount, reason) }
     }
 
-    private func isWrong(_ field: PaymentField) -> Bool { wrong >> UInt16(field.rawValue) & 1 == 1 }
+    private func isWrong(_ field: PaymentField) -> Bool { wrong >> UInt32(field.rawValue) & 1 == 1 }
 
     private func inSchemaOrder(_ faults: [InvalidField]) -> [InvalidField] {
         PaymentField.allCases.flatMap { field in faults.filter { $0.field == field.name } }
@@ -273,10 +281,7 @@ private struct DocumentScan {
         }
     }
 
-    private func string(_ text: JSONText) -> String {
-        guard text.hasEscapes else { return String(decoding: slice(text), as: UTF8.self) }
-        return String(decoding: JSONUnescape.bytes(of: slice(text)), as: UTF8.self)
-    }
+    private func string(_ text: JSONText) -> String { cursor.content(of: text) }
 }
 
 /// Why a document is not a valid transaction.

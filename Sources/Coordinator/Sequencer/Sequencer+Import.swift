@@ -43,7 +43,9 @@ extension Sequencer {
             next.imported = ImportLookUp(
                 mark: mark, mayBeDeleted: speculations.isEmpty ? mayBeDeleted : [], waits: waits)
             let ids = needsIDs ? batch.records.map(\.id) : []
-            return lookUp(LookUp(ids: ids, payments: labels.map(\.id), atLeast: waits ? folded : .zero), for: next)
+            let keys = needsIDs ? batch.records.compactMap(\.reference) : []
+            return lookUp(
+                LookUp(ids: ids, keys: keys, payments: labels.map(\.id), atLeast: waits ? folded : .zero), for: next)
         }
         let known = next.known ?? KnownDuplicates.none
         guard !needsIDs || state.isCovered(by: known), labels.isEmpty || state.isCovered(by: stored, labels) else {

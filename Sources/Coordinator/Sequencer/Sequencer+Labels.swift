@@ -3,7 +3,7 @@ import Ledger
 import Logging
 import Raft
 
-/// Labels and reviews.
+/// Labels, reviews and outcomes.
 extension Sequencer {
     /// Nil before the lookup, and if payments were deleted since: an entry must not bring an erased one back.
     func payments(of proposal: QueuedProposal) -> KnownPayments? {
@@ -30,7 +30,7 @@ extension Sequencer {
             }
             // The entry will hold the bodies of the payments too.
             count += own.count
-            bytes += known.payments.values.reduce(0) { $0 + $1.body.count }
+            bytes += own.reduce(0) { $0 + (known.payments[$1.id]?.body.count ?? 0) }
             if !proposals.isEmpty, count > limits.recordsPerEntry || bytes > limits.bytesPerEntry { break }
             waiting.removeFirst()
             guard state.isCovered(by: known, own) else {
@@ -67,6 +67,20 @@ extension Sequencer {
             // Take them one by one, so that only the labels of the unreadable payment are refused.
             guard proposals.count > 1 else { return proposals[0].reply(.refused(.unreadable)) }
             for proposal in proposals { try take(labelsOf: [proposal], term: term) }
+        }
+    }
+
+    func take(_ next: QueuedProposal, _ reports: [OutcomeReport], term: Term) throws {
+        guard let known = payments(of: next) else {
+            return lookUp(LookUp(payments: reports.map(\.id), atLeast: folded), for: next)
+        }
+        guard state.isCovered(by: known, reports) else { return next.reply(.refused(.lookUpUnavailable)) }
+        do throws(LedgerError) {
+            let taken = try state.takeOutcomes(reports, known: known, nowMicroseconds: now, sealer: sealer)
+            conclude(taken, .outcomes(taken.outcome), of: [next], term: term)
+        } catch {
+            logger.error("refused outcomes of what can't be opened", metadata: ["error": "\(error)"])
+            next.reply(.refused(.unreadable))
         }
     }
 

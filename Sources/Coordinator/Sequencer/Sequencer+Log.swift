@@ -204,6 +204,7 @@ extension Command {
         case .transactions(_, let groups, _): groups.reduce(0) { $0 + $1.records.count + $1.deadLetters.count }
         case .labels(_, let labels): labels.count
         case .import(_, let batch): batch.records.count + batch.labels.count
+        case .outcomes(_, let outcomes): outcomes.count
         case .audit: 1
         case .reviews(_, let reviews): reviews.count
         case .change(_, _, let change): change.rowCount

@@ -26,7 +26,8 @@ extension Sequencer {
                     var repetition = next
                     repetition.proposal = next.proposal.markedAsRepetition()
                     lookUp(
-                        LookUp(ids: own.flatMap { $0.records.map(\.id) }, keys: own.compactMap(\.key)), for: repetition)
+                        LookUp(ids: own.flatMap { $0.records.map(\.id) }, keys: own.flatMap(\.allKeys)), for: repetition
+                    )
                     continue
                 }
                 if state.isCovered(by: known) { return try take([next], groups: own, known: known, term: term) }

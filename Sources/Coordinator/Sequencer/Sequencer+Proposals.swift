@@ -86,6 +86,7 @@ extension Sequencer {
             return answer(waiting.removeFirst(), with: first.answer, at: first.index, term: term)
         }
         switch next.proposal {
+        case .outcomes(let reports): try take(waiting.removeFirst(), reports, term: term)
         case .groups: try takeGroups(term: term)
         case .labels: try takeLabels(term: term)
         case .import(let batch): try take(waiting.removeFirst(), batch, term: term)
@@ -220,6 +221,17 @@ extension Sequencer {
         }
     }
 
+    /// Its entry would hold the bodies of these payments, which own fields can make large.
+    private func isTooLarge(_ proposal: QueuedProposal, naming ids: [TransactionID]) -> Bool {
+        guard clusterVersion >= .v0_3, let stored = proposal.payments?.payments else { return false }
+        var own: [TransactionID: Int] = [:]
+        if case .import(let batch) = proposal.proposal {
+            for record in batch.records { own[record.id] = record.body.count }
+        }
+        return ids.reduce(own.values.reduce(0, +)) { $0 + (stored[$1]?.body.count ?? own[$1] ?? 0) }
+            > limits.bodyBytesPerEntry
+    }
+
     /// Queries PostgreSQL for what memory does not cover, and queues the proposal again with the result.
     func lookUp(_ question: LookUp, for proposal: QueuedProposal) {
         var proposal = proposal
@@ -235,6 +247,7 @@ extension Sequencer {
             case .success(let answer):
                 var answered = proposal
                 (answered.known, answered.payments) = answer
+                if isTooLarge(answered, naming: question.payments) { return proposal.reply(.refused(.tooLarge)) }
                 enter(answered)
             case .failure(let error):
                 logger.warning("a look-up in PostgreSQL failed", metadata: ["error": "\(error)"])

@@ -36,7 +36,7 @@ extension Proposal {
             return .reviews(reviews)
         case .change(let author, let change, let precondition):
             return .change(author: author, change.resealed(by: resealer), if: precondition)
-        case .labels, .audit, .verification, .answer, .numbered: return self
+        case .labels, .outcomes, .audit, .verification, .answer, .numbered: return self
         }
     }
 }

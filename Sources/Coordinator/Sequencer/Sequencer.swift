@@ -27,6 +27,8 @@ package final class Sequencer: @unchecked Sendable {
         package var foldMilliseconds = 10
         package var recordsPerEntry = 8192
         package var bytesPerEntry = 6 << 20
+        /// For one proposal that names stored payments. A frame between nodes holds 16 MiB.
+        package var bodyBytesPerEntry = 12 << 20
         /// The most proposals that may wait at the leader, and their bytes. More are refused.
         package var proposalsWaiting = 4096
         package var bytesWaiting = 256 << 20

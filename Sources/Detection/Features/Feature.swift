@@ -149,6 +149,10 @@ public struct FeatureVector: Sendable {
 public struct Observation: Sendable {
     public let features: FeatureVector
     public let token: Token
+    public var counts = Counts()
+    /// The profile has all of the customer's payments of the hour before, and of the day before.
+    var coversHour = true
+    var coversDay = true
 
     public init(features: FeatureVector, token: Token) {
         self.features = features

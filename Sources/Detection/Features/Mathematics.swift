@@ -51,6 +51,27 @@ public enum Mathematics {
         return series * Float(bitPattern: (shifted.bitPattern &- 0x4B40_0000 &+ 127) &<< 23)
     }
 
+    /// The distance on a sphere of the earth's size between latitudes and longitudes in degrees, to the metre. NaN if one
+    /// is not on the earth.
+    public static func kilometres(from one: (Double, Double), to other: (Double, Double)) -> Double {
+        guard abs(one.0) <= 90, abs(other.0) <= 90, abs(one.1) <= 180, abs(other.1) <= 180 else { return .nan }
+        func sine(_ degrees: Double) -> Double {
+            let x = degrees * .pi / 180
+            var series = 1.0
+            for n in stride(from: 26.0, to: 0, by: -2) { series = 1 - series * x * x / (n * (n + 1)) }
+            return x * series
+        }
+        let (north, east) = (sine((other.0 - one.0) / 2), sine((other.1 - one.1) / 2))
+        let haversine = min(max(north * north + sine(90 - one.0) * sine(90 - other.0) * east * east, 0), 1)
+        // The tangent of a quarter of the angle, then of a 64th, where a short series is exact enough.
+        var t = haversine.squareRoot() / (1 + (1 - haversine).squareRoot())
+        for _ in 0..<4 { t /= 1 + (1 + t * t).squareRoot() }
+        let q = t * t
+        let series: Double = 1.0 / 3 - q * (0.2 - q / 7)
+        let angle: Double = 64 * t * (1 - q * series)
+        return (6_371_009 * angle).rounded() / 1_000
+    }
+
     /// 1 / (1 + e^-x), within 0...1. Error at most 1e-6.
     @inline(__always)
     public static func sigmoid(_ x: Float) -> Float { 1 / (1 + exp2(-x * 1.442_695)) }

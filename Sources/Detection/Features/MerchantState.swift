@@ -150,6 +150,13 @@ extension MerchantState {
         count += 1
     }
 
+    /// As `UserState.foldAttempt`.
+    mutating func foldAttempt(_ event: PaymentEvent) {
+        let moment = Moment(event.occurredAtMicroseconds)
+        foldHour(moment.hour, arrival: event.hourOfArrival ?? moment.hour)
+        days.add(day: moment.day, isHigh: false)
+    }
+
     private mutating func foldAmount(_ euros: Double) {
         let log = Mathematics.log2(max(euros, 0.01))
         guard count > 0 else {

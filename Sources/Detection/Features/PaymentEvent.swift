@@ -1,8 +1,10 @@
-/// A payment as rules and profiles need it: only numbers, and nothing that identifies a person.
+/// A payment or another event, as rules and profiles need it.
 ///
 /// User, merchant and device are keyed hashes. Equal strings have equal keys on all nodes of a cluster.
 public struct PaymentEvent: Sendable, Equatable {
+    /// Zero: a guest.
     public let userKey: UInt64
+    /// Zero: an event without a merchant.
     public let merchantKey: UInt64
     /// For lists that have the merchant by its name. Zero: `merchantKey` is that of the name, or no list needs it.
     public var merchantNameKey: UInt64 = 0
@@ -16,6 +18,11 @@ public struct PaymentEvent: Sendable, Equatable {
     public let country: CountryTag
     /// 0 if unknown, else the raw value of a `PaymentChannel`.
     public private(set) var channel: UInt8
+    public var kind = EventKind.payment
+    /// Nil while none is known.
+    public var outcome: PaymentOutcome?
+    /// Nil unless the rules read texts.
+    public var texts: PaymentTexts?
     /// When the payment happened, according to its sender: microseconds since 1970 UTC.
     public private(set) var occurredAtMicroseconds: Int64
     /// Nothing happens after this: the time of the payment's log entry, and the lead that is allowed. Not known at first,
@@ -55,6 +62,14 @@ public struct PaymentEvent: Sendable, Equatable {
         var event = self
         event.endOfTime = microseconds + Self.maximumLeadMicroseconds
         if occurredAtMicroseconds > event.endOfTime { event.occurredAtMicroseconds = microseconds }
+        return event
+    }
+
+    /// With an outcome that was reported later.
+    public func with(_ outcome: PaymentOutcome, code: String?) -> PaymentEvent {
+        var event = self
+        event.outcome = outcome
+        if let code { event.texts = texts?.with(outcomeCode: code) }
         return event
     }
 

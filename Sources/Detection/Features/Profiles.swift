@@ -12,25 +12,34 @@ public struct Profiles: Sendable {
     package internal(set) var users: GenerationalMap<UInt64, UserProfile>
     package internal(set) var merchants: GenerationalMap<UInt64, MerchantProfile>
     package private(set) var amounts: AmountDistribution?
-    /// False in a cluster that keeps to version 0.1.
-    package var hasAmounts: Bool {
-        get { amounts != nil }
-        set { if newValue != hasAmounts { amounts = newValue ? AmountDistribution() : nil } }
-    }
+    /// Nil before version 0.3.
+    private var overflow: Counter?
+    /// They have an undo of their own, and the caller folds them.
+    public var counters = Counters()
 
     /// Reverts one fold.
     public struct Undo: Sendable {
         var user: GenerationalMap<UInt64, UserProfile>.Undo?
-        var merchant: GenerationalMap<UInt64, MerchantProfile>.Undo
+        var merchant: GenerationalMap<UInt64, MerchantProfile>.Undo?
         var amount: AmountDistribution.Undo?
+        var overflow: Counter.Undo?
     }
 
     /// Both limits must be at least 2.
-    public init(users: Int, merchants: Int) {
+    public init(users: Int, merchants: Int, version: ClusterVersion = .latest) {
         self.users = GenerationalMap(capacity: users)
         self.merchants = GenerationalMap(capacity: merchants)
-        amounts = AmountDistribution()
+        upgrade(to: version)
     }
+
+    /// Begins to compute what this version brings.
+    public mutating func upgrade(to version: ClusterVersion) {
+        if version >= .v0_2, amounts == nil { amounts = AmountDistribution() }
+        if version >= .v0_3, overflow == nil { overflow = Counter(HourOverflow.shape) }
+    }
+
+    /// The cells of all counters.
+    public var cellCount: Int { counters.entries.reduce(overflow?.cellCount ?? 0) { $0 + $1.counter.cellCount } }
 
     public init(capacity: Int) { self.init(users: capacity, merchants: capacity) }
 
@@ -61,14 +70,32 @@ public struct Profiles: Sendable {
         let euros = Float(event.amountEuros)
         Self.observePayment(event, moment, euros: euros, into: &features)
         var novelty = UserNovelty()
+        var covers = (hour: true, day: true)
         if let user {
             novelty = user.state.observe(event, moment, euros: euros, into: &features)
+            covers.day = user.state.remembersAll(after: moment.microseconds - Limits.dayMicroseconds)
+            if !user.state.remembersAll(after: moment.microseconds - Limits.hourMicroseconds), let overflow {
+                covers.hour = user.state.observe(overflow, event, into: &features)
+            }
         } else {
             UserState.observeStranger(event, euros: euros, into: &features)
         }
         (merchant ?? Self.newMerchant).state.observe(moment, euros: euros, into: &features)
         features[.amountRank] = amounts?.rank(euros: event.amountEuros) ?? FeatureVector.unknown
-        return Observation(features: features, token: Token(features, novelty))
+        let token = Token(features, novelty)
+        if event.kind != .payment { Self.dropComparisons(of: event, from: &features) }
+        var observation = Observation(features: features, token: token)
+        (observation.coversHour, observation.coversDay) = covers
+        return observation
+    }
+
+    /// What is usual for a customer's payments says nothing of a salary or a login.
+    private static func dropComparisons(of event: PaymentEvent, from features: inout FeatureVector) {
+        var unknown: [Feature] = [.ratioToMean, .ratioToMax, .meanRatio24h, .meanRatio7d, .amountRank]
+        if event.currency == .noMoney { unknown += [.amount, .currencyIsNew, .currencyChanged] }
+        if event.merchantKey == 0 { unknown += [.merchantIsNew, .merchantPayments] }
+        for feature in unknown { features[feature] = FeatureVector.unknown }
+        (features[.amountZ], features[.merchantAmountZ]) = (0, 0)
     }
 
     private static let newMerchant = MerchantProfile()
@@ -88,16 +115,37 @@ public struct Profiles: Sendable {
 
     /// Adds a payment to the profiles of its user and merchant, in place. `token` comes from its observation.
     public mutating func fold(_ event: PaymentEvent, _ token: Token) {
-        let euros = event.amountEuros
+        guard var step = step(for: event) else { return }
+        if event.userKey != 0 {
+            users.update(event.userKey, default: UserProfile()) { step.fold(event, token, &$0.state) }
+        }
+        merchants.update(event.merchantKey, default: MerchantProfile()) { step.fold(event, &$0.state) }
+        if step.teaches { _ = amounts?.add(euros: step.euros) }
+        overflow?.advance(to: event.occurredAtMicroseconds)
+        if let payment = step.overflow { overflow?.add(payment) }
+    }
+
+    /// Nil for an event that is no payment.
+    private func step(for event: PaymentEvent) -> Step? {
+        event.kind == .payment ? Step(euros: event.amountEuros, teaches: event.amountMinor > 0 || overflow == nil) : nil
+    }
+
+    /// One payment on its way through the profiles.
+    private struct Step {
+        let euros: Double
+        /// It has a part in what is usual. From version 0.3 on an amount of 0 has none.
+        let teaches: Bool
         var isHigh = false
-        users.update(event.userKey, default: UserProfile()) { profile in
-            isHigh = profile.state.isHigh(euros: euros)
-            profile.state.fold(event, euros: euros, isHigh: isHigh, token: token)
+        var overflow: Contribution?
+
+        mutating func fold(_ event: PaymentEvent, _ token: Token, _ user: inout UserState) {
+            (isHigh, overflow) = (user.isHigh(euros: euros), user.overflow(by: event, euros: euros))
+            if teaches { user.fold(event, euros: euros, isHigh: isHigh, token: token) } else { user.foldAttempt(event) }
         }
-        merchants.update(event.merchantKey, default: MerchantProfile()) { profile in
-            profile.state.fold(event, euros: euros, isHigh: isHigh)
+
+        func fold(_ event: PaymentEvent, _ merchant: inout MerchantState) {
+            if teaches { merchant.fold(event, euros: euros, isHigh: isHigh) } else { merchant.foldAttempt(event) }
         }
-        _ = amounts?.add(euros: euros)
     }
 
     /// As `fold` with the token of the event's observation.
@@ -108,20 +156,31 @@ public struct Profiles: Sendable {
 
     /// As `fold`, but can be undone. Copies the two profiles.
     public mutating func foldUndoably(_ event: PaymentEvent, _ token: Token) -> Undo {
-        let euros = event.amountEuros
-        var user = users[event.userKey] ?? UserProfile()
-        let isHigh = user.state.isHigh(euros: euros)
-        user.state.fold(event, euros: euros, isHigh: isHigh, token: token)
+        var undo = Undo()
+        guard var step = step(for: event) else { return undo }
+        if event.userKey != 0 {
+            var user = users[event.userKey] ?? UserProfile()
+            step.fold(event, token, &user.state)
+            undo.user = users.set(event.userKey, user)
+        }
         var merchant = merchants[event.merchantKey] ?? MerchantProfile()
-        merchant.state.fold(event, euros: euros, isHigh: isHigh)
-        return Undo(
-            user: users.set(event.userKey, user), merchant: merchants.set(event.merchantKey, merchant),
-            amount: amounts?.add(euros: euros))
+        step.fold(event, &merchant.state)
+        undo.merchant = merchants.set(event.merchantKey, merchant)
+        if step.teaches { undo.amount = amounts?.add(euros: step.euros) }
+        guard step.overflow != nil || overflow?.isBehind(event.occurredAtMicroseconds) == true,
+            var changes = overflow?.beginUndo()
+        else { return undo }
+        overflow?.advance(to: event.occurredAtMicroseconds)
+        if let payment = step.overflow { overflow?.add(payment) }
+        overflow?.endUndo(&changes)
+        undo.overflow = changes
+        return undo
     }
 
     /// Adds a label to the profiles of the payment's merchant and user. A forgotten user stays forgotten.
     public mutating func fold(_ label: LabelEvent) {
         let payment = label.payment
+        guard payment.kind == .payment else { return }
         let user = users[payment.userKey]
         let isExplained = Self.explains(user, payment)
         if label.touchesUser, user != nil {
@@ -134,6 +193,7 @@ public struct Profiles: Sendable {
 
     public mutating func foldUndoably(_ label: LabelEvent) -> Undo {
         let payment = label.payment
+        guard payment.kind == .payment else { return Undo() }
         var user = users[payment.userKey]
         var merchant = merchants[payment.merchantKey] ?? MerchantProfile()
         merchant.state.fold(label, isExplained: Self.explains(user, payment))
@@ -148,11 +208,16 @@ public struct Profiles: Sendable {
     /// Reverts the latest undoable fold that was not reverted yet.
     public mutating func undo(_ undo: Undo) {
         if let amount = undo.amount { amounts?.undo(amount) }
-        merchants.undo(undo.merchant)
+        if let changes = undo.overflow { overflow?.undo(changes) }
+        if let merchant = undo.merchant { merchants.undo(merchant) }
         if let user = undo.user { users.undo(user) }
     }
 
-    public mutating func removeUsers(_ keys: [UInt64]) { users.remove(keys) }
+    public mutating func removeUsers(_ keys: [UInt64]) {
+        users.remove(keys)
+        overflow?.removeUsers(keys)
+        counters.removeUsers(keys)
+    }
 
     /// Whether a fraud's amount is unusual for the user, so that it is no strong sign against the merchant.
     private static func explains(_ user: UserProfile?, _ payment: PaymentEvent) -> Bool {
@@ -172,17 +237,19 @@ extension Profiles {
         users.encode(into: &writer, progress: progress)
         merchants.encode(into: &writer, progress: progress)
         amounts?.encode(into: &writer)
+        guard let overflow else { return }
+        overflow.encode(into: &writer, progress: progress)
+        counters.encode(into: &writer, progress: progress)
     }
 
     /// Decodes the result of `encode` for the same capacities.
-    /// - Parameter hasAmounts: false for profiles of version 0.1.
     public init(
-        users: Int, merchants: Int, hasAmounts: Bool = true, from reader: inout ByteReader
+        users: Int, merchants: Int, version: ClusterVersion = .latest, from reader: inout ByteReader
     ) throws(MalformedBytes) {
-        self.init(users: users, merchants: merchants)
         self.users = try GenerationalMap(capacity: users, from: &reader)
         self.merchants = try GenerationalMap(capacity: merchants, from: &reader)
-        amounts = hasAmounts ? try AmountDistribution(from: &reader) : nil
+        if version >= .v0_2 { amounts = try AmountDistribution(from: &reader) }
+        if version >= .v0_3 { (overflow, counters) = try (Counter(from: &reader), Counters(from: &reader)) }
     }
 
     public init(capacity: Int, from reader: inout ByteReader) throws(MalformedBytes) {

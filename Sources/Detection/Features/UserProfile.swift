@@ -7,7 +7,7 @@ public import Basics
 ///
 /// A profile always takes `byteCount` bytes (1.9 KB). It holds the last 32 payments by their own time, 32 days of
 /// counts and sums, 32 merchants, 8 devices, 6 countries, 4 currencies, 8 times of known frauds and the last 32 tokens.
-/// So windows of an hour count at most 32 payments. Longer windows use the daily counts.
+/// `HourOverflow` has what the last 32 leave out of an hour. Longer windows use the daily counts.
 public struct UserProfile: Sendable {
     public static let maximumRecent = 32
     public static let maximumMerchants = 32

@@ -15,6 +15,15 @@ struct UserNovelty {
 extension UserState {
     /// The features of a user without earlier payments.
     static func observeStranger(_ event: PaymentEvent, euros: Float, into features: inout FeatureVector) {
+        observeNoHabits(event, into: &features)
+        guard event.kind == .payment else { return }
+        for feature in [Feature.count1h, .count24h, .count7d, .count30d, .distinctMerchants24h] {
+            features[feature] = 1
+        }
+        for feature in [Feature.sum1h, .sum24h, .sum7d, .sum30d] { features[feature] = euros }
+    }
+
+    private static func observeNoHabits(_ event: PaymentEvent, into features: inout FeatureVector) {
         for feature in [
             Feature.userAgeDays, .gapSeconds, .gapRatio, .ratioToMean, .ratioToMax, .meanRatio24h, .meanRatio7d,
             .highShare7d, .highShare14d, .daysSinceFirstHigh, .merchantIsNew, .countryIsNew, .countryChanged,
@@ -22,10 +31,6 @@ extension UserState {
             .hourShare,
         ] { features[feature] = FeatureVector.unknown }
         features[.deviceAgeHours] = event.deviceKey == 0 ? FeatureVector.unknown : 0
-        for feature in [Feature.count1h, .count24h, .count7d, .count30d, .distinctMerchants24h] {
-            features[feature] = 1
-        }
-        for feature in [Feature.sum1h, .sum24h, .sum7d, .sum30d] { features[feature] = euros }
     }
 
     /// The user's features for a payment that is not folded yet.
@@ -33,15 +38,19 @@ extension UserState {
         -> UserNovelty
     {
         let mean = Float(max(meanEuros, 0.01))
+        observeWindows(event, moment, euros: euros, mean: mean, into: &features)
+        features[.userFrauds28d] = knownFrauds(until: moment.microseconds)
+        guard count > 0 else {
+            Self.observeNoHabits(event, into: &features)
+            return UserNovelty()
+        }
         features[.userPayments] = Float(count)
         features[.userAgeDays] = max(moment.days(since: firstAt), 0)
         features[.ratioToMean] = min(euros / mean, 1e9)
         features[.ratioToMax] = min(euros / Float(max(largestEuros, 0.01)), 1e9)
         let log = Mathematics.log2(max(euros, 0.01))
         features[.amountZ] = Self.z(log, mean: meanLog, deviation: deviationLog)
-        observeWindows(event, moment, euros: euros, mean: mean, into: &features)
         observeHour(moment, into: &features)
-        features[.userFrauds28d] = knownFrauds(until: moment.microseconds)
         // Only the channel 0 is known of users who paid before version 0.2.
         features[.channelIsNew] = channels == 1 || channels & (1 << min(event.channel, 7)) != 0 ? 0 : 1
         return observeTags(event, moment, into: &features)
@@ -53,7 +62,7 @@ extension UserState {
     }
 
     private func observeWindows(
-        _ event: PaymentEvent, _ moment: Moment, euros: Float, mean: Float, into features: inout FeatureVector
+        _ event: PaymentEvent, _ moment: Moment, euros amount: Float, mean: Float, into features: inout FeatureVector
     ) {
         let (windows, firstHigh) = days.windows(at: moment)
         var day = recent.withElements { recentDay($0, event, moment, small: mean * UserProfile.smallRatio) }
@@ -66,10 +75,11 @@ extension UserState {
         features[.gapRatio] =
             day.gapSeconds < 0 || gapCount == 0
             ? FeatureVector.unknown : min((1 + day.gapSeconds) * Float(Mathematics.exp2(-meanGapLog)), 1e9)
-        features[.count1h] = day.hourCount + 1
-        features[.count24h] = day.count + 1
-        features[.count7d] = windows[2].count + 1
-        features[.count30d] = windows[4].count + 1
+        let (own, euros): (Float, Float) = event.kind == .payment ? (1, amount) : (0, 0)
+        features[.count1h] = day.hourCount + own
+        features[.count24h] = day.count + own
+        features[.count7d] = windows[2].count + own
+        features[.count30d] = windows[4].count + own
         features[.sum1h] = day.hourSum + euros
         features[.sum24h] = day.sum + euros
         features[.sum7d] = windows[2].sum + euros
@@ -110,7 +120,8 @@ extension UserState {
     {
         var day = RecentDay()
         let mark = Self.merchantMark(event.merchantKey)
-        if !hasPaid(mark) { day.newMerchants = 1 }
+        let isPayment = event.kind == .payment
+        if !isPayment { day.distinctMerchants = 0 } else if !hasPaid(mark) { day.newMerchants = 1 }
         let end = place(of: moment.microseconds)
         if end > 0 { day.gapSeconds = Float(moment.microseconds - recent[end - 1].at) / 1e6 }
         var position = end - 1
@@ -121,7 +132,7 @@ extension UserState {
             day.count += 1
             day.sum += payment.euros
             if payment.merchantAndFlags & Recent.isNewMerchant != 0 { day.newMerchants += 1 }
-            if payment.merchant != mark,
+            if payment.merchant != mark || !isPayment,
                 !recent[position + 1..<end].contains(where: { $0.merchant == payment.merchant })
             {
                 day.distinctMerchants += 1

@@ -181,6 +181,21 @@ extension UserState {
         sequence.append(token)
     }
 
+    /// Adds a payment of nothing, such as the check of a card. It counts for the pace, and makes nothing usual.
+    mutating func foldAttempt(_ event: PaymentEvent) {
+        let at = event.occurredAtMicroseconds
+        days.add(day: Moment(at).day, euros: 0, isHigh: false)
+        remember(Recent(at: at, euros: 0, merchantAndFlags: Self.merchantMark(event.merchantKey) << 4))
+    }
+
+    /// Whether `recent` has all payments after this time.
+    func remembersAll(after time: Int64) -> Bool { !recent.isFull || recent[0].at <= time }
+
+    private mutating func remember(_ payment: Recent) {
+        let position = place(of: payment.at)
+        if position > 0 || !recent.isFull { recent.insertDroppingFirst(payment, at: position) }
+    }
+
     private mutating func foldAmount(_ euros: Double) {
         let weight = 1 / Double(min(count + 1, Self.memory))
         let isSettled = count >= UserProfile.highMinimumHistory
@@ -210,9 +225,7 @@ extension UserState {
 
         let position = place(of: at)
         if position > 0 { foldGap(at - recent[position - 1].at) }
-        guard position > 0 || !recent.isFull else { return }
-        recent.insertDroppingFirst(
-            Recent(at: at, euros: Float(euros), merchantAndFlags: mark << 4 | flags), at: position)
+        remember(Recent(at: at, euros: Float(euros), merchantAndFlags: mark << 4 | flags))
     }
 
     private mutating func foldGap(_ microseconds: Int64) {

@@ -65,7 +65,7 @@ public struct AlertBudget: Sendable, Equatable {
     /// Takes a payment in that did not compete: a rule decided it, or it was blocked.
     public mutating func note(_ decision: Decision, at time: Int64) {
         switch decision {
-        case .approve: volume.add(at: time, .approved)
+        case .approve, .challenge: volume.add(at: time, .approved)
         case .review: volume.add(at: time, .ruled)
         case .block: volume.add(at: time, .blocked)
         }
@@ -106,6 +106,9 @@ public struct AlertSelection: Sendable {
         budget.note(choice, at: time, rate: rate)
         return (choice, isSample)
     }
+
+    /// An event that is no payment has no part in the budget.
+    mutating func skip() { _ = ownTimes.popFirst() }
 
     mutating func note(_ decision: Decision) { budget.note(decision, at: ownTimes.popFirst() ?? entryTime) }
 }

@@ -22,12 +22,16 @@ public final class Detector {
     private let nothingFired: [Reason]
 
     private struct Staged {
-        let event: PaymentEvent
+        let context: RuleContext
         let observation: Observation
         let history: TokenSequence
         let outcome: RuleOutcome
+        let doubt: Reason?
 
-        var features: FeatureVector { observation.features }
+        var event: PaymentEvent { context.event }
+
+        /// With the doubt about its counts.
+        func completing(_ reasons: [Reason]) -> [Reason] { doubt.map { reasons + [$0] } ?? reasons }
     }
 
     /// - Parameter model: nil: only rules decide, and every assessment has a reason for that.
@@ -43,6 +47,8 @@ public final class Detector {
     }
 
     static let noModel = Reason(code: "no_model", text: "no model is active: rules alone decided", points: 0)
+    private static let noPayment = Reason(
+        code: "no_model", text: "models judge only payments: rules alone decided", points: 0)
 
     /// - Parameter history: the user's tokens before this payment.
     public func assess(_ event: PaymentEvent, _ observation: Observation, history: TokenSequence) -> Assessment {
@@ -55,12 +61,16 @@ public final class Detector {
 
     /// Adds a payment to the batch. `history` has the user's tokens before it, including those of the batch.
     public func stage(_ event: PaymentEvent, _ observation: Observation, history: TokenSequence) {
-        let context = RuleContext(event: event, features: observation.features, lists: lists)
+        let (context, doubt) = rules.context(for: event, observation, lists: lists)
         let outcome = rules.evaluate(context, phase: .beforeModel)
-        staged.append(Staged(event: event, observation: observation, history: history, outcome: outcome))
+        staged.append(
+            Staged(context: context, observation: observation, history: history, outcome: outcome, doubt: doubt))
         guard let heldModel else { return }
-        let logit = cache.logit(
-            for: event.userKey, history: history, token: observation.token, by: heldModel.value.transformer)
+        let logit =
+            event.kind != .payment
+            ? 0
+            : cache.logit(
+                for: event.userKey, history: history, token: observation.token, by: heldModel.value.transformer)
         observation.features.withUnsafeValues { rows.append(contentsOf: $0) }
         rows.append(Float(outcome.points))
         rows.append(0)
@@ -107,23 +117,23 @@ public final class Detector {
 
     private func judge(_ position: Int, _ selection: inout AlertSelection?) -> Assessment {
         let payment = staged[position]
-        guard let heldModel, let explainer else {
-            return judgeByRules(payment.event, payment.features, payment.outcome, &selection)
+        guard let heldModel, let explainer, payment.event.kind == .payment else {
+            return judgeByRules(payment, &selection)
         }
         let logit = rows[position * FusionColumns.count + FusionColumns.transformerLogit]
         let scores = Assessment.Scores(
             rules: Float(payment.outcome.points), forest: forestScores[position],
             transformer: Mathematics.sigmoid(logit),
             probability: heldModel.value.calibration.probability(margins[position]))
-        let context = RuleContext(
-            event: payment.event, features: payment.features, forestScore: scores.forest,
-            transformerScore: scores.transformer, probability: scores.probability, lists: lists)
+        var context = payment.context
+        (context.forestScore, context.transformerScore) = (scores.forest, scores.transformer)
+        context.probability = scores.probability
         let outcome = payment.outcome.combined(with: rules.evaluate(context, phase: .afterModel))
         let (decision, choice, isSample) = decision(
             payment.event, outcome, scores.probability, heldModel.value.thresholds, &selection)
         var reasons = outcome.reasons
         if isSample { reasons.append(Self.sample) }
-        if decision != .approve || (choice == nil && scores.probability >= heldModel.value.thresholds.review) {
+        if decision.isAlert || (choice == nil && scores.probability >= heldModel.value.thresholds.review) {
             let width = FusionColumns.count
             rows.withUnsafeBufferPointer { rows in
                 let row = UnsafeBufferPointer(rebasing: rows[position * width..<(position + 1) * width])
@@ -133,19 +143,21 @@ public final class Detector {
             }
         }
         return Assessment(
-            decision: decision, score: scores.probability, reasons: reasons.isEmpty ? nothingFired : reasons,
+            decision: decision, score: scores.probability,
+            reasons: payment.completing(reasons.isEmpty ? nothingFired : reasons),
             scores: scores, shadowHits: outcome.shadowHits, choice: choice)
     }
 
     /// Rules with a decision come first, then the model, whose input includes the rules' points. But if the points
     /// would block the payment without a model, it is at least reviewed; with a budget they compete like a probability
-    /// of one half.
+    /// of one half. A challenge gives way to a block.
     private func decision(
         _ event: PaymentEvent, _ outcome: RuleOutcome, _ probability: Float, _ thresholds: DecisionThresholds,
         _ selection: inout AlertSelection?
     ) -> (Decision, AlertChoice?, isSample: Bool) {
         let isBlockedByPoints = rules.decision(points: outcome.points) == .block
-        let decided = outcome.decision ?? (probability >= thresholds.block ? .block : nil)
+        let mayBlock = outcome.decision == nil || outcome.decision == .challenge
+        let decided = mayBlock && probability >= thresholds.block ? .block : outcome.decision
         if let decided {
             selection?.note(decided)
             return (decided, nil, false)
@@ -169,15 +181,17 @@ public final class Detector {
 
     // MARK: Without a model
 
-    private func judgeByRules(
-        _ event: PaymentEvent, _ features: FeatureVector, _ first: RuleOutcome, _ selection: inout AlertSelection?
-    ) -> Assessment {
-        let context = RuleContext(event: event, features: features, lists: lists)
-        let outcome = first.combined(with: rules.evaluate(context, phase: .afterModel))
-        var decision = outcome.decision ?? rules.decision(points: outcome.points)
+    private func judgeByRules(_ payment: Staged, _ selection: inout AlertSelection?) -> Assessment {
+        let event = payment.event
+        let outcome = payment.outcome.combined(with: rules.evaluate(payment.context, phase: .afterModel))
+        let byPoints = rules.decision(points: outcome.points)
+        var decision = outcome.decision == .challenge && byPoints == .block ? .block : outcome.decision ?? byPoints
         var reasons = outcome.reasons.isEmpty ? nothingFired : outcome.reasons + [Self.noModel]
         var choice: AlertChoice?
-        if outcome.decision != nil || decision == .block {
+        if event.kind != .payment {
+            reasons = reasons.filter { $0 != Self.noModel } + [Self.noPayment]
+            selection?.skip()
+        } else if outcome.decision != nil || decision == .block {
             selection?.note(decision)
         } else {
             let draw = Self.draw(event)
@@ -188,7 +202,8 @@ public final class Detector {
             }
         }
         return Assessment(
-            decision: decision, score: Float(outcome.points), reasons: reasons, shadowHits: outcome.shadowHits,
+            decision: decision, score: Float(outcome.points), reasons: payment.completing(reasons),
+            shadowHits: outcome.shadowHits,
             choice: choice)
     }
 }

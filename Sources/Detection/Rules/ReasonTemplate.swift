@@ -11,6 +11,7 @@ struct ReasonTemplate: Sendable, Equatable {
     enum Format: Sendable, Equatable {
         case number, money, times, percent, duration
         case feature(Feature)
+        case choice(RuleChoice)
         case currency, country, channel, weekday
 
         init?(name: String) {
@@ -41,6 +42,7 @@ struct ReasonTemplate: Sendable, Equatable {
         case .percent: RuleText.percent(value)
         case .duration: RuleText.duration(value)
         case .feature(let feature): value.isNaN ? "unknown" : feature.words(Float(value))
+        case .choice(let choice): choice.words.first { Double($0.number) == value }?.name ?? "unknown"
         case .currency: event.currency.description
         case .country: event.country.description
         case .channel: PaymentChannel(rawValue: event.channel)?.name ?? "unknown"
@@ -96,9 +98,12 @@ struct ReasonTemplateParser {
 
     private mutating func value(_ bytes: ArraySlice<UInt8>) throws(ExpressionError) -> ReasonTemplate.Part {
         let start = code.end
-        do {
+        do throws(ExpressionError) {
             var parser = try RuleExpressionParser(bytes, scope: scope, code: code.take())
             let (type, name) = try parser.value()
+            guard !parser.showsField else {
+                throw ExpressionError(0, "a reason never shows an own field, because reasons are not encrypted")
+            }
             let format = try Self.format(type, name)
             code = parser.code
             if parser.readsModel { readsModel = true }
@@ -130,7 +135,9 @@ struct ReasonTemplateParser {
         case .country: return .country
         case .channel: return .channel
         case .weekday: return .weekday
-        case .boolean: throw ExpressionError(0, "a reason shows values, not true or false")
+        case .choice(let choice): return .choice(choice)
+        case .text: throw ExpressionError(0, "a reason never shows \(type.shown) of a payment")
+        case .boolean, .flag: throw ExpressionError(0, "a reason shows values, not true or false")
         case .key(let kind): throw ExpressionError(0, "a reason never names a \(kind.name)")
         }
     }

@@ -23,6 +23,11 @@ struct RuleCode: Sendable {
     var lists: [ListReference] = []
     var tables: [AmountTable] = []
     var amounts: [Amount] = []
+    private(set) var tests: [TextTest] = []
+    var features: Set<Feature> = []
+    var laterFacts: CounterDefinition.LaterFacts = []
+    /// The positions of the counters that it reads, a bit for each.
+    var counters: UInt128 = 0
     /// The stack size that the expressions need.
     private(set) var stackDepth = 0
 
@@ -47,6 +52,11 @@ struct RuleCode: Sendable {
         depth += instruction.growth
         precondition(depth >= 0, "an instruction without its operands")
         stackDepth = max(stackDepth, depth)
+    }
+
+    mutating func emit(_ test: TextTest) {
+        emit(RuleInstruction(.text, index: tests.count))
+        tests.append(test)
     }
 
     mutating func emitConstant(_ value: Double) {
@@ -90,14 +100,6 @@ struct RuleCode: Sendable {
         emit(RuleInstruction(.featureGreater, small: feature.small, index: index(of: 0)))
     }
 
-    /// Removes the last instruction, which must push a value.
-    mutating func dropLast() {
-        guard let last = instructions.popLast(), last.growth == 1 else {
-            preconditionFailure("the last instruction does not push a value")
-        }
-        depth -= 1
-    }
-
     mutating func index(of constant: Double) -> Int {
         if let known = places[constant.bitPattern] { return known }
         places[constant.bitPattern] = constants.count
@@ -124,10 +126,16 @@ struct RuleInstruction: Equatable {
         case jumpIfFalse, jumpIfTrue
         /// Whether the top of the stack is one of the `target` constants from `index` on.
         case among
-        /// Whether the payment's user, merchant, device, country or currency is on list `index` of the program.
+        /// Whether the payment's user, merchant or device is on list `index` of the program.
         case listed
+        /// The same for the country or currency on top of the stack.
+        case listedCode
         // Compare the feature `small` with the constant `index`, as most conditions do.
         case featureLess, featureLessOrEqual, featureGreater, featureGreaterOrEqual
+        /// These and all that follow need version 0.3.
+        case kind, outcome, decision, label, userKnown, merchantKnown, remainder, distance
+        /// The counter, or the test of texts, at `index`.
+        case counter, text
     }
 
     let operation: Operation
@@ -147,13 +155,14 @@ struct RuleInstruction: Equatable {
         switch operation {
         case .constant, .feature, .signedFeature, .amount, .hour, .weekday, .currency, .country, .channel, .forestScore,
             .transformerScore, .probability, .table, .listed, .deviceKnown, .featureLess, .featureLessOrEqual,
-            .featureGreater,
-            .featureGreaterOrEqual:
+            .featureGreater, .featureGreaterOrEqual, .kind, .outcome, .decision, .label, .userKnown, .merchantKnown,
+            .counter, .text:
             1
         case .add, .subtract, .multiply, .divide, .minimum, .maximum, .fallback, .less, .lessOrEqual, .greater,
-            .greaterOrEqual, .equal, .notEqual, .and, .or:
+            .greaterOrEqual, .equal, .notEqual, .and, .or, .remainder:
             -1
-        case .negate, .absolute, .known, .not, .jumpIfFalse, .jumpIfTrue, .among: 0
+        case .distance: -3
+        case .negate, .absolute, .known, .not, .jumpIfFalse, .jumpIfTrue, .among, .listedCode: 0
         }
     }
 }
@@ -169,8 +178,12 @@ enum RuleType: Equatable {
     case score
     case boolean
     case currency, country, channel, weekday
-    /// Can only be looked up in lists.
+    /// An own field that is true, false or unknown.
+    case flag
+    case choice(RuleChoice)
+    /// A user, merchant or device. No rule spells one out.
     case key(ListKind)
+    case text(TextOperand)
 
     var isNumber: Bool {
         switch self {
@@ -184,103 +197,14 @@ enum RuleType: Equatable {
         switch self {
         case .number, .feature, .score: "a number"
         case .money: "an amount"
-        case .boolean: "true or false"
+        case .boolean, .flag: "true or false"
+        case .choice(let choice): choice == .outcome ? "an outcome" : "a \(choice)"
+        case .text(let text): text.type == .ip ? "an IP address" : "a text"
         case .currency: "a currency"
         case .country: "a country"
         case .channel: "a channel"
         case .weekday: "a weekday"
         case .key(let kind): "a \(kind.name)"
-        }
-    }
-}
-
-/// Compiles the rules of a document.
-struct RuleCompiler {
-    private(set) var code = RuleCode()
-    private(set) var descriptions: [RuleDescription] = []
-    private(set) var templates: [ReasonTemplate] = []
-    private(set) var compiled: [RuleProgram.CompiledRule] = []
-
-    private var scope = RuleScope()
-
-    init(_ document: RuleDocument) {
-        scope.lists = document.lists
-        scope.checksCodes = document.checksCodes
-        for table in document.tables {
-            scope.tables[table.name] = code.tables.count
-            let amounts = table.byCurrency.map { RuleCode.Amount(currency: $0.key.rawValue, majorUnits: $0.value) }
-            code.tables.append(
-                RuleCode.AmountTable(start: code.amounts.count, count: amounts.count, other: table.other))
-            code.amounts += amounts.sorted { $0.currency < $1.currency }
-        }
-    }
-
-    mutating func add(_ rule: RuleDocument.Rule) throws(RuleError) {
-        let start = code.end
-        var readsModel = try compileCondition(rule.when)
-        let end = code.end
-        let template = try compileReason(rule, &readsModel)
-        if rule.mode != .off {
-            compiled.append(RuleProgram.CompiledRule(start: start, end: end, position: descriptions.count))
-        }
-        templates.append(template)
-        descriptions.append(
-            RuleDescription(
-                id: rule.id, description: rule.description, line: rule.line, mode: rule.mode,
-                phase: readsModel ? .afterModel : .beforeModel, points: rule.points, decision: rule.decision,
-                priority: rule.priority))
-    }
-
-    /// The errors in a rule's condition and in its reason, each compiled by itself. An expression that uses a list or table
-    /// with an error is not judged.
-    static func faults(of rule: RuleDocument.Rule, in document: RuleDocument) -> [RuleError] {
-        func isJudged(_ text: String) -> Bool { !document.unreadable.contains { text.contains($0) } }
-        var faults: [RuleError] = []
-        do throws(RuleError) {
-            var compiler = RuleCompiler(document)
-            if isJudged(rule.when.text) { _ = try compiler.compileCondition(rule.when) }
-        } catch {
-            faults.append(error)
-        }
-        do throws(RuleError) {
-            var compiler = RuleCompiler(document)
-            var readsModel = false
-            if let reason = rule.reason, isJudged(reason.text) { _ = try compiler.compileReason(rule, &readsModel) }
-        } catch {
-            faults.append(error)
-        }
-        return faults
-    }
-
-    private mutating func compileCondition(_ when: RuleDocument.Scalar) throws(RuleError) -> Bool {
-        guard when.text.utf8.count <= RuleExpressionParser.maximumLength else {
-            throw RuleDocument.error(
-                when.node, "when has \(when.text.utf8.count) bytes, at most \(RuleExpressionParser.maximumLength)")
-        }
-        do {
-            var parser = try RuleExpressionParser(when.text.utf8, scope: scope, code: code.take())
-            try parser.condition()
-            code = parser.code
-            return parser.readsModel
-        } catch {
-            throw RuleDocument.error(when, error)
-        }
-    }
-
-    private mutating func compileReason(
-        _ rule: RuleDocument.Rule, _ readsModel: inout Bool
-    ) throws(RuleError) -> ReasonTemplate {
-        guard let reason = rule.reason else {
-            return ReasonTemplate(parts: [.text(rule.description.isEmpty ? rule.id : rule.description)])
-        }
-        do {
-            var parser = ReasonTemplateParser(scope: scope, code: code.take())
-            let template = try parser.parse(reason.text)
-            code = parser.code
-            if parser.readsModel { readsModel = true }
-            return template
-        } catch {
-            throw RuleDocument.error(reason, error)
         }
     }
 }

@@ -32,6 +32,14 @@ extension RuleDocument {
         return scalar.string
     }
 
+    static func expression(_ node: Node, _ what: String) throws(RuleError) -> Scalar {
+        let text = try scalar(node, what)
+        guard text.utf8.count <= RuleExpressionParser.maximumLength else {
+            throw error(node, "\(what) has \(text.utf8.count) bytes, at most \(RuleExpressionParser.maximumLength)")
+        }
+        return Scalar(text: text, node: node)
+    }
+
     /// One line of text without control characters.
     static func text(_ node: Node, _ what: String, atMost limit: Int) throws(RuleError) -> String {
         var text = try scalar(node, what)

@@ -20,6 +20,13 @@ struct RuleDocument {
         let mode: RuleMode
     }
 
+    struct Counter {
+        let name: String
+        let node: Node
+        /// By `CounterCompiler.keys`.
+        let entries: [String: Node]
+    }
+
     /// A reference, so that it can be added to while a part of the document is put together.
     private final class FaultList {
         var faults: [RuleError] = []
@@ -35,11 +42,15 @@ struct RuleDocument {
     private(set) var blockPoints = 0.85
     private(set) var lists: [String: ListKind] = [:]
     private(set) var tables: [AmountTable] = []
+    private(set) var fields: [DeclaredField] = []
+    private(set) var counters: [Counter] = []
+    /// It has a section that version 0.2 does not know, even an empty one.
+    private(set) var hasNewSections = false
     private(set) var rules: [Rule] = []
     /// In the order in which they were found. What has a fault is missing above.
     var faults: [RuleError] { found.faults }
     private let found = FaultList()
-    /// How expressions name lists and tables that have faults.
+    /// How expressions name lists, tables, fields and counters that have faults.
     private(set) var unreadable: [String] = []
 
     /// Countries and currencies that no payment has are faults.
@@ -53,11 +64,15 @@ struct RuleDocument {
             throw RuleError(line: 1, reason: "there is nothing here; expected rules: and a list of rules")
         }
         let sections = try fields(
-            of: root, known: ["version", "decision", "amounts", "lists", "rules"], what: "the rules")
+            of: root, known: ["version", "decision", "amounts", "lists", "fields", "counters", "rules"],
+            what: "the rules")
         if let version = sections["version"] { note(try Self.checkVersion(version)) }
         if let decision = sections["decision"] { readDecision(decision) }
         if let lists = sections["lists"] { readLists(lists) }
         if let amounts = sections["amounts"] { readAmounts(amounts) }
+        if let fields = sections["fields"] { readFields(fields) }
+        if let counters = sections["counters"] { readCounters(counters) }
+        hasNewSections = sections["fields"] != nil || sections["counters"] != nil
         guard let rules = sections["rules"] else {
             found.faults.append(RuleError(line: 1, reason: "the section rules: is missing"))
             return
@@ -113,6 +128,44 @@ struct RuleDocument {
     private static func listKind(_ name: String, _ node: Node) throws(RuleError) -> ListKind {
         try checkName(name, node, "a list")
         return try oneOf(ListKind.allCases, try scalar(node, name), node, "the kind of list \(name)") { $0.name }
+    }
+
+    private mutating func readFields(_ node: Node) {
+        guard let pairs = note(try Self.pairs(of: node, "fields", atMost: RuleProgram.maximumFields)) else {
+            return unreadable.append("fields.")
+        }
+        for (name, value) in pairs {
+            if let field = note(try Self.field(name, value)) {
+                fields.append(field)
+            } else {
+                unreadable.append("fields.\(name)")
+            }
+        }
+    }
+
+    private static func field(_ name: String, _ node: Node) throws(RuleError) -> DeclaredField {
+        guard OwnFields.isValid(name: name) else {
+            throw error(
+                node, "the name of a field must be 1 to 64 letters, digits and _, and is \"\(RuleNames.excerpt(name))\""
+            )
+        }
+        return DeclaredField(
+            name, try oneOf(FieldType.allCases, scalar(node, name), node, "the type of field \(name)") { $0.rawValue })
+    }
+
+    private mutating func readCounters(_ node: Node) {
+        guard let pairs = note(try Self.pairs(of: node, "counters", atMost: RuleProgram.maximumCounters)) else {
+            return unreadable.append("counters.")
+        }
+        for (name, value) in pairs {
+            if note(try Self.checkName(name, value, "a counter")) != nil,
+                let entries = note(try fields(of: value, known: CounterCompiler.keys, what: "a counter"))
+            {
+                counters.append(Counter(name: name, node: value, entries: entries))
+            } else {
+                unreadable.append("counters.\(name)")
+            }
+        }
     }
 
     private mutating func readAmounts(_ node: Node) {

@@ -5,6 +5,11 @@ extension RuleExpressionParser {
         if case .sign(let sign) = peek.kind, let operation = Self.comparisons[sign] {
             return try comparison(left, sign, operation)
         }
+        if case .word(let word) = peek.kind, let comparison = TextTest.Comparison(rawValue: word) {
+            advance()
+            try compareTexts(left, comparison)
+            return Operand(type: .boolean, offset: left.offset)
+        }
         if accept(word: "in") { return try membership(left) }
         if peek.kind == .word("not") {
             advance()
@@ -25,24 +30,49 @@ extension RuleExpressionParser {
         advance()
         switch left.type {
         case .number, .money, .feature, .score:
+            let constant = left.isConstant ? most(of: left) : nil
             let right = try sum()
             try requireNumbers(left, right, "\"\(sign)\"")
+            if right.isConstant { try checkCeiling(of: left, operation, most(of: right)!) }
+            if let constant { try checkCeiling(of: right, Self.mirrored[operation] ?? operation, constant) }
             compareNumbers(left, right, operation)
-        case .currency, .country, .channel, .weekday:
-            guard operation == .equal || operation == .notEqual else {
-                throw ExpressionError(offset, "\(left.type.shown) has no order: use ==, != or in")
-            }
-            code.emitConstant(try category(left.type))
-            code.emit(RuleInstruction(operation))
         case .boolean:
             throw ExpressionError(offset, "true or false is not compared: use and, or, not")
-        case .key(let kind):
+        case .key(let kind) where !isAtText:
             throw ExpressionError(offset, "\(left.type.shown) is only looked up: \(kind.name) in list NAME")
+        case _ where operation != .equal && operation != .notEqual:
+            throw ExpressionError(offset, "\(left.type.shown) has no order: use ==, != or in")
+        case .key, .text:
+            try compareTexts(left, .equals)
+            if operation == .notEqual { code.emit(RuleInstruction(.not)) }
+        case .currency, .country, .channel, .weekday, .choice, .flag:
+            if peek.written.hasPrefix("fields.") || (peek.written == "country" && showsField) {
+                let right = try primary()
+                guard right.type == left.type else {
+                    throw ExpressionError(right.offset, "\(left.type.shown) can't be compared with \(right.type.shown)")
+                }
+            } else {
+                code.emitConstant(try category(left.type))
+            }
+            code.emit(RuleInstruction(operation))
         }
         if case .sign(let next) = peek.kind, Self.comparisons[next] != nil {
             throw ExpressionError(peek.offset, "a comparison cannot go on: write a < b and b < c")
         }
         return Operand(type: .boolean, offset: left.offset)
+    }
+
+    /// Refuses a limit that a count with a ceiling can't be held against.
+    private func checkCeiling(
+        of count: Operand, _ operation: RuleInstruction.Operation, _ limit: Double
+    ) throws(ExpressionError) {
+        guard scope.checksCodes, let (most, feature) = count.ceiling, let ceiling = feature.ceiling,
+            operation == .greaterOrEqual || operation == .less ? limit > most : limit >= most
+        else { return }
+        throw ExpressionError(
+            count.offset,
+            "\(feature.name) stops at \(RuleText.plain(ceiling.value)), so it can't be compared with this number; "
+                + "a counter such as \(ceiling.counter) has no such limit")
     }
 
     private mutating func compareNumbers(
@@ -93,31 +123,36 @@ extension RuleExpressionParser {
     }
 
     private mutating func lookUp(_ subject: Operand) throws(ExpressionError) {
-        let kind: ListKind
+        let texts: [ListKind] = [.id, .text, .email, .domain, .prefix]
+        let kinds: [ListKind]
         switch subject.type {
-        case .key(let own): kind = own
-        case .country: kind = .country
-        case .currency: kind = .currency
+        case .key(let own): kinds = [own] + texts
+        case .country: kinds = [.country]
+        case .currency: kinds = [.currency]
+        case .text(let text): kinds = text.type == .ip ? [.ip] : texts.filter { $0 != .id || !text.type.ignoresCase }
         default:
             throw ExpressionError(
                 subject.offset,
-                "a list holds users, merchants, devices, countries or currencies, not \(subject.type.shown)")
+                "a list holds ids, texts, IP addresses, countries or currencies, not \(subject.type.shown)")
         }
         guard case .word(let name) = peek.kind else { throw unexpected("the name of a list") }
+        if scope.isCounter { throw notOfEvent(peek) }
         guard let declared = scope.lists[name] else {
             let hint =
                 RuleNames.nearest(to: name, among: scope.lists.keys.sorted()).map { "; did you mean \($0)?" }
                 ?? "; declare it under lists:"
             throw ExpressionError(peek.offset, "there is no list \(peek.shown)\(hint)")
         }
-        guard declared == kind else {
+        guard kinds.contains(declared) else {
+            let hint = if case .text = subject.type { "; give it the kind \(kinds[0].name)" } else { "" }
             throw ExpressionError(
-                peek.offset, "the list \(name) holds \(declared.name) entries, and this is \(subject.type.shown)")
+                peek.offset, "the list \(name) holds \(declared.name) entries, and this is \(subject.type.shown)\(hint)"
+            )
         }
         advance()
-        // The look-up reads the payment itself, so the pushed country or currency is not needed.
-        if case .key = subject.type {} else { code.dropLast() }
-        code.emitListed(name, kind)
+        let list = RuleCode.ListReference(identifier: RuleNames.fingerprint(name.utf8), kind: declared)
+        if declared.holdsTexts, let text = subject.type.text { return code.emit(.listed(text, list)) }
+        code.emitListed(list)
     }
 
     private mutating func among(_ subject: Operand) throws(ExpressionError) {
@@ -125,6 +160,7 @@ extension RuleExpressionParser {
             throw ExpressionError(
                 subject.offset, "\(subject.type.shown) is never written into a rule: \(kind.name) in list NAME")
         }
+        if case .text(let text) = subject.type { return try compare(text, .equals, isSet: true) }
         guard subject.type != .boolean else {
             throw ExpressionError(subject.offset, "true or false is in no set")
         }
@@ -136,6 +172,7 @@ extension RuleExpressionParser {
             values.append(try element(of: subject.type))
         } while accept(sign: ",")
         guard accept(sign: "]") else { throw unexpected("\",\" or \"]\"") }
+        try checkCeiling(of: subject, .equal, values.max()!)
         code.emitAmong(values)
     }
 
@@ -149,7 +186,7 @@ extension RuleExpressionParser {
         return value
     }
 
-    /// The number of a currency, country, channel or weekday in the text.
+    /// The number of a currency, a country or one of a few words in the text.
     private mutating func category(_ type: RuleType) throws(ExpressionError) -> Double {
         let name: String
         switch peek.kind {
@@ -163,6 +200,8 @@ extension RuleExpressionParser {
         case .country: value = CountryTag(name).map { Double($0.rawValue) }
         case .channel: value = PaymentChannel(name: name).map { Double($0.rawValue) }
         case .weekday: value = RuleVocabulary.weekdays.firstIndex(of: name).map { Double($0) }
+        case .choice(let choice): value = choice.number(of: name).map { Double($0) }
+        case .flag: value = ["false", "true"].firstIndex(of: name).map { Double($0) }
         default: value = nil
         }
         guard let value else {
@@ -170,6 +209,7 @@ extension RuleExpressionParser {
                 switch type {
                 case .channel: PaymentChannel.allCases.map(\.name)
                 case .weekday: RuleVocabulary.weekdays
+                case .choice(let choice): choice.words.map(\.name)
                 default: [String]()
                 }
             let hint = RuleNames.nearest(to: name, among: known).map { "; did you mean \($0)?" } ?? ""
@@ -192,17 +232,19 @@ extension RuleExpressionParser {
         case .currency: "a currency of three capital letters, such as EUR,"
         case .country: "a country of two capital letters, such as DE,"
         case .channel: "a channel (\(PaymentChannel.allCases.map(\.name).joined(separator: ", ")))"
+        case .choice(let choice): "\(type.shown) (\(choice.words.map(\.name).joined(separator: ", ")))"
+        case .flag: type.shown
         default: "a weekday (monday to sunday)"
         }
     }
 }
 
 extension RuleCode {
-    fileprivate mutating func emitListed(_ name: String, _ kind: ListKind) {
-        let reference = ListReference(identifier: RuleNames.fingerprint(name.utf8), kind: kind)
+    fileprivate mutating func emitListed(_ reference: ListReference) {
         let known = lists.firstIndex(of: reference)
         if known == nil { lists.append(reference) }
-        emit(RuleInstruction(.listed, index: known ?? lists.count - 1))
+        let isCode = reference.kind == .country || reference.kind == .currency
+        emit(RuleInstruction(isCode ? .listedCode : .listed, index: known ?? lists.count - 1))
     }
 
     fileprivate mutating func emitAmong(_ values: [Double]) {

@@ -4,8 +4,13 @@ struct RuleScope {
     var tables: [String: Int] = [:]
     /// Declared lists.
     var lists: [String: ListKind] = [:]
-    /// Refuses countries and currencies that no payment has.
+    var fields: [DeclaredField] = []
+    /// With their positions in `RuleProgram.counters`.
+    var counters: [String: (position: Int, definition: CounterDefinition)] = [:]
+    /// Refuses countries and currencies that no payment has, and limits that no count reaches.
     var checksCodes = false
+    /// The expression belongs to a counter. It may read only the event, so that it gives the same result at any time.
+    var isCounter = false
 }
 
 /// Parses one expression by recursive descent, checks its types, and appends its code.
@@ -15,7 +20,7 @@ struct RuleScope {
 ///     not     = "not" not | test
 ///     test    = sum [ comparison sum | [ "not" ] "in" set ]
 ///     sum     = product { ( "+" | "-" ) product }
-///     product = unary { ( "*" | "/" ) unary }
+///     product = unary { ( "*" | "/" | "%" ) unary }
 ///     unary   = "-" unary | primary
 ///     primary = number | name | function "(" or { "," or } ")" | "(" or ")"
 struct RuleExpressionParser {
@@ -32,12 +37,16 @@ struct RuleExpressionParser {
         let offset: Int
         /// It is a constant, and the last instruction.
         var isConstant = false
+        /// The most that it can be, because a profile stops counting this feature.
+        var ceiling: (value: Double, feature: Feature)?
     }
 
     let scope: RuleScope
     var code: RuleCode
     /// The expression uses the model's scores, so it must be evaluated after the model.
     var readsModel = false
+    /// Its value may give away that of an own field.
+    var showsField = false
 
     private let tokens: [RuleToken]
     private var position = 0
@@ -55,6 +64,28 @@ struct RuleExpressionParser {
         let operand = try disjunction()
         try expectEnd()
         try requireBoolean(operand, "a condition")
+    }
+
+    /// Parses the whole text as a key or a value for a counter.
+    mutating func term() throws(ExpressionError) -> RuleType {
+        let operand = try sum()
+        try expectEnd()
+        return operand.type
+    }
+
+    /// The text without its spaces, and with what its fields and tables are declared as.
+    var meaning: String {
+        tokens.map { token in
+            if let field = scope.fields.first(where: { "fields.\($0.name)" == token.written }) {
+                return "\(token.written):\(field.type.rawValue)"
+            }
+            guard let place = scope.tables.first(where: { "amounts.\($0.key)" == token.written }) else {
+                return token.written
+            }
+            let table = code.tables[place.value]
+            let amounts = code.amounts[table.start..<table.start + table.count]
+            return amounts.reduce("\(table.other.bitPattern)") { "\($0),\($1.currency):\($1.majorUnits.bitPattern)" }
+        }.joined(separator: " ")
     }
 
     /// Parses the whole text as a value for a reason, with an optional format after "|".
@@ -159,7 +190,7 @@ struct RuleExpressionParser {
 
     /// `operand` must be the part that was compiled last.
     private mutating func requireBoolean(_ operand: Operand, _ role: String) throws(ExpressionError) {
-        if operand.type == .boolean { return }
+        if operand.type == .boolean || operand.type == .flag { return }
         if case .feature(let feature) = operand.type, RuleVocabulary.flags.contains(feature) {
             return code.emitFlagTest()
         }
@@ -173,11 +204,13 @@ struct RuleExpressionParser {
         var left = try product()
         while case .sign(let sign) = peek.kind, let operation = Self.additions[sign] {
             advance()
+            let most = most(of: left)
             let right = try product()
             try requireNumbers(left, right, "\"\(sign)\"")
+            let ceiling = ceiling(left, most, operation, right)
             code.emit(RuleInstruction(operation))
             let isMoney = left.type == .money || right.type == .money
-            left = Operand(type: isMoney ? .money : .number, offset: left.offset)
+            left = Operand(type: isMoney ? .money : .number, offset: left.offset, ceiling: ceiling)
         }
         return left
     }
@@ -185,17 +218,42 @@ struct RuleExpressionParser {
     private mutating func product() throws(ExpressionError) -> Operand {
         var left = try unary()
         while case .sign(let sign) = peek.kind, let operation = Self.multiplications[sign] {
+            guard operation != .remainder || !left.isConstant else {
+                throw ExpressionError(peek.offset, "\"%\" gives the remainder of a division; write 0.05 for 5 %")
+            }
             advance()
+            let most = most(of: left)
             let right = try unary()
             try requireNumbers(left, right, "\"\(sign)\"")
+            let ceiling = ceiling(left, most, operation, right)
             code.emit(RuleInstruction(operation))
             // An amount divided by an amount is a number. Multiplied or divided by a number it stays an amount.
             let isMoney =
                 operation == .divide
                 ? left.type == .money && right.type != .money : left.type == .money || right.type == .money
-            left = Operand(type: isMoney ? .money : .number, offset: left.offset)
+            left = Operand(type: isMoney ? .money : .number, offset: left.offset, ceiling: ceiling)
         }
         return left
+    }
+
+    /// The value of a constant, or the ceiling, of the part that was compiled last.
+    func most(of operand: Operand) -> Double? {
+        operand.isConstant ? code.constants[Int(code.instructions[code.end - 1].index)] : operand.ceiling?.value
+    }
+
+    private func ceiling(
+        _ left: Operand, _ leftMost: Double?, _ operation: RuleInstruction.Operation, _ right: Operand
+    ) -> (value: Double, feature: Feature)? {
+        guard let feature = (left.ceiling ?? right.ceiling)?.feature, let one = leftMost, let other = most(of: right),
+            min(one, other) > 0
+        else { return nil }
+        return switch operation {
+        case .add: (one + other, feature)
+        case .multiply where left.isConstant || right.isConstant: (one * other, feature)
+        case .subtract where right.isConstant: (one - other, feature)
+        case .divide where right.isConstant: (one / other, feature)
+        default: nil
+        }
     }
 
     private mutating func unary() throws(ExpressionError) -> Operand {
@@ -219,117 +277,7 @@ struct RuleExpressionParser {
     }
 
     private static let additions: [String: RuleInstruction.Operation] = ["+": .add, "-": .subtract]
-    private static let multiplications: [String: RuleInstruction.Operation] = ["*": .multiply, "/": .divide]
-}
-
-extension RuleExpressionParser {
-    mutating func primary() throws(ExpressionError) -> Operand {
-        let token = peek
-        switch token.kind {
-        case .number(let number):
-            advance()
-            code.emitConstant(number)
-            return Operand(type: .number, offset: token.offset, isConstant: true)
-        case .sign("("):
-            advance()
-            let operand = try nested { parser throws(ExpressionError) in try parser.disjunction() }
-            try expect(sign: ")")
-            return Operand(type: operand.type, offset: token.offset, isConstant: operand.isConstant)
-        case .word("true"), .word("false"):
-            advance()
-            code.emitConstant(token.kind == .word("true") ? 1 : 0)
-            return Operand(type: .boolean, offset: token.offset)
-        case .word(let name): return try named(name, token)
-        case .quoted, .sign, .end: throw unexpected("a number, a name or \"(\"")
-        }
-    }
-
-    private mutating func named(_ name: String, _ token: RuleToken) throws(ExpressionError) -> Operand {
-        if let function = RuleVocabulary.functions.first(where: { $0.name == name }) {
-            return try call(function.name, function.arguments, token)
-        }
-        guard let operand = field(name, token) ?? score(name, token) ?? feature(name, token) ?? amounts(name, token)
-        else { throw unknown(name, token) }
-        advance()
-        return operand
-    }
-
-    private mutating func field(_ name: String, _ token: RuleToken) -> Operand? {
-        guard let field = RuleVocabulary.fields.first(where: { $0.name == name }) else { return nil }
-        // A key has no code, because look-ups read it from the payment.
-        if let operation = field.operation { code.emit(RuleInstruction(operation)) }
-        return Operand(type: field.type, offset: token.offset)
-    }
-
-    private mutating func score(_ name: String, _ token: RuleToken) -> Operand? {
-        guard let score = RuleVocabulary.scores.first(where: { $0.name == name }) else { return nil }
-        readsModel = true
-        code.emit(RuleInstruction(score.operation))
-        return Operand(type: .score, offset: token.offset)
-    }
-
-    private mutating func feature(_ name: String, _ token: RuleToken) -> Operand? {
-        let bare = name.hasPrefix("feature.") ? String(name.dropFirst(8)) : name
-        guard let feature = RuleVocabulary.features[bare] else { return nil }
-        let isSigned = RuleVocabulary.signedFeatures.contains(feature)
-        code.emit(RuleInstruction(isSigned ? .signedFeature : .feature, small: feature.rawValue))
-        return Operand(type: .feature(feature), offset: token.offset)
-    }
-
-    private mutating func amounts(_ name: String, _ token: RuleToken) -> Operand? {
-        guard name.hasPrefix("amounts."), let table = scope.tables[String(name.dropFirst(8))] else { return nil }
-        code.emit(RuleInstruction(.table, index: table))
-        return Operand(type: .money, offset: token.offset)
-    }
-
-    private func unknown(_ name: String, _ token: RuleToken) -> ExpressionError {
-        if RuleVocabulary.keywords.contains(name) { return unexpected("a number, a name or \"(\"") }
-        let known = RuleVocabulary.names(tables: scope.tables.keys.sorted())
-        if let nearest = RuleNames.nearest(to: name, among: known) {
-            return ExpressionError(token.offset, "unknown name \(token.shown); did you mean \(nearest)?")
-        }
-        return ExpressionError(
-            token.offset, "unknown name \(token.shown); expected a field, a feature, a model score or amounts.TABLE")
-    }
-
-    private mutating func call(
-        _ name: String, _ count: Int, _ token: RuleToken
-    ) throws(ExpressionError) -> Operand {
-        advance()
-        guard accept(sign: "(") else {
-            throw unexpected("\"(\" after \(name), which takes \(count == 1 ? "one value" : "\(count) values"),")
-        }
-        var arguments: [Operand] = []
-        repeat {
-            arguments.append(try nested { parser throws(ExpressionError) in try parser.sum() })
-        } while accept(sign: ",")
-        guard accept(sign: ")") else { throw unexpected("\",\" or \")\"") }
-        guard arguments.count == count else {
-            throw ExpressionError(
-                token.offset, "\(name) takes \(count == 1 ? "one value" : "\(count) values"), not \(arguments.count)")
-        }
-        if name == "known" { return try known(arguments[0], token) }
-        try requireNumbers(arguments[0], arguments[count - 1], name)
-        switch name {
-        case "abs": code.emit(RuleInstruction(.absolute))
-        case "min": code.emit(RuleInstruction(.minimum))
-        case "max": code.emit(RuleInstruction(.maximum))
-        default: code.emit(RuleInstruction(.fallback))
-        }
-        let isMoney = arguments.contains { $0.type == .money }
-        return Operand(type: isMoney ? .money : .number, offset: token.offset)
-    }
-
-    private mutating func known(_ argument: Operand, _ token: RuleToken) throws(ExpressionError) -> Operand {
-        switch argument.type {
-        case .key(let kind):
-            guard kind == .device else {
-                throw ExpressionError(argument.offset, "\(argument.type.shown) is always known")
-            }
-            code.emit(RuleInstruction(.deviceKnown))
-        case .boolean: throw ExpressionError(argument.offset, "known asks for a value, and this is true or false")
-        default: code.emit(RuleInstruction(.known))
-        }
-        return Operand(type: .boolean, offset: token.offset)
-    }
+    private static let multiplications: [String: RuleInstruction.Operation] = [
+        "*": .multiply, "/": .divide, "%": .remainder,
+    ]
 }

@@ -19,13 +19,15 @@ struct RuleToken: Equatable {
         case word(String)
         /// Between double or single quotes.
         case quoted(String)
-        /// + - * / ( ) [ ] , | < <= > >= == !=
+        /// + - * / % ( ) [ ] , | < <= > >= == !=
         case sign(String)
         case end
     }
 
     let kind: Kind
     let offset: Int
+    /// As the expression has it.
+    var written = ""
 
     /// For error messages.
     var shown: String {
@@ -68,7 +70,7 @@ struct RuleLexer {
             case UInt8(ascii: "\""), UInt8(ascii: "'"): .quoted(try quoted())
             default: .sign(try sign())
             }
-        return RuleToken(kind: kind, offset: start)
+        return RuleToken(kind: kind, offset: start, written: String(decoding: text[start..<position], as: UTF8.self))
     }
 
     private mutating func word() -> String {
@@ -91,6 +93,9 @@ struct RuleLexer {
         while position < text.count, isLetter(text[position]) { position += 1 }
         let unit = String(decoding: text[unitStart..<position], as: UTF8.self)
         let written = String(decoding: text[start..<position], as: UTF8.self)
+        guard digits.count(where: { $0 == dot }) != 3 else {
+            throw ExpressionError(start, "an IP address stands in quotes, as in \"192.0.2.7\"")
+        }
         guard let scale = Self.scales[unit] else {
             throw ExpressionError(
                 start, "\"\(RuleNames.excerpt(written))\" is not a number; units of time are s, m, h and d")
@@ -136,7 +141,6 @@ struct RuleLexer {
         case UInt8(ascii: "="): return "\"=\" compares nothing; write =="
         case UInt8(ascii: "!"): return "\"!\" is not understood; write not"
         case UInt8(ascii: "&"): return "\"&\" is not understood; write and"
-        case UInt8(ascii: "%"): return "\"%\" is not understood; write 0.05 for 5 %"
         default:
             let first = String(decoding: rest.prefix(4), as: UTF8.self).unicodeScalars.prefix(1)
             let shown = RuleNames.excerpt(String(first))
@@ -155,7 +159,7 @@ struct RuleLexer {
         UInt8(ascii: "<"): "<=", UInt8(ascii: ">"): ">=", UInt8(ascii: "="): "==", UInt8(ascii: "!"): "!=",
     ]
     private static let signs: [UInt8: String] = Dictionary(
-        uniqueKeysWithValues: "+-*/()[],|<>".utf8.map { ($0, String(decoding: [$0], as: UTF8.self)) })
+        uniqueKeysWithValues: "+-*/%()[],|<>".utf8.map { ($0, String(decoding: [$0], as: UTF8.self)) })
 
     private var dot: UInt8 { UInt8(ascii: ".") }
     private var underscore: UInt8 { UInt8(ascii: "_") }

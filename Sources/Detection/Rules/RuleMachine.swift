@@ -1,4 +1,4 @@
-/// Evaluates compiled expressions. It allocates no memory; the caller provides the stack.
+/// Evaluates compiled expressions. Only texts may need memory; the caller provides the stack.
 struct RuleMachine {
     let instructions: UnsafeBufferPointer<RuleInstruction>
     let constants: UnsafeBufferPointer<Double>
@@ -27,7 +27,7 @@ struct RuleMachine {
                 top += 1
                 top.pointee = Double(features[Int(step.small)])
             case .amount, .hour, .weekday, .currency, .country, .channel, .forestScore, .transformerScore,
-                .probability, .deviceKnown:
+                .probability, .deviceKnown, .kind, .outcome, .decision, .label, .userKnown, .merchantKnown:
                 top += 1
                 top.pointee = Self.field(step.operation, context)
             case .table:
@@ -36,6 +36,19 @@ struct RuleMachine {
             case .listed:
                 top += 1
                 top.pointee = Self.listed(code.lists[Int(step.index)], context)
+            case .listedCode:
+                let list = code.lists[Int(step.index)]
+                guard !top.pointee.isNaN else { break }
+                top.pointee = context.lists.contains(UInt64(top.pointee), in: list.identifier, list.kind) ? 1 : 0
+            case .counter:
+                top += 1
+                top.pointee = step.index < context.counts.count ? context.counts[Int(step.index)] : .nan
+            case .text:
+                top += 1
+                top.pointee = code.tests[Int(step.index)].value(context.event.texts, context.lists)
+            case .distance:
+                top -= 3
+                top.pointee = Mathematics.kilometres(from: (top[0], top[1]), to: (top[2], top[3]))
             case .featureLess:
                 top += 1
                 top.pointee = Self.truth(feature(step.small), constants[Int(step.index)], <)
@@ -84,6 +97,8 @@ struct RuleMachine {
         case .subtract: finite(left - right)
         case .multiply: finite(left * right)
         case .divide: finite(left / right)
+        // In whole ten-thousandths, so that 19.99 % 1 is 0.99.
+        case .remainder: finite((left * 1e4).rounded().truncatingRemainder(dividingBy: (right * 1e4).rounded()) / 1e4)
         case .minimum: left.isNaN || right.isNaN ? .nan : min(left, right)
         case .maximum: left.isNaN || right.isNaN ? .nan : max(left, right)
         case .fallback: left.isNaN ? right : left
@@ -115,6 +130,7 @@ struct RuleMachine {
         _ operation: RuleInstruction.Operation, _ context: borrowing RuleContext
     ) -> Double {
         switch operation {
+        case .amount where context.event.currency == .noMoney, .currency where context.event.currency == .noMoney: .nan
         case .amount:
             Double(context.event.amountMinor)
                 / Double(MinorUnits.powersOfTen[Int(context.event.minorUnitExponent)])
@@ -128,6 +144,12 @@ struct RuleMachine {
         case .transformerScore: score(context.transformerScore)
         case .probability: score(context.probability)
         case .deviceKnown: context.event.deviceKey == 0 ? 0 : 1
+        case .userKnown: context.event.userKey == 0 ? 0 : 1
+        case .merchantKnown: context.event.merchantKey == 0 ? 0 : 1
+        case .kind: Double(context.event.kind.rawValue)
+        case .outcome: context.event.outcome.map { Double($0.rawValue) } ?? .nan
+        case .decision: context.decision.map { Double($0.rawValue) } ?? .nan
+        case .label: context.label.map { Double($0.rawValue) } ?? .nan
         default: preconditionFailure("an operation that reads no field")
         }
     }
@@ -135,27 +157,42 @@ struct RuleMachine {
     private static func score(_ score: Float?) -> Double { finite(Double(score ?? .nan)) }
 
     private static func listed(_ list: RuleCode.ListReference, _ context: borrowing RuleContext) -> Double {
-        let key: UInt64
-        switch list.kind {
-        case .user: key = context.event.userKey
-        case .merchant:
-            let name = context.event.merchantNameKey
-            if name != 0, context.lists.contains(name, in: list.identifier, .merchant) { return 1 }
-            key = context.event.merchantKey
-        case .device:
-            // Without a device the result is unknown.
-            if context.event.deviceKey == 0 { return .nan }
-            key = context.event.deviceKey
-        case .country:
-            if context.event.country == .unknown { return .nan }
-            key = UInt64(context.event.country.rawValue)
-        case .currency: key = UInt64(context.event.currency.rawValue)
-        }
+        let (key, name) = (context.event.key(list.kind), context.event.merchantNameKey)
+        // A guest is on no list, so a rule that exempts trusted customers holds for guests.
+        guard key != 0 else { return list.kind == .device ? .nan : 0 }
+        if list.kind == .merchant, name != 0, context.lists.contains(name, in: list.identifier, .merchant) { return 1 }
         return context.lists.contains(key, in: list.identifier, list.kind) ? 1 : 0
     }
 }
 
+extension PaymentEvent {
+    /// That of the user, the merchant or the device; zero if it has none.
+    func key(_ kind: ListKind) -> UInt64 { kind == .user ? userKey : kind == .merchant ? merchantKey : deviceKey }
+}
+
 extension RuleCode {
+    /// For an expression that reads no feature.
+    @inline(never)
+    func value(of expression: Range<Int>, _ context: borrowing RuleContext) -> Double {
+        withMachine(UnsafeBufferPointer(start: nil, count: 0)) {
+            $0.value(from: expression.lowerBound, to: expression.upperBound, self, context)
+        }
+    }
+
+    /// The machine uses the thread's stack.
+    func withMachine<Result>(_ features: UnsafeBufferPointer<Float>, _ body: (RuleMachine) -> Result) -> Result {
+        instructions.withUnsafeBufferPointer { instructions in
+            constants.withUnsafeBufferPointer { constants in
+                withUnsafeTemporaryAllocation(of: Double.self, capacity: stackDepth + 1) { stack in
+                    body(
+                        RuleMachine(
+                            instructions: instructions, constants: constants, features: features,
+                            stack: stack.baseAddress!))
+                }
+            }
+        }
+    }
+
     /// In major units; NaN if the table has no amount for the currency.
     fileprivate func amount(inTable table: Int, for currency: CurrencyTag) -> Double {
         let table = tables[table]
@@ -175,7 +212,12 @@ extension RuleCode {
 public struct RuleContext: Sendable {
     public let event: PaymentEvent
     /// From what was known before the payment.
-    public let features: FeatureVector
+    public internal(set) var features: FeatureVector
+    /// In the order of `RuleProgram.counters`; empty where nothing is counted.
+    var counts: [Double] = []
+    /// Only counters know these two.
+    var decision: Decision?
+    var label: Verdict?
     /// 0...1. The three scores are nil without a model, and then unknown to the rules.
     public var forestScore: Float?
     /// The transformer's probability of fraud, 0...1.
@@ -194,5 +236,11 @@ public struct RuleContext: Sendable {
         self.transformerScore = transformerScore
         self.probability = probability
         self.lists = lists
+    }
+
+    /// For counters.
+    init(_ event: PaymentEvent, decision: Decision? = nil, label: Verdict? = nil) {
+        self.init(event: event, features: FeatureVector(), lists: ValueLists())
+        (self.decision, self.label) = (decision, label)
     }
 }

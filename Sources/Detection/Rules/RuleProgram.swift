@@ -36,6 +36,10 @@ public final class RuleProgram: Sendable {
     public static let maximumTextBytes = 262_144
     public static let maximumRules = 200
     public static let maximumTables = 16
+    public static let maximumFields = 256
+    public static let maximumCounters = 64
+    /// The limit for the capacities of all counters together.
+    public static let maximumCells = maximumCounters * CounterShape.defaultCapacity
     /// The limit for one table of amounts.
     public static let maximumCurrencies = 200
     /// The limit for amounts in tables, in major units.
@@ -50,11 +54,21 @@ public final class RuleProgram: Sendable {
     public let rules: [RuleDescription]
     /// The declared lists, by name.
     public let lists: [String: ListKind]
+    public let fields: [DeclaredField]
+    /// The declared ones, and those that stand in for features. Equal definitions are one counter.
+    public let counters: [CounterDefinition]
+    /// The position of each declared counter, by name.
+    public let counterNames: [String: Int]
+    /// Its events need their `texts`.
+    public let readsTexts: Bool
+    /// Version 0.2 can't compile it.
+    public let needsVersion0_3: Bool
     /// Without a model, payments with at least these points are reviewed or blocked. 0...1.
     public let reviewPoints: Double
     public let blockPoints: Double
 
     let code: RuleCode
+    let countedFeatures: [(feature: Feature, counter: Int)]
     /// Sorted by phase, then by falling priority, then as in the text.
     let compiled: [CompiledRule]
     let templates: [ReasonTemplate]
@@ -77,7 +91,16 @@ public final class RuleProgram: Sendable {
         let document = try RuleDocument(yaml: yaml, checksCodes: checksCodes)
         if let fault = document.faults.first { throw fault }
         var compiler = RuleCompiler(document)
+        if let fault = compiler.counterFaults.first { throw fault }
         for rule in document.rules { try compiler.add(rule) }
+        readsTexts = !compiler.counters.isEmpty || !compiler.code.tests.isEmpty
+        countedFeatures = try compiler.countFeatures()
+        (fields, counters) = (document.fields, compiler.counters)
+        counterNames = compiler.scope.counters.mapValues(\.position)
+        needsVersion0_3 =
+            document.hasNewSections || document.lists.values.contains(where: \.holdsTexts)
+            || document.rules.contains { $0.decision == .challenge }
+            || compiler.code.instructions.contains { $0.operation.rawValue >= RuleInstruction.Operation.kind.rawValue }
         text = yaml
         fingerprint = RuleNames.fingerprintText(yaml.utf8)
         rules = compiler.descriptions
@@ -102,7 +125,10 @@ public final class RuleProgram: Sendable {
             return []
         } catch {
             guard let document = try? RuleDocument(yaml: yaml, checksCodes: checksCodes) else { return [error] }
-            let faults = document.faults + document.rules.flatMap { RuleCompiler.faults(of: $0, in: document) }
+            let compiler = RuleCompiler(document)
+            let faults =
+                document.faults + compiler.counterFaults
+                + document.rules.flatMap { compiler.faults(of: $0, in: document) }
             return faults.isEmpty ? [error] : faults.sorted { ($0.line, $0.column ?? 0) < ($1.line, $1.column ?? 0) }
         }
     }
@@ -118,25 +144,51 @@ public final class RuleProgram: Sendable {
 
     /// Whether the id belongs to a reason of the engine. Rules must not use such ids.
     static func isReserved(_ id: String) -> Bool {
-        id.hasPrefix("model_") || id == "no_rule_fired" || id == "no_model"
+        id.hasPrefix("model_") || id == "no_rule_fired" || id == "no_model" || id == "no_exact_count"
     }
 }
 
 extension RuleProgram {
+    /// What the rules see of an event, and a reason if one of their counts may be wrong.
+    public func context(
+        for event: PaymentEvent, _ observation: Observation, lists: ValueLists
+    ) -> (context: RuleContext, doubt: Reason?) {
+        var context = RuleContext(event: event, features: observation.features, lists: lists)
+        let counts = observation.counts
+        var inexact = counts.inexact & code.counters
+        if !counts.values.isEmpty {
+            context.counts = counters.indices.map { counters[$0].result(counts.values[$0], for: event) }
+            for (feature, place) in countedFeatures where !counts.values[place].isNaN {
+                if feature.isOfLastDay, observation.coversDay { continue }
+                let (value, doubt) = (Float(counts.values[place]), counts.inexact & 1 << place)
+                context.features[feature] = doubt == 0 ? value : max(value, context.features[feature])
+                inexact |= doubt
+            }
+        }
+        guard inexact != 0 || !observation.coversHour else { return (context, nil) }
+        let ofHour = [Feature.count1h, .sum1h].filter { !observation.coversHour && code.features.contains($0) }
+        let names = ofHour.map(\.name) + counters.indices.filter { inexact >> $0 & 1 == 1 }.map { counters[$0].name }
+        guard !names.isEmpty else { return (context, nil) }
+        let listed = names.prefix(3).joined(separator: ", ") + (names.count > 3 ? " and \(names.count - 3) more" : "")
+        return (context, Reason(code: "no_exact_count", text: "\(listed) may lack events of this time", points: 0))
+    }
+
     /// Evaluates one phase. The whole result is that of both phases, `combined`.
     public func evaluate(_ context: borrowing RuleContext, phase: RulePhase) -> RuleOutcome {
         let range = phase == .beforeModel ? 0..<countBeforeModel : countBeforeModel..<compiled.count
         if range.isEmpty { return .none }
-        return code.withMachine(context.features) { machine in
-            var outcome = RuleOutcome.none
-            compiled.withUnsafeBufferPointer { rules in
-                for position in range
-                where machine.value(from: rules[position].start, to: rules[position].end, code, context) == 1 {
-                    note(rules[position], machine, context, &outcome)
+        var outcome = RuleOutcome.none
+        context.features.withUnsafeValues { features in
+            code.withMachine(features) { machine in
+                compiled.withUnsafeBufferPointer { rules in
+                    for position in range
+                    where machine.value(from: rules[position].start, to: rules[position].end, code, context) == 1 {
+                        note(rules[position], machine, context, &outcome)
+                    }
                 }
             }
-            return outcome
         }
+        return outcome
     }
 
     /// For a rule that fired, which is rare.
@@ -178,26 +230,6 @@ extension RuleProgram {
             }
         }
         return text
-    }
-}
-
-extension RuleCode {
-    /// The machine uses the thread's stack.
-    fileprivate func withMachine<Result>(
-        _ features: FeatureVector, _ body: (RuleMachine) -> Result
-    ) -> Result {
-        instructions.withUnsafeBufferPointer { instructions in
-            constants.withUnsafeBufferPointer { constants in
-                features.withUnsafeValues { features in
-                    withUnsafeTemporaryAllocation(of: Double.self, capacity: stackDepth + 1) { stack in
-                        body(
-                            RuleMachine(
-                                instructions: instructions, constants: constants, features: features,
-                                stack: stack.baseAddress!))
-                    }
-                }
-            }
-        }
     }
 }
 
@@ -248,12 +280,12 @@ public struct RuleOutcome: Sendable, Equatable {
         return all
     }
 
-    /// The decision with the highest priority counts. At equal priority an approval outranks a block, and a block a
-    /// review.
+    /// The decision with the highest priority counts. At equal priority an approval outranks a block, a block a review,
+    /// and a review a challenge.
     fileprivate func isOutranked(by other: Decision?, _ otherPriority: Int) -> Bool {
         guard let other else { return false }
         guard let decision else { return true }
-        func weight(_ decision: Decision) -> Int { decision == .approve ? 2 : decision == .block ? 1 : 0 }
+        func weight(_ decision: Decision) -> Int { [.challenge, .review, .block, .approve].firstIndex(of: decision)! }
         return (otherPriority, weight(other)) > (priority, weight(decision))
     }
 }

@@ -5,6 +5,13 @@ package enum RuleVocabulary {
         ("amount", .money, .amount), ("currency", .currency, .currency), ("country", .country, .country),
         ("channel", .channel, .channel), ("hour", .number, .hour), ("weekday", .weekday, .weekday),
         ("user", .key(.user), nil), ("merchant", .key(.merchant), nil), ("device", .key(.device), nil),
+        ("kind", .choice(.kind), .kind), ("outcome", .choice(.outcome), .outcome),
+        ("decision", .choice(.decision), .decision), ("label", .choice(.label), .label),
+    ]
+
+    static let texts: [(name: String, part: PaymentTexts.Part, type: FieldType)] = [
+        ("ip", .ip, .ip), ("location", .location, .text), ("merchant_name", .merchant, .text),
+        ("reference", .reference, .id), ("outcome_code", .outcomeCode, .text),
     ]
 
     static let scores: [(name: String, operation: RuleInstruction.Operation)] = [
@@ -12,8 +19,12 @@ package enum RuleVocabulary {
     ]
 
     static let functions: [(name: String, arguments: Int)] = [
-        ("known", 1), ("fallback", 2), ("min", 2), ("max", 2), ("abs", 1),
+        ("known", 1), ("fallback", 2), ("min", 2), ("max", 2), ("abs", 1), ("distance", 4), ("domain", 1),
+        ("network", 1), ("prefix", 2), ("suffix", 2),
     ]
+
+    /// The functions that give a part of a text.
+    static let cuts = ["domain", "network", "prefix", "suffix"]
 
     static let keywords = ["and", "or", "not", "in", "list", "true", "false"]
 
@@ -22,7 +33,7 @@ package enum RuleVocabulary {
     /// All names, to suggest one for a misspelt name.
     package static func names(tables: [String]) -> [String] {
         fields.map(\.name) + Feature.allCases.map(\.name) + scores.map(\.name) + tables.map { "amounts.\($0)" }
-            + functions.map(\.name)
+            + functions.map(\.name) + texts.map(\.name)
     }
 
     /// Features that are never unknown: -1 is a normal value.
@@ -38,7 +49,26 @@ package enum RuleVocabulary {
         uniqueKeysWithValues: Feature.allCases.map { ($0.name, $0) })
 }
 
-/// Names of rules, lists and tables of amounts.
+/// A value that is one of a few words.
+enum RuleChoice: Sendable {
+    case kind, outcome, decision, label
+
+    /// With the numbers that the machine has for them.
+    var words: [(name: String, number: UInt8)] {
+        switch self {
+        case .kind: EventKind.allCases.map { ($0.name, $0.rawValue) }
+        case .outcome: PaymentOutcome.allCases.map { ($0.name, $0.rawValue) }
+        case .decision: Decision.allCases.map { ($0.name, $0.rawValue) }
+        case .label: Verdict.allCases.map { ($0.name, $0.rawValue) }
+        }
+    }
+
+    func number(of name: String) -> UInt8? {
+        self == .outcome ? PaymentOutcome(name: name)?.rawValue : words.first { $0.name == name }?.number
+    }
+}
+
+/// Names of rules, lists, counters and tables of amounts.
 package enum RuleNames {
     package static let maximumLength = 64
 
@@ -125,7 +155,7 @@ enum RuleText {
             let minor = min(($0 * Double(MinorUnits.powersOfTen[Int(exponent)])).rounded(), largest)
             return MinorUnits.text(Int64(minor), exponent: exponent, grouped: true)
         }
-        return value.isNaN ? amount : "\(amount) \(event.currency)"
+        return value.isNaN || event.currency == .noMoney ? amount : "\(amount) \(event.currency)"
     }
 
     /// Exact as a Double, and fits in an Int64 even when multiplied by 1000.

@@ -1,44 +1,8 @@
 public import Basics
 
-/// The kind of a list's entries. A rule can only look up values of the same kind.
-public enum ListKind: UInt8, Sendable, CaseIterable {
-    case user = 1
-    case merchant = 2
-    case device = 3
-    case country = 4
-    case currency = 5
-
-    /// The name in rules and in the API.
-    public var name: String {
-        switch self {
-        case .user: "user"
-        case .merchant: "merchant"
-        case .device: "device"
-        case .country: "country"
-        case .currency: "currency"
-        }
-    }
-
-    /// The fields of a payment that entries are compared with.
-    public var fields: [String] {
-        switch self {
-        case .user: ["user_id"]
-        case .merchant: ["merchant_id", "merchant"]
-        case .device: ["device_id"]
-        case .country: ["location"]
-        case .currency: ["currency"]
-        }
-    }
-
-    public init?(name: some StringProtocol) {
-        guard let kind = Self.allCases.first(where: { $0.name == name }) else { return nil }
-        self = kind
-    }
-}
-
 /// Named lists for rules, such as trusted users, watched merchants or sanctioned countries.
 ///
-/// An entry is a number: the keyed hash of a user, merchant or device as in `PaymentEvent`, or the packed letters of a
+/// An entry is a number: the keyed hash of a user, merchant, device or text, or the packed letters of a
 /// country or currency. Equal changes in equal order give equal lists on every node, and equal lists have equal bytes.
 /// An entry takes about 16 bytes, and all lists at most 8 MB.
 public struct ValueLists: Sendable, Equatable {
@@ -54,12 +18,23 @@ public struct ValueLists: Sendable, Equatable {
         public package(set) var keys: Set<UInt64>
         /// The id of the list in compiled rules.
         package let identifier: UInt64
+        /// The lengths of its prefixes, and perhaps of some that were removed.
+        private(set) var lengths: [Int] = []
 
         package init(name: String, kind: ListKind, keys: Set<UInt64> = []) {
             self.name = name
             self.kind = kind
             self.keys = keys
             identifier = RuleNames.fingerprint(name.utf8)
+            noteLengths(of: keys)
+        }
+
+        fileprivate mutating func noteLengths(of keys: some Sequence<UInt64>) {
+            if kind.holdsPrefixes { lengths = Set(lengths + keys.map { min(Int($0 & 0xFF), 128) }).sorted() }
+        }
+
+        public static func == (one: List, other: List) -> Bool {
+            (one.name, one.kind, one.keys) == (other.name, other.kind, other.keys)
         }
     }
 
@@ -185,6 +160,7 @@ extension ValueLists {
         }
         guard entryCount + fresh.count <= Self.maximumEntries else { throw .tooManyEntriesInAll }
         lists[position].keys.formUnion(fresh)
+        lists[position].noteLengths(of: fresh)
         entryCount += fresh.count
         return Undo(step: .remove(keys: fresh, name: name))
     }

@@ -70,7 +70,7 @@ extension Responder {
         }
         // Approved payments have no alert, so the filter refuses "approve".
         let decision = try query.value("decision", "must be \"review\" or \"block\"") { name in
-            Decision(name: name).flatMap { $0 == .approve ? nil : $0 }
+            Decision(name: name).flatMap { $0.isAlert ? $0 : nil }
         }
         let (from, to) = try query.times()
         let latest = try query.number("older_than_minutes", in: 0...5_256_000).map { minutes in
@@ -105,7 +105,7 @@ extension Responder {
                 }
                 return cursor
             })
-        request.notes?.name(.user, page.records.map(\.transaction.transaction.userID))
+        request.notes?.name(.user, page.records.map(\.transaction.customer))
         var json = JSONWriter(capacity: 64 + page.records.count * 768)
         json.object { json in
             json.name("alerts")
@@ -116,17 +116,17 @@ extension Responder {
     }
 
     func alert(_ request: Request) async throws -> Reply {
-        let id = try request.transactionID()
+        let id = try await transactionID(request)
         guard let (alert, reviews) = try await backend.alerts.alert(id, consistency: try request.query.consistency())
         else {
             throw Problem(.notFound, "there is no alert \(id)")
         }
-        request.notes?.name(.user, [alert.transaction.transaction.userID])
+        request.notes?.name(.user, [alert.transaction.customer])
         return Reply(.ok, try request.shown(alert).document(with: request.shown(reviews)))
     }
 
     func postReview(_ request: Request) async throws -> Reply {
-        let id = try request.transactionID()
+        let id = try await transactionID(request)
         let number = try request.reviewNumber()
         var fields = try DocumentFields(request.body)
         let review = fields.review(number: number)
@@ -145,14 +145,16 @@ extension Responder {
     private func reviewResults(_ request: Request) async throws -> [ReviewResult] {
         let number = try request.reviewNumber()
         var fields = try DocumentFields(request.body)
-        let objects = fields.objects("reviews", count: 1...AlertService.reviewsPerRequest)
+        var objects = fields.objects("reviews", count: 1...AlertService.reviewsPerRequest) ?? []
         try fields.finish()
+        let names = objects.indices.map { objects[$0].paymentName() }
+        let known = try await ids(of: names)
         var results: [ReviewResult] = []
         var reviews: [(id: TransactionID, request: ReviewRequest)] = []
         // The places of the valid reviews among the results.
         var places: [TransactionID: Int] = [:]
-        for var fields in objects! {
-            let id = fields.transactionID()
+        for (place, var fields) in objects.enumerated() {
+            let id = names[place].map { _ in known[place] ?? .unknown }
             if let id, places[id] != nil { fields.note("transaction_id", "has another review in this request") }
             // Different for each alert: a number also seals the note.
             let own = number.flatMap { number in id.map { number ^ $0.rawValue } }
@@ -164,7 +166,7 @@ extension Responder {
             }
             results.append(
                 ReviewResult(
-                    transactionID: id.map { "\($0)" }, status: .invalid,
+                    transactionID: known[place]?.description, status: .invalid,
                     errors: faults.map { InputFault(field: $0.field, detail: $0.reason) }))
         }
         guard !reviews.isEmpty else { return results }
@@ -173,6 +175,7 @@ extension Responder {
             try await backend.alerts.review(reviews, author: request.author)
         }
         for (review, result) in zip(reviews, made) { results[places[review.id]!] = result }
+        for place in results.indices where known[place] == nil { results[place].transactionID = nil }
         return results
     }
 
@@ -186,7 +189,7 @@ extension Responder {
         guard let alert else {
             return Reply(.noContent, completeFields: [.cacheControl: "no-store"], body: ByteBuffer())
         }
-        request.notes?.name(.user, [alert.transaction.transaction.userID])
+        request.notes?.name(.user, [alert.transaction.customer])
         return Reply(.ok, alert.document)
     }
 

@@ -43,7 +43,7 @@ extension Responder {
         }
         return try await withTaskExecutorPreference(globalConcurrentExecutor) { () async throws -> Reply in
             let page = try await backend.exports.export(query)
-            request.notes?.name(.user, Array(Set(page.records.lazy.map(\.transaction.userID))))
+            request.notes?.name(.user, Array(Set(page.records.lazy.map(\.customer))))
             let given = ["from", "to", "decision", "label"].compactMap { name in
                 request.query[name].map { "\(name)=\($0)" }
             }
@@ -108,6 +108,8 @@ private struct ExportRows {
         switch column {
         case .field(.transactionID): write(view.id.description)
         case .field(.occurredAt): write(time: view.transaction.occurredAtMicroseconds)
+        case .field(.kind): write(view.transaction.eventKind.name)
+        case .field(.fields) where !isCSV && !view.transaction.fields.isEmpty: bytes += view.transaction.fields.json
         case .field(let field): write(view.transaction[field])
         case .result(.acceptedAt): write(time: view.acceptedAtMicroseconds)
         case .result(.decision): write(view.decision.decision.name)

@@ -24,7 +24,7 @@ extension Responder {
             var lines = ImportLines(parser: parser, now: backend.nowMicroseconds)
             try request.body.withUnsafeReadableBytes { body throws(Problem) in try lines.read(body) }
             let receipt = try await backend.imports.importBatch(
-                lines.payments, labels: lines.labels, author: request.author)
+                lines.payments, labels: lines.labels(stored: try await ids(of: lines.names)), author: request.author)
             let times = lines.payments.map(\.transaction.occurredAtMicroseconds)
             var detail = "payments=\(receipt.payments) duplicates=\(receipt.duplicates) labels=\(receipt.labels)"
             if let first = times.min(), let last = times.max() {
@@ -41,10 +41,27 @@ extension Responder {
 private struct ImportLines {
     let parser: TransactionParser
     private(set) var payments: [SubmittedTransaction] = []
-    private(set) var labels: [ImportedLabel<ProposedLabel>] = []
+    /// Without their ids.
+    private var labels: [ImportedLabel<ProposedLabel>] = []
+    /// One for each label.
+    private(set) var names: [PaymentName] = []
+    private let unknown = TransactionID.unknown
     private let now: Int64
 
     init(parser: TransactionParser, now: Int64) { (self.parser, self.now) = (parser, now) }
+
+    /// A reference that no stored payment has may be that of one among these lines.
+    func labels(stored ids: [TransactionID?]) -> [ImportedLabel<ProposedLabel>] {
+        var own: [PaymentName: TransactionID] = [:]
+        for payment in payments.reversed() {
+            if let reference = payment.transaction.reference { own[.reference(reference)] = payment.id }
+        }
+        return labels.indices.map { place in
+            var label = labels[place].label
+            label.id = ids[place] ?? own[names[place]] ?? unknown
+            return ImportedLabel(label, after: labels[place].after)
+        }
+    }
 
     mutating func read(_ body: UnsafeRawBufferPointer) throws(Problem) {
         var faults: [InputFault] = []
@@ -88,12 +105,13 @@ private struct ImportLines {
         let document = try StrictDocument.read(line, maxBytes: parser.maxDocumentBytes)
         guard document.members.contains(where: { $0.name == "label" }) else { return false }
         var fields = DocumentFields(document)
-        let id = fields.transactionID()
-        let label = fields.label(of: id, arrivingAt: now)
+        let name = fields.paymentName()
+        let label = fields.label(of: unknown, arrivingAt: now)
         let faults = fields.allFaults
-        guard faults.isEmpty, let label else { throw .fields(faults) }
+        guard faults.isEmpty, let label, let name else { throw .fields(faults) }
         guard fields.optionalString("labelled_at") != nil else { throw Self.required("labelled_at") }
         labels.append(ImportedLabel(label, after: payments.count))
+        names.append(name)
         return true
     }
 

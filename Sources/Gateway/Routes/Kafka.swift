@@ -74,7 +74,7 @@ extension Responder {
         let page = try await backend.kafka.deadLetters(after: position ?? .start, limit: limit)
         for letter in page.records {
             switch letter.content {
-            case .transaction(_, let payment): request.notes?.name(.user, [payment.userID])
+            case .transaction(let id, let payment): request.notes?.name(.user, [payment.customer(of: id)])
             case .raw(let record): request.notes?.name(.user, record.possibleUsers().filter { !$0.isEmpty })
             }
         }

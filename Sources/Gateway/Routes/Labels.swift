@@ -8,8 +8,8 @@ public import Services
 
 extension Route {
     static let labels: [Route] = [
-        Route(.POST, "/transactions/{id}/label", .analyst, body: .json(4096)) { try await $0.postLabel($1) },
-        Route(.POST, "/labels", .analyst, body: .lines) { try await $0.postLabels($1) },
+        Route(.POST, "/transactions/{id}/label", .reporter, body: .json(4096)) { try await $0.postLabel($1) },
+        Route(.POST, "/labels", .reporter, body: .lines) { try await $0.postLabels($1) },
         Route(.GET, "/users/{id}/profile", .analyst, query: ["consistency"]) { try await $0.userProfile($1) },
         Route(.GET, "/merchants/{id}/profile", .viewer, query: ["consistency"]) { try await $0.merchantProfile($1) },
     ]
@@ -27,7 +27,7 @@ extension LabelService: LabelBackend {}
 /// Routes of labels and of the profiles of users and merchants.
 extension Responder {
     func postLabel(_ request: Request) async throws -> Reply {
-        let id = try request.transactionID()
+        let id = try await transactionID(request)
         var fields = try DocumentFields(request.body)
         let label = fields.label(of: id, arrivingAt: backend.nowMicroseconds)
         try fields.finish()
@@ -46,7 +46,16 @@ extension Responder {
     }
 
     private func results(of request: Request) async throws -> LabelResults {
-        var (results, labels) = try lines(of: request.body)
+        let (now, unknown) = (backend.nowMicroseconds, TransactionID.unknown)
+        let lines = try await lines(of: request.body, "label") { $0.label(of: unknown, arrivingAt: now) }
+        var results = lines.map {
+            LabelResults.Line(line: $0.number, transactionID: $0.id?.description, status: .invalid, errors: $0.faults)
+        }
+        let labels = lines.indices.compactMap { place -> (place: Int, label: ProposedLabel)? in
+            guard var label = lines[place].content else { return nil }
+            label.id = lines[place].id ?? unknown
+            return (place, label)
+        }
         detectionMetrics.countInvalidLabels(results.count - labels.count)
         var index: UInt64?
         for start in stride(from: 0, to: labels.count, by: LabelService.labelsPerRequest) {
@@ -59,37 +68,6 @@ extension Responder {
             index = logIndex
         }
         return LabelResults(results, logIndex: index)
-    }
-
-    /// Returns a result for every line that is not blank, and the valid labels with the positions of their results. The
-    /// results of valid labels are preliminary.
-    private func lines(
-        of body: ByteBuffer
-    ) throws(Problem) -> (results: [LabelResults.Line], labels: [(place: Int, label: ProposedLabel)]) {
-        var results: [LabelResults.Line] = []
-        var labels: [(place: Int, label: ProposedLabel)] = []
-        try body.withUnsafeReadableBytes { bytes throws(Problem) in
-            for (number, line) in NewlineDelimited(bytes) {
-                guard results.count < configuration.maxBatchLines else {
-                    throw Problem(.tooLarge, "the body has more than \(configuration.maxBatchLines) labels")
-                }
-                var result = LabelResults.Line(line: number, transactionID: nil, status: .invalid)
-                do throws(TransactionParserError) {
-                    var fields = DocumentFields(try StrictDocument.read(line, maxBytes: 4096))
-                    let id = fields.transactionID()
-                    result.transactionID = id.map { "\($0)" }
-                    let label = fields.label(of: id, arrivingAt: backend.nowMicroseconds)
-                    guard fields.allFaults.isEmpty, let label else { throw .fields(fields.allFaults) }
-                    result.status = .unknownTransaction
-                    labels.append((results.count, label))
-                } catch {
-                    result.errors = error.faults(inLine: nil)
-                }
-                results.append(result)
-            }
-        }
-        guard !results.isEmpty else { throw Problem(.malformedDocument, "the body holds no label") }
-        return (results, labels)
     }
 
     private func send(_ labels: [ProposedLabel], by author: Author) async throws -> (
@@ -121,13 +99,8 @@ extension Responder {
 }
 
 extension DocumentFields {
-    mutating func transactionID() -> TransactionID? {
-        guard let text = string("transaction_id") else { return nil }
-        return TransactionID(text) ?? fault("transaction_id", "must be \"txn_\" and a ULID of 26 characters")
-    }
-
     /// Nil if a fault was added.
-    mutating func label(of id: TransactionID?, arrivingAt now: Int64) -> ProposedLabel? {
+    mutating func label(of id: TransactionID, arrivingAt now: Int64) -> ProposedLabel? {
         let verdict: Verdict? = string("label").flatMap { name in
             Verdict(name: name) ?? fault("label", "must be \"fraud\" or \"legitimate\"")
         }
@@ -139,7 +112,7 @@ extension DocumentFields {
         if let source, !ProposedLabel.isValid(source: source) {
             return fault("source", "must not hold control characters")
         }
-        guard let id, let verdict else { return nil }
+        guard let verdict else { return nil }
         return ProposedLabel(
             id: id, verdict: verdict, source: source ?? "api", labelledAtMicroseconds: time ?? ProposedLabel.undated)
     }

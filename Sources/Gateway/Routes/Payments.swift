@@ -14,11 +14,13 @@ extension Route {
     static let payments: [Route] = [
         Route(
             .GET, "/transactions", .viewer,
-            query: page.union(["merchant_id", "merchant", "device_id", "ip", "decision"])
+            query: page.union(["merchant_id", "merchant", "device_id", "ip", "decision", "reference"])
         ) {
             try await $0.transactions($1)
         },
-        Route(.POST, "/transactions", .ingest, body: .transaction) { try await $0.postTransaction($1) },
+        Route(.POST, "/transactions", .ingest, query: ["dry_run"], body: .transaction) {
+            try await $0.postTransaction($1)
+        },
         Route(.POST, "/transactions/batch", .ingest, body: .lines) { try await $0.postBatch($1) },
         Route(.GET, "/transactions/{id}", .viewer, query: ["consistency"]) { try await $0.transaction($1) },
         Route(.GET, "/links", .analyst, query: ["user_id", "device_id", "ip", "consistency"]) {
@@ -33,6 +35,10 @@ extension Route {
 }
 
 public protocol PaymentBackend: Sendable {
+    func dryRun(_ submitted: SubmittedTransaction) async throws(BackendError) -> ScoredDecision
+    func ids(ofReferences references: [String], consistency: ReadConsistency) async throws(BackendError)
+        -> [TransactionID?]
+    func report(_ reports: [OutcomeReport], by author: Author) async throws(BackendError) -> Committed<[ReportResult]>
     func transaction(_ id: TransactionID, consistency: ReadConsistency) async throws(BackendError) -> TransactionView?
     func transactions(_ query: TransactionQuery) async throws(BackendError) -> Page<TransactionView, TransactionCursor>
     func links(of kind: LinkGraph.Kind, _ id: String, consistency: ReadConsistency)
@@ -54,6 +60,15 @@ extension Responder {
                 throw Problem(error)
             }
         }
+        if try request.query.value("dry_run", "must be \"true\" or \"false\"", { Bool($0) }) == true {
+            let decision = try await backend.payments.dryRun(submitted)
+            var json = JSONWriter()
+            json.object { json in
+                json.field("dry_run", true)
+                json.write(decision, about: submitted.transaction)
+            }
+            return Reply(.ok, json.bytes)
+        }
         let receipt = try await submit(
             Submission(
                 subject: request.subject, idempotencyKey: key, transactions: [submitted],
@@ -64,14 +79,14 @@ extension Responder {
         }
         guard preferences.wait else { return AcceptedReply.reply(item.id) }
         var json = JSONWriter(capacity: 256 + (item.decision?.reasons.count ?? 0))
-        json.write(item)
+        json.write(item, submitted.transaction)
         return waited(json)
     }
 
     func postBatch(_ request: Request) async throws -> Reply {
         let key = try request.idempotencyKey()
         let preferences = Preferences(request.list(.prefer))
-        let receipt = try await batch { [self] in
+        let (transactions, receipt) = try await batch { [self] in
             let now = backend.nowMicroseconds
             let transactions = try request.body.withUnsafeReadableBytes { body throws(Problem) in
                 do throws(TransactionBatchError) {
@@ -80,11 +95,10 @@ extension Responder {
                     throw Problem(error)
                 }
             }
-            return try await submit(
-                Submission(
-                    subject: request.subject, idempotencyKey: key, transactions: transactions,
-                    wantsDecisions: preferences.wait,
-                    deadlineMilliseconds: preferences.deadlineMilliseconds(configuration)), request)
+            let submission = Submission(
+                subject: request.subject, idempotencyKey: key, transactions: transactions,
+                wantsDecisions: preferences.wait, deadlineMilliseconds: preferences.deadlineMilliseconds(configuration))
+            return (preferences.wait ? transactions : [], try await submit(submission, request))
         }
         let duplicates = receipt.items.count { $0.isDuplicate }
         var json = JSONWriter(capacity: 96 + receipt.items.count * (preferences.wait ? 256 : 33))
@@ -93,9 +107,8 @@ extension Responder {
             json.field("accepted", receipt.items.count - duplicates)
             json.field("duplicates", duplicates)
             json.name(preferences.wait ? "results" : "transaction_ids")
-            json.array(receipt.items) { json, item in
-                if preferences.wait { json.write(item) } else { json.string(item.id.description) }
-            }
+            guard preferences.wait else { return json.array(receipt.items) { $0.string($1.id.description) } }
+            json.array(Array(zip(receipt.items, transactions))) { $0.write($1.0, $1.1.transaction) }
         }
         return preferences.wait ? waited(json) : Reply(.accepted, json.bytes)
     }
@@ -103,7 +116,8 @@ extension Responder {
     private func submit(_ submission: Submission, _ request: Request) async throws -> SubmissionReceipt {
         try await write(
             request,
-            isRepeatable: submission.idempotencyKey != nil || submission.transactions.allSatisfy { $0.id != nil },
+            isRepeatable: submission.idempotencyKey != nil
+                || submission.transactions.allSatisfy { $0.id != nil || $0.transaction.reference != nil },
             advice: """
                 the request may or may not have been taken, and would be taken again if you repeated it. After some \
                 seconds look for its payments with GET /transactions, and send what is missing. A request with an \
@@ -136,11 +150,11 @@ extension Responder {
     }
 
     func transaction(_ request: Request) async throws -> Reply {
-        let id = try request.transactionID()
+        let id = try await transactionID(request)
         guard let view = try await backend.payments.transaction(id, consistency: try request.query.consistency()) else {
             throw Problem(.notFound, "there is no transaction \(id)")
         }
-        request.notes?.name(.user, [view.transaction.userID])
+        request.notes?.name(.user, [view.customer])
         var json = JSONWriter(capacity: 768)
         json.write(request.shown(view))
         return Reply(.ok, json.bytes)
@@ -156,8 +170,9 @@ extension Responder {
         filter.merchant = try query.text(.merchant)
         filter.deviceID = try query.text(.deviceID)
         filter.ip = try query.address()
+        filter.reference = try query.text(.reference)
         let page = try await backend.payments.transactions(try query.page(filter) { try TransactionCursor($0) })
-        request.notes?.name(.user, page.records.map(\.transaction.userID))
+        request.notes?.name(.user, page.records.map(\.customer))
         var json = JSONWriter(capacity: 64 + page.records.count * 512)
         json.object { json in
             json.name("transactions")
@@ -165,15 +180,6 @@ extension Responder {
             json.field("next_cursor", nullable: page.next?.description)
         }
         return Reply(.ok, json.bytes)
-    }
-}
-
-extension Request {
-    func transactionID() throws(Problem) -> TransactionID {
-        guard let id = TransactionID(parameter) else {
-            throw Problem(.notFound, "a transaction id is \"txn_\" and a ULID of 26 characters")
-        }
-        return id
     }
 }
 
@@ -197,17 +203,23 @@ private enum AcceptedReply {
 
 extension JSONWriter {
     /// Writes the result of one transaction, for a client that waits for decisions.
-    fileprivate mutating func write(_ item: SubmissionReceipt.Item) {
+    fileprivate mutating func write(_ item: SubmissionReceipt.Item, _ transaction: Transaction) {
         object { json in
             json.field("transaction_id", item.id.description)
-            json.write(item.decision)
-            if let reasons = item.decision?.reasons {
-                // Without a model one of the reasons is "no_model".
-                let isAlone = reasons.firstRange(of: Array(#""code":"no_model""#.utf8)) != nil
-                json.field("engine", isAlone ? "rules" : "hybrid")
-            }
+            json.write(item.decision, about: transaction)
             json.field("duplicate", item.isDuplicate)
         }
+    }
+
+    fileprivate mutating func write(_ decision: ScoredDecision?, about transaction: Transaction) {
+        write(decision)
+        if let reasons = decision?.reasons {
+            // Without a model one of the reasons is "no_model".
+            let isAlone = reasons.firstRange(of: Array(#""code":"no_model""#.utf8)) != nil
+            field("engine", isAlone ? "rules" : "hybrid")
+        }
+        field("country", nullable: transaction[.country])
+        if let reference = transaction.reference { field("reference", reference) }
     }
 
     mutating func write(_ view: TransactionView) {
@@ -233,7 +245,17 @@ extension JSONWriter {
     /// Writes the fields as the client sent them.
     mutating func writeFields(of transaction: Transaction, _ id: TransactionID) {
         field("transaction_id", id.description)
-        for own in PaymentField.allCases { if let text = transaction[own] { field(own.row.key, text) } }
+        for own in PaymentField.allCases {
+            switch own {
+            case .amount: field("amount", transaction.amount.decimalText)
+            case .currency: field("currency", transaction.amount.currency.code)
+            case .kind: field("kind", transaction.eventKind.name)
+            case .fields where !transaction.fields.isEmpty:
+                name("fields")
+                json(transaction.fields.json)
+            default: if let text = transaction[own] ?? (own.row.isFixed ? "" : nil) { field(own.row.key, text) }
+            }
+        }
         field("occurred_at", time: transaction.occurredAtMicroseconds)
     }
 

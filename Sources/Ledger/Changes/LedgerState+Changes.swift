@@ -22,6 +22,7 @@ extension LedgerState {
         undo.allProfiles = profiles
         (control, timeMicroseconds) = (changed, time)
         change.apply(to: &profiles)
+        adoptCounters()
         keepPending(undo)
         return Taken(
             .change(timeMicroseconds: time, author: author, change.effectivePart(given: outcome)), outcome, undo)
@@ -50,5 +51,6 @@ extension LedgerState {
         if changed.registry.revision != control.registry.revision { changes.note(changed.registry.revision, at: index) }
         control = changed
         change.apply(to: &profiles)
+        adoptCounters()
     }
 }

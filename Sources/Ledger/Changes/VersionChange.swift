@@ -21,7 +21,7 @@ public struct VersionChange: Change {
         return .changed
     }
 
-    public func apply(to profiles: inout Profiles) { profiles.hasAmounts = true }
+    public func apply(to profiles: inout Profiles) { profiles.upgrade(to: version) }
 
     public func encode(into writer: inout ByteWriter) { version.encode(into: &writer) }
     public init(from reader: inout ByteReader) throws(MalformedBytes) { version = try ClusterVersion(from: &reader) }

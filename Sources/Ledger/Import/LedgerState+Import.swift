@@ -38,7 +38,9 @@ extension LedgerState {
             switch step {
             case .payment(let place):
                 let record = batch.records[place]
-                try draft.add(record, known: deleted.contains(record.id) ? nil : ids[record.id] ?? known.ids[record.id])
+                try draft.add(
+                    record, known: deleted.contains(record.id) ? nil : ids[record.id] ?? known.ids[record.id],
+                    reference: record.reference.flatMap { keys[$0] ?? known.keys[$0] })
             case .label(let place):
                 let label = batch.labels[place].label
                 try draft.add(
@@ -59,30 +61,26 @@ extension LedgerState {
     private mutating func take(
         _ draft: ImportDraft, _ stored: KnownPayments, at time: Int64, _ judge: Judge, _ undo: inout LedgerUndo
     ) -> LedgerImport {
-        var tokens: [Token] = []
+        var scoring = Scoring(judge, at: time)
         for step in ImportStep.all(payments: draft.records.count, labels: draft.labels) {
             switch step {
             case .payment(let place):
-                let event = draft.events[place]
                 let record = draft.records[place]
                 undo.ids.append(insert(record.id, record.fingerprint, .pending(undo.ordinal)))
-                profiles.prefetch(draft.events, from: place)
-                let user = profiles[user: event.userKey]
-                let observation = profiles.observe(event, user: user, merchant: profiles[merchant: event.merchantKey])
-                judge.stage(event, observation, history: user?.sequence ?? TokenSequence())
-                undo.profiles.append(profiles.foldUndoably(event, observation.token))
-                tokens.append(observation.token)
+                if let change = insert(record.reference, of: record.id, record.fingerprint, .pending(undo.ordinal)) {
+                    undo.keys.append(change)
+                }
+                let own = LedgerImport.acceptance(of: record.occurredAtMicroseconds, at: time)
+                scoring.take(draft.events, at: place, ownTime: own, &self, &undo)
             case .label(let place):
                 let label = draft.labels[place].label
-                let event = draft.labelEvents[place]
-                if event.isNews { undo.profiles.append(profiles.foldUndoably(event)) }
+                take(draft.labelEvents[place], &undo)
                 undo.verdicts.append(
                     remember(
                         label.verdict, of: label.id, labelledAt: label.labelledAtMicroseconds, .pending(undo.ordinal)))
             }
         }
-        let times = draft.records.map { LedgerImport.acceptance(of: $0.occurredAtMicroseconds, at: time) }
-        let judged = judge.judgeStaged(&control.budgets, within: control.registry.alertLimit, at: time, ownTimes: times)
+        let (judged, tokens) = (scoring.finish(&control), scoring.tokens)
         let records = draft.records.indices.map {
             LedgerRecord(draft.records[$0], judged[$0].decision, token: tokens[$0], scores: judged[$0].scores)
         }
@@ -114,11 +112,11 @@ extension LedgerState {
             case .payment(let place):
                 let record = batch.records[place]
                 _ = insert(record.id, record.fingerprint, .settled(index))
-                profiles.prefetch(events, from: place)
-                profiles.fold(events[place], record.token ?? profiles.observe(events[place]).token)
+                _ = insert(record.reference, of: record.id, record.fingerprint, .settled(index))
+                fold(events, at: place, record)
             case .label(let place):
                 let label = batch.labels[place].label
-                if labelEvents[place].isNews { profiles.fold(labelEvents[place]) }
+                fold(labelEvents[place])
                 _ = remember(label, .settled(index))
                 control.reports.note(label)
             }
@@ -126,7 +124,7 @@ extension LedgerState {
         control.reports.note(batch.records, batch.models)
         guard let limit = control.registry.alertLimit else { return }
         control.budgets.adopt(batch.models)
-        for record in batch.records {
+        for (record, event) in zip(batch.records, events) where event.kind == .payment {
             let own = LedgerImport.acceptance(of: record.occurredAtMicroseconds, at: time)
             control.budgets.note(CollectionOfOne(record), by: batch.models, at: own, within: limit)
         }
@@ -142,19 +140,26 @@ private struct ImportDraft {
     private(set) var labels: [ImportedLabel<ProposedLabel>] = []
     private(set) var labelEvents: [LabelEvent] = []
     private(set) var outcome = ImportOutcome()
+    /// The fingerprints of `records` by their references.
+    private var references: [IdempotencyKey: UInt64] = [:]
     /// The last of `labels` for each payment.
     private var newest: [TransactionID: LatestLabel] = [:]
 
     init(_ bodies: BodyReader) { self.bodies = bodies }
 
-    /// - Parameter known: the fingerprint that the ledger has for the id.
-    mutating func add(_ record: ProposedRecord, known: UInt64?) throws(LedgerError) {
-        if let fingerprint = known ?? places[record.id].map({ records[$0].fingerprint }) {
+    /// - Parameters:
+    ///   - known: the fingerprint that the ledger has for the id.
+    ///   - reference: what it has for the reference. That may be the record itself, which was deleted.
+    mutating func add(_ record: ProposedRecord, known: UInt64?, reference: KnownKey?) throws(LedgerError) {
+        let other = reference?.first == record.id ? nil : reference?.fingerprint
+        let earlier = places[record.id].map { records[$0].fingerprint } ?? record.reference.flatMap { references[$0] }
+        if let fingerprint = known ?? earlier ?? other {
             if fingerprint != record.fingerprint { outcome.reused.append(record.id) }
             return
         }
         events.append(try bodies.event(record.id, record.userKey, record.body, group: 0))
         places[record.id] = records.count
+        if let reference = record.reference { references[reference] = record.fingerprint }
         records.append(record)
     }
 
@@ -190,8 +195,9 @@ extension KnownPayment {
     /// As a database will know it.
     fileprivate init(_ record: LedgerRecord, _ models: JudgingModels) {
         let judged = JudgedPayment(
-            model: models.active, isFlagged: record.decision != .approve, shadowModel: models.shadow,
-            isFlaggedByShadow: (record.scores.shadow?.decision ?? .approve) != .approve)
+            model: record.scores.model == nil ? nil : models.active, isFlagged: record.decision.isAlert,
+            shadowModel: record.scores.shadow == nil ? nil : models.shadow,
+            isFlaggedByShadow: record.scores.shadow?.decision.isAlert ?? false)
         self.init(userKey: record.userKey, body: record.body, judged: judged, verdict: nil)
     }
 }

@@ -7,7 +7,7 @@ public struct ProposedLabel: Sendable, Equatable {
     /// numbers of the labels that were taken last, `LedgerConfiguration.labels` of them at most, half at least.
     public var number: UInt64
     /// The payment's.
-    public let id: TransactionID
+    public var id: TransactionID
     public let verdict: Verdict
     /// Who says so; 1...`maximumSourceLength` characters, none of them a control character.
     public let source: String

@@ -68,10 +68,22 @@ extension LedgerState {
     }
 
     mutating func take(_ label: LedgerLabel, _ event: LabelEvent, _ undo: inout LedgerUndo) {
-        if event.isNews { undo.profiles.append(profiles.foldUndoably(event)) }
+        take(event, &undo)
         undo.verdicts.append(remember(label, .pending(undo.ordinal)))
         if let number = label.number { undo.takenLabels.append(takenLabels.set(number, label.outcome)) }
         control.reports.note(label)
+    }
+
+    mutating func take(_ event: LabelEvent, _ undo: inout LedgerUndo) {
+        guard event.isNews else { return }
+        undo.profiles.append(profiles.foldUndoably(event))
+        profiles.counters.fold(event)
+    }
+
+    mutating func fold(_ event: LabelEvent) {
+        guard event.isNews else { return }
+        profiles.fold(event)
+        profiles.counters.fold(event)
     }
 
     mutating func fold(
@@ -79,7 +91,7 @@ extension LedgerState {
     ) throws(LedgerError) {
         let events = try bodyReader(sealer, at: time).events(of: labels)
         for (label, event) in zip(labels, events) {
-            if event.isNews { profiles.fold(event) }
+            fold(event)
             _ = remember(label, .settled(index))
             if let number = label.number { _ = takenLabels.set(number, label.outcome) }
             control.reports.note(label)

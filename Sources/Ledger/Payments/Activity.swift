@@ -15,6 +15,7 @@ public struct Activity: Sendable, Equatable {
         public fileprivate(set) var approve: UInt32 = 0
         public fileprivate(set) var review: UInt32 = 0
         public fileprivate(set) var block: UInt32 = 0
+        public fileprivate(set) var challenge: UInt32 = 0
     }
 
     /// Earlier payments are not counted.
@@ -74,6 +75,7 @@ private struct ActivityRing: Sendable, Equatable {
             case .approve: payments.approve &+= 1
             case .review: payments.review &+= 1
             case .block: payments.block &+= 1
+            case .challenge: payments.challenge &+= 1
             }
         }
         if let latest, latest.step != number { places[position(of: latest.step)] = latest }
@@ -107,9 +109,28 @@ extension Activity: ByteCodable {
         try minutes.decode(from: &reader)
         try hours.decode(from: &reader)
     }
+
+    /// They stand apart, because version 0.2 has none.
+    func encodeChallenges(into writer: inout ByteWriter) { writer.put(minutes.challenges, hours.challenges) }
+
+    mutating func decodeChallenges(from reader: inout ByteReader) throws(MalformedBytes) {
+        (minutes.challenges, hours.challenges) = try (reader.next(), reader.next())
+    }
 }
 
 extension ActivityRing {
+    /// The step in the upper half of each number, and its count in the lower one.
+    var challenges: [UInt64] {
+        get {
+            filled.filter { $0.payments.challenge > 0 }.map { UInt64($0.step) << 32 | UInt64($0.payments.challenge) }
+        }
+        set {
+            for number in newValue {
+                places[position(of: Int64(number >> 32))].payments.challenge = UInt32(truncatingIfNeeded: number)
+            }
+        }
+    }
+
     func encode(into writer: inout ByteWriter) { writer.writeArray(filled) }
 
     mutating func decode(from reader: inout ByteReader) throws(MalformedBytes) {

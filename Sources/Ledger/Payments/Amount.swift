@@ -8,6 +8,9 @@ public struct Amount: Hashable, Sendable, CustomStringConvertible {
 
     public static let maximumMinorUnits = PaymentEvent.maximumAmountMinor
 
+    /// That of an event such as a login.
+    public static let noMoney = Amount(minorUnits: 0, currency: Currency(tag: .noMoney, exponent: 0))!
+
     /// Nil outside the range.
     public init?(minorUnits: Int64, currency: Currency) {
         guard 0...Self.maximumMinorUnits ~= minorUnits else { return nil }
@@ -119,6 +122,8 @@ public struct Currency: Hashable, Sendable, CustomStringConvertible {
         // Small letters differ from capitals in one bit.
         self.init(tag: CurrencyTag(rawValue: code.reduce(0) { $0 << 8 | UInt32($1 & 0xDF) }))
     }
+
+    fileprivate init(tag: CurrencyTag, exponent: UInt8) { (self.tag, self.exponent) = (tag, exponent) }
 
     public init?(tag: CurrencyTag) {
         guard let exponent = tag.exponent else { return nil }

@@ -5,13 +5,13 @@ import Detection
 extension Transaction {
     /// Whether `inNormalForm` certainly changes nothing. Cheap, and true of most payments.
     public var isInNormalForm: Bool {
-        func holds(_ text: String) -> Bool {
-            var text = text
+        func holds(_ text: String?) -> Bool {
+            guard var text else { return true }
             return text.withUTF8 { NormalForm.holds(for: $0) }
         }
         let end = location.utf8.suffix(3)
         let mayBeCode = end.count < 3 || end.first == UInt8(ascii: " ") || end.first == UInt8(ascii: ",")
-        return PaymentField.texts.allSatisfy { $0.limit == nil || holds(self[$0] ?? "") }
+        return PaymentField.texts.allSatisfy { $0.limit == nil || holds(self[$0]) }
             && !(mayBeCode && end.suffix(2).contains { $0 & 0x20 != 0 })
     }
 

@@ -10,8 +10,11 @@ package struct BodyReader {
     private let merchantNames: BlindIndex?
     /// The time of the entry with the bodies; nil in a cluster that keeps to version 0.1.
     package var arrival: Int64?
+    /// Events get their texts.
+    package var readsTexts: Bool
 
-    package init(sealer: Sealer, merchantNames: BlindIndex? = nil, arrival: Int64? = nil) {
+    package init(sealer: Sealer, merchantNames: BlindIndex? = nil, arrival: Int64? = nil, readsTexts: Bool = false) {
+        self.readsTexts = readsTexts
         self.sealer = sealer
         self.merchantNames = merchantNames
         self.arrival = arrival
@@ -59,12 +62,13 @@ package struct BodyReader {
         let event: PaymentEvent
         do throws(MalformedBytes) {
             event = try plain.withUnsafeBufferPointer { bytes throws(MalformedBytes) in
-                try TransactionBody.decodeEvent(UnsafeRawBufferPointer(bytes), merchantNames)
+                try TransactionBody.decodeEvent(
+                    UnsafeRawBufferPointer(bytes), merchantNames, texts: readsTexts ? sealer.blindIndex : nil)
             }
         } catch {
             throw .malformedBody(group: group, id: id, reason: error.description)
         }
-        guard event.userKey == userKey else {
+        guard event.userKey == userKey || sealer.blindIndex.customer(of: event, id) == userKey else {
             throw .malformedBody(group: group, id: id, reason: "the body belongs to another user than the record")
         }
         return arrival.map(event.arrived(at:)) ?? event.withoutChannel

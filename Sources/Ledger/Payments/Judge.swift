@@ -5,6 +5,8 @@ public import Security
 /// Judges payments by the registry as it is: the active model and the rules decide, a model in shadow scores beside
 /// them. Confined to one thread; holds caches that profiles fill again at any time.
 public final class Judge {
+    public typealias Judged = (assessment: Assessment, decision: ScoredDecision, scores: RecordScores)
+
     private var identity: DetectionRegistry.Identity?
     /// What the detectors were made of, beside the lists.
     private var adopted: (rules: String?, active: ModelID?, shadow: ModelID?)?
@@ -80,18 +82,19 @@ public final class Judge {
     ///   - ownTimes: replace it for the payments of an import, one for each.
     public func judgeStaged(
         _ budgets: inout AlertBudgets, within limit: AlertLimit?, at time: Int64, ownTimes: [Int64] = []
-    ) -> [(assessment: Assessment, decision: ScoredDecision, scores: RecordScores)] {
+    ) -> [Judged] {
         if limit != nil { budgets.adopt(models) }
         var (active, inShadow) = budgets.selections(within: limit, at: time, ownTimes: ownTimes)
         defer { budgets.take(active, inShadow) }
-        var beside: [RecordScores.ShadowScore] = []
+        var beside: [RecordScores.ShadowScore?] = []
         shadow?.assessStaged(&inShadow) { assessment in
-            let probability = assessment.scores?.probability ?? 0
             beside.append(
-                RecordScores.ShadowScore(
-                    probability: probability, decision: assessment.decision, choice: assessment.choice))
+                assessment.scores.map {
+                    RecordScores.ShadowScore(
+                        probability: $0.probability, decision: assessment.decision, choice: assessment.choice)
+                })
         }
-        var judged: [(assessment: Assessment, decision: ScoredDecision, scores: RecordScores)] = []
+        var judged: [Judged] = []
         live.assessStaged(&active) { assessment in
             count(assessment)
             let scores = RecordScores(
@@ -105,9 +108,16 @@ public final class Judge {
     }
 
     /// Judges the batch by the model's thresholds.
-    public func judgeStaged() -> [(assessment: Assessment, decision: ScoredDecision, scores: RecordScores)] {
+    public func judgeStaged() -> [Judged] {
         var budgets = AlertBudgets()
         return judgeStaged(&budgets, within: nil, at: 0)
+    }
+
+    /// What is judged within counts as no hit of a rule.
+    func withoutHits<Value>(_ work: () -> Value) -> Value {
+        let before = hits
+        defer { hits = before }
+        return work()
     }
 
     private func json(of assessment: Assessment) -> [UInt8] {
@@ -157,13 +167,10 @@ public final class Judge {
     }
 
     private func rules(of registry: DetectionRegistry) -> RuleProgram {
-        guard let text = registry.activeRulesText else { return .standard }
-        do throws(RuleError) {
-            return try RuleProgram(yaml: text)
-        } catch {
+        if case .failure(let error) = registry.compiled {
             onFault("version \(registry.activeRules) of the rules can't be used, the standard set is: \(error)")
-            return .standard
         }
+        return registry.program
     }
 
     private func model(_ id: ModelID, _ registry: DetectionRegistry) -> DetectionModel? {

@@ -9,6 +9,7 @@ extension LedgerState {
     /// 1. A key less than 24 hours old decides: `duplicateKey` for the same content, else `keyReused`.
     /// 2. An id that is known with other content refuses the whole group (`idReused`), whether it is known from an
     ///    earlier entry, an earlier group or from the group itself. With the same content the record is a `duplicate`.
+    ///    The same goes for the reference of a record whose id is new.
     /// 3. What is left is judged and folded record by record, so each record is judged by all before it.
     ///
     /// A group of a stream is taken if the stream goes on where it begins, and then as far as it can be: a record whose
@@ -42,9 +43,7 @@ extension LedgerState {
             for (position, group) in groups.enumerated() {
                 drafts.append(try admission.take(group, at: position, into: &state, &undo))
             }
-            admission.fold(into: &state, &undo)
-            (outcomes, news) = admission.conclude(
-                groups, drafts, &state.control.budgets, state.control.registry.alertLimit)
+            (outcomes, news) = admission.conclude(groups, drafts, &state, &undo)
             let records = news.flatMap(\.records)
             state.control.reports.note(records, judge.models)
             state.control.activity?.note(records, at: time)
@@ -52,14 +51,6 @@ extension LedgerState {
             return !news.isEmpty
         }
         return Taken(.transactions(timeMicroseconds: time, groups: news, models: judge.models), outcomes, undo)
-    }
-}
-
-extension LedgerState {
-    /// For the bodies of an entry of this time.
-    func bodyReader(_ sealer: Sealer, at time: Int64, merchantNames: BlindIndex? = nil) -> BodyReader {
-        // Version 0.1 folds any time that a payment gives, and no channel.
-        BodyReader(sealer: sealer, merchantNames: merchantNames, arrival: control.clusterVersion < .v0_2 ? nil : time)
     }
 }
 
@@ -72,13 +63,18 @@ private struct Admission {
     var bodies: BodyReader
     /// Of what was taken, in order.
     var events: [PaymentEvent] = []
-    var tokens: [Token] = []
+
+    /// What a record comes to.
+    enum Standing: Equatable {
+        case new, dropped, idReused, referenceReused
+        case duplicateOf(TransactionID)
+    }
 
     /// What a group comes to, before its records are judged.
     enum Draft {
         case answered(GroupOutcome)
-        case taken(isNew: [Bool], key: LedgerKey?)
-        case streamed(StreamOrigin, isNew: [Bool], deadLetters: [DeadLetter], reused: Int)
+        case taken([Standing], key: LedgerKey?)
+        case streamed(StreamOrigin, [Standing], deadLetters: [DeadLetter], reused: Int)
     }
 
     mutating func take(
@@ -87,29 +83,23 @@ private struct Admission {
         if let stream = group.stream { return try take(stream, group, at: position, into: &state, &undo) }
         if let key = group.key, let answer = answer(to: key, group.keyFingerprint, state) { return .answered(answer) }
 
-        let savedStamps = state.ids.stamps
-        let savedCount = undo.ids.count
+        let (ids, keys) = ((state.ids.stamps, undo.ids.count), (state.keys.stamps, undo.keys.count))
         let savedTransactions = state.control.transactionCount
-        var isNew: [Bool] = []
-        isNew.reserveCapacity(group.records.count)
-        var conflicts: [TransactionID] = []
-        for record in group.records {
-            if let fingerprint = known.fingerprint(of: record.id, state) {
-                if fingerprint != record.fingerprint { conflicts.append(record.id) }
-                isNew.append(false)
-            } else {
-                insert(record, into: &state, &undo)
-                isNew.append(true)
-            }
-        }
-        guard conflicts.isEmpty else {
-            state.ids.undo(undo.ids[savedCount...], restoring: savedStamps)
-            undo.ids.removeSubrange(savedCount...)
+        let standings = group.records.map { admit($0, into: &state, &undo) }
+        if let conflict = standings.first(where: { $0 == .idReused || $0 == .referenceReused }) {
+            state.ids.undo(undo.ids[ids.1...], restoring: ids.0)
+            state.keys.undo(undo.keys[keys.1...], restoring: keys.0)
+            undo.ids.removeSubrange(ids.1...)
+            undo.keys.removeSubrange(keys.1...)
             state.control.transactionCount = savedTransactions
-            for (record, isNew) in zip(group.records, isNew) where isNew { known.note(record.id, nil) }
-            return .answered(.idReused(conflicts))
+            for (record, standing) in zip(group.records, standings) where standing == .new {
+                known.note(record.id, nil)
+                if let reference = record.reference { known.takeBack(reference) }
+            }
+            let reused = zip(group.records, standings).filter { $1 == conflict }.map(\.0.id)
+            return .answered(conflict == .idReused ? .idReused(reused) : .referenceReused(reused))
         }
-        try open(group, isNew, at: position)
+        try open(group, standings, at: position)
         let key = group.key.map {
             LedgerKey(
                 key: $0, fingerprint: group.keyFingerprint, first: group.records[0].id, count: group.records.count)
@@ -118,7 +108,7 @@ private struct Admission {
             undo.keys.append(state.insert(key, time, .pending(undo.ordinal)))
             known.note(key.key, state)
         }
-        return .taken(isNew: isNew, key: key)
+        return .taken(standings, key: key)
     }
 
     private mutating func take(
@@ -127,31 +117,24 @@ private struct Admission {
     ) throws(LedgerError) -> Draft {
         if let refusal = state.control.streams.refusal(of: stream.range) { return .answered(.streamRefused(refusal)) }
         state.control.streams.advance(stream.range)
-        var isNew: [Bool] = []
-        isNew.reserveCapacity(group.records.count)
+        var standings: [Standing] = []
+        standings.reserveCapacity(group.records.count)
         let erased = state.control.privacy.unread.ends(in: stream.range)
         var deadLetters = stream.deadLetters.filter { !isErased($0, of: stream.range.partition, erased) }
         let unreadable = deadLetters.count
         for (record, offset) in zip(group.records, stream.offsets) {
-            if offset < erased[record.userKey] ?? 0 {
-                isNew.append(false)
-                continue
-            }
-            let known = known.fingerprint(of: record.id, state)
-            isNew.append(known == nil)
-            if known == nil {
-                insert(record, into: &state, &undo)
-            } else if known != record.fingerprint {
-                deadLetters.append(
-                    DeadLetter(
-                        offset: offset, reason: DeadLetter.idReused,
-                        detail: "the ledger holds \(record.id) with other content", transactionID: record.id,
-                        content: record.body))
-            }
+            let standing = offset < erased[record.userKey] ?? 0 ? .dropped : admit(record, into: &state, &undo)
+            standings.append(standing)
+            guard standing == .idReused || standing == .referenceReused else { continue }
+            let held = standing == .idReused ? "\(record.id)" : "its reference"
+            deadLetters.append(
+                DeadLetter(
+                    offset: offset, reason: DeadLetter.idReused, detail: "the ledger holds \(held) with other content",
+                    transactionID: record.id, content: record.body))
         }
         if deadLetters.count > unreadable { deadLetters.sort { $0.offset < $1.offset } }
-        try open(group, isNew, at: position)
-        return .streamed(stream, isNew: isNew, deadLetters: deadLetters, reused: deadLetters.count - unreadable)
+        try open(group, standings, at: position)
+        return .streamed(stream, standings, deadLetters: deadLetters, reused: deadLetters.count - unreadable)
     }
 
     /// - Parameter erased: see `UnreadErasures.ends`.
@@ -161,27 +144,28 @@ private struct Admission {
         return letter.concerns(users, in: partition, sealer, blindIndex)
     }
 
-    private mutating func insert(_ record: ProposedRecord, into state: inout LedgerState, _ undo: inout LedgerUndo) {
+    /// Remembers the record if it is new.
+    private mutating func admit(
+        _ record: ProposedRecord, into state: inout LedgerState, _ undo: inout LedgerUndo
+    ) -> Standing {
+        if let fingerprint = known.fingerprint(of: record.id, state) {
+            return fingerprint == record.fingerprint ? .dropped : .idReused
+        }
+        if let reference = record.reference {
+            if let before = known.key(reference, state) {
+                return before.fingerprint == record.fingerprint ? .duplicateOf(before.first) : .referenceReused
+            }
+            undo.keys.append(state.insert(reference, of: record.id, record.fingerprint, .pending(undo.ordinal))!)
+            known.note(reference, state)
+        }
         undo.ids.append(state.insert(record.id, record.fingerprint, .pending(undo.ordinal)))
         known.note(record.id, record.fingerprint)
+        return .new
     }
 
-    private mutating func open(_ group: ProposedGroup, _ isNew: [Bool], at position: Int) throws(LedgerError) {
-        for (record, isNew) in zip(group.records, isNew) where isNew {
+    private mutating func open(_ group: ProposedGroup, _ standings: [Standing], at position: Int) throws(LedgerError) {
+        for (record, standing) in zip(group.records, standings) where standing == .new {
             events.append(try bodies.event(record.id, record.userKey, record.body, group: position))
-        }
-    }
-
-    /// Folds what is new, one by one, so that each is judged by all before it; judged together, which costs less.
-    mutating func fold(into state: inout LedgerState, _ undo: inout LedgerUndo) {
-        for (position, event) in events.enumerated() {
-            state.profiles.prefetch(events, from: position)
-            let user = state.profiles[user: event.userKey]
-            let observation = state.profiles.observe(
-                event, user: user, merchant: state.profiles[merchant: event.merchantKey])
-            judge.stage(event, observation, history: user?.sequence ?? TokenSequence())
-            undo.profiles.append(state.profiles.foldUndoably(event, observation.token))
-            tokens.append(observation.token)
         }
     }
 
@@ -194,27 +178,28 @@ private struct Admission {
 
     /// Judges what was taken, and makes the groups' outcomes and the entry's content of it.
     func conclude(
-        _ groups: [ProposedGroup], _ drafts: [Draft], _ budgets: inout AlertBudgets, _ limit: AlertLimit?
+        _ groups: [ProposedGroup], _ drafts: [Draft], _ state: inout LedgerState, _ undo: inout LedgerUndo
     ) -> (outcomes: [GroupOutcome], news: [LedgerGroup]) {
-        var judged = judge.judgeStaged(&budgets, within: limit, at: time)[...]
-        var tokens = tokens[...]
+        var scoring = Scoring(judge, at: time)
+        for position in events.indices { scoring.take(events, at: position, &state, &undo) }
+        var (judged, tokens) = (scoring.finish(&state.control)[...], scoring.tokens[...])
         var outcomes: [GroupOutcome] = []
         outcomes.reserveCapacity(groups.count)
         var news: [LedgerGroup] = []
         for (group, draft) in zip(groups, drafts) {
             switch draft {
             case .answered(let outcome): outcomes.append(outcome)
-            case .taken(let isNew, let key):
-                let (records, own) = Self.records(group, isNew, &judged, &tokens)
+            case .taken(let standings, let key):
+                let (records, own) = Self.records(group, standings, &judged, &tokens)
                 outcomes.append(.accepted(own))
                 if key != nil || !records.isEmpty { news.append(LedgerGroup(key: key, records: records)) }
-            case .streamed(let stream, let isNew, let deadLetters, let reused):
-                let (records, _) = Self.records(group, isNew, &judged, &tokens)
+            case .streamed(let stream, let standings, let deadLetters, let reused):
+                let (records, _) = Self.records(group, standings, &judged, &tokens)
                 outcomes.append(
                     .streamed(
                         StreamReceipt(
                             nextOffset: stream.range.nextOffset, accepted: records.count,
-                            duplicates: isNew.count - records.count - reused, deadLetters: deadLetters.count)))
+                            duplicates: standings.count - records.count - reused, deadLetters: deadLetters.count)))
                 news.append(LedgerGroup(source: stream.range, records: records, deadLetters: deadLetters))
             }
         }
@@ -222,17 +207,20 @@ private struct Admission {
     }
 
     private static func records(
-        _ group: ProposedGroup, _ isNew: [Bool],
-        _ judged: inout ArraySlice<(assessment: Assessment, decision: ScoredDecision, scores: RecordScores)>,
+        _ group: ProposedGroup, _ standings: [Standing], _ judged: inout ArraySlice<Judge.Judged>,
         _ tokens: inout ArraySlice<Token>
     ) -> ([LedgerRecord], [RecordOutcome]) {
         var outcomes: [RecordOutcome] = []
-        outcomes.reserveCapacity(isNew.count)
+        outcomes.reserveCapacity(standings.count)
         var records: [LedgerRecord] = []
-        records.reserveCapacity(isNew.count)
-        for (record, isNew) in zip(group.records, isNew) {
-            guard isNew, let (_, decision, scores) = judged.popFirst(), let token = tokens.popFirst() else {
-                outcomes.append(.duplicate)
+        records.reserveCapacity(standings.count)
+        for (record, standing) in zip(group.records, standings) {
+            guard standing == .new, let (_, decision, scores) = judged.popFirst(), let token = tokens.popFirst() else {
+                if case .duplicateOf(let id) = standing {
+                    outcomes.append(.duplicateOf(id))
+                } else {
+                    outcomes.append(.duplicate)
+                }
                 continue
             }
             outcomes.append(.accepted(decision))

@@ -1,24 +1,29 @@
 import Basics
+public import Detection
 
 /// The fields of a payment. Parsing, validation, JSON, masking, import and export all read this table.
 ///
 /// Faults are listed in the order of the cases. docs/internals/extending.md lists the steps to a new field.
 public enum PaymentField: Int, CaseIterable, Sendable {
     case userID, amount, currency, merchant, location, occurredAt, merchantID, deviceID, ip, channel, transactionID
+    case reference, country, kind, outcome, outcomeCode, fields
 
     public enum Form: Equatable, Sendable {
         /// A text of at most so many characters, which is stored in its normal form.
         case name(limit: Int)
         /// The same, and JSON may give it as an integer.
         case id(limit: Int)
-        case address, channel, amount, currency, time, transactionID
+        /// One of the field's `words`.
+        case word
+        case address, amount, currency, country, time, transactionID, object
     }
 
     public struct Row: Sendable {
         /// In JSON, and in the header of a table.
         public let key: StaticString
         public let form: Form
-        public let isRequired: Bool
+        /// Version 0.2 required it, so bodies and answers always have it, even if it is empty.
+        public let isFixed: Bool
         /// Viewers don't see it.
         public let isPersonal: Bool
         /// The bit of a `TransactionBody` that says whether this optional text follows.
@@ -27,35 +32,64 @@ public enum PaymentField: Int, CaseIterable, Sendable {
         let since: ClusterVersion
 
         fileprivate init(
-            _ key: StaticString, _ form: Form, isRequired: Bool = false, isPersonal: Bool = true, flag: UInt8 = 0,
+            _ key: StaticString, _ form: Form, isFixed: Bool = false, isPersonal: Bool = true, flag: UInt8 = 0,
             since: ClusterVersion = .v0_1
         ) {
-            (self.key, self.form, self.isRequired, self.isPersonal) = (key, form, isRequired, isPersonal)
+            (self.key, self.form, self.isFixed, self.isPersonal) = (key, form, isFixed, isPersonal)
             (self.flag, self.since) = (flag, since)
         }
     }
 
     public var row: Row {
         switch self {
-        case .userID: Row("user_id", .id(limit: 128), isRequired: true)
-        case .amount: Row("amount", .amount, isRequired: true, isPersonal: false)
-        case .currency: Row("currency", .currency, isRequired: true, isPersonal: false)
-        case .merchant: Row("merchant", .name(limit: 256), isRequired: true, isPersonal: false)
-        case .location: Row("location", .name(limit: 256), isRequired: true)
+        case .userID: Row("user_id", .id(limit: 128), isFixed: true)
+        case .amount: Row("amount", .amount, isFixed: true, isPersonal: false)
+        case .currency: Row("currency", .currency, isFixed: true, isPersonal: false)
+        case .merchant: Row("merchant", .name(limit: 256), isFixed: true, isPersonal: false)
+        case .location: Row("location", .name(limit: 256), isFixed: true)
         case .occurredAt: Row("occurred_at", .time, isPersonal: false)
         case .merchantID: Row("merchant_id", .id(limit: 128), isPersonal: false, flag: 1)
         case .deviceID: Row("device_id", .id(limit: 128), flag: 2)
         case .ip: Row("ip", .address, flag: 4)
-        case .channel: Row("channel", .channel, isPersonal: false)
+        case .channel: Row("channel", .word, isPersonal: false)
         case .transactionID: Row("transaction_id", .transactionID, isPersonal: false)
+        case .reference: Row("reference", .id(limit: 128), flag: 8, since: .v0_3)
+        case .country: Row("country", .country, since: .v0_3)
+        case .kind: Row("kind", .word, isPersonal: false, since: .v0_3)
+        case .outcome: Row("outcome", .word, isPersonal: false, since: .v0_3)
+        case .outcomeCode: Row("outcome_code", .id(limit: 64), isPersonal: false, flag: 16, since: .v0_3)
+        case .fields: Row("fields", .object, since: .v0_3)
         }
     }
 
     /// Those that a `Transaction` holds as they are written.
-    public static let texts = allCases.filter { ![.amount, .currency, .time, .transactionID].contains($0.row.form) }
+    public static let texts = allCases.filter { $0.limit != nil || $0.row.form == .word || $0.row.form == .address }
 
     public var name: String { row.key.description }
-    public var takesIntegers: Bool { if case .id = row.form { true } else { false } }
+    public var takesIntegers: Bool { if case .id = row.form { true } else { self == .country } }
+
+    public func isRequired(for kind: EventKind) -> Bool {
+        self == .merchant ? kind == .payment : (self == .amount || self == .currency) && kind.movesMoney
+    }
+
+    /// What a field of the form `word` may be.
+    public var words: [String] {
+        switch self {
+        case .channel: PaymentChannel.allCases.map(\.name)
+        case .kind: EventKind.allCases.map(\.name)
+        case .outcome: PaymentOutcome.allCases.map(\.name)
+        default: []
+        }
+    }
+
+    /// That of a word in a body; nil for other texts.
+    func number(of word: String) -> UInt8? {
+        switch self {
+        case .channel: PaymentChannel(name: word)?.rawValue
+        case .kind: EventKind(name: word)?.rawValue
+        default: PaymentOutcome(name: word)?.rawValue
+        }
+    }
 
     /// In characters; nil unless it is a name or an id.
     public var limit: Int? {
@@ -81,19 +115,25 @@ public enum PaymentField: Int, CaseIterable, Sendable {
 }
 
 extension Transaction {
-    /// The field as the API writes it; nil for the time and the id. Only `PaymentField.texts` can be set.
+    /// The field as the API takes it; nil if it is absent, and for the time and the id. Only `PaymentField.texts` can be set.
     public subscript(field: PaymentField) -> String? {
         get {
             switch field {
-            case .userID: userID
-            case .amount: amount.decimalText
-            case .currency: amount.currency.code
-            case .merchant: merchant
-            case .location: location
+            case .userID: userID.isEmpty ? nil : userID
+            case .amount: amount == .noMoney ? nil : amount.decimalText
+            case .currency: amount == .noMoney ? nil : amount.currency.code
+            case .merchant: merchant.isEmpty ? nil : merchant
+            case .location: location.isEmpty ? nil : location
             case .merchantID: merchantID
             case .deviceID: deviceID
             case .ip: ip
             case .channel: channel
+            case .reference: reference
+            case .country: understoodCountry.code
+            case .kind: kind
+            case .outcome: outcome
+            case .outcomeCode: outcomeCode
+            case .fields: fields.isEmpty ? nil : String(decoding: fields.json, as: UTF8.self)
             case .occurredAt, .transactionID: nil
             }
         }
@@ -106,7 +146,12 @@ extension Transaction {
             case .deviceID: deviceID = newValue
             case .ip: ip = newValue
             case .channel: channel = newValue
-            case .amount, .currency, .occurredAt, .transactionID: preconditionFailure("\(field) is no text")
+            case .reference: reference = newValue
+            case .kind: kind = newValue == EventKind.payment.name ? nil : newValue
+            case .outcome: outcome = newValue
+            case .outcomeCode: outcomeCode = newValue
+            case .amount, .currency, .occurredAt, .transactionID, .country, .fields:
+                preconditionFailure("\(field) is no text")
             }
         }
     }

@@ -13,6 +13,11 @@ public struct IdempotencyKey: Hashable, Sendable {
         digest = blindIndex.index128("\(subject.utf8.count):\(subject)\(key)", in: .idempotencyKey)
     }
 
+    /// A payment's reference is a key of that payment alone, for every subject and for as long as the payment is stored.
+    public init(reference: String, _ blindIndex: BlindIndex) {
+        digest = blindIndex.index128("r:" + reference, in: .idempotencyKey)
+    }
+
     /// How long a key is honoured, counted in entry time from the entry that first carried it: 24 hours.
     public static let lifetimeMicroseconds: Int64 = 24 * 3600 * 1_000_000
 }
@@ -27,6 +32,7 @@ public struct ProposedRecord: Sendable, Equatable {
     public let occurredAtMicroseconds: Int64
     /// A sealed `TransactionBody`; the associated data are the id's 16 big-endian bytes.
     public var body: [UInt8]
+    public var reference: IdempotencyKey?
 
     public init(id: TransactionID, fingerprint: UInt64, userKey: UInt64, occurredAtMicroseconds: Int64, body: [UInt8]) {
         self.id = id
@@ -58,8 +64,9 @@ public struct ProposedRecord: Sendable, Equatable {
         let lasting = isOccurrenceGiven ? body : TransactionBody.withoutTime(body)
         self.init(
             id: id, fingerprint: blindIndex.fingerprint(of: TransactionBody.lastingContent(lasting, of: transaction)),
-            userKey: blindIndex.index(transaction.userID, in: .user),
+            userKey: blindIndex.index(transaction.customer(of: id), in: .user),
             occurredAtMicroseconds: transaction.occurredAtMicroseconds, body: sealed)
+        reference = transaction.reference.map { IdempotencyKey(reference: $0, blindIndex) }
     }
 }
 
@@ -88,6 +95,9 @@ public struct ProposedGroup: Sendable, Equatable {
         stream = nil
     }
 
+    /// Its own key, and the references of its records.
+    public var allKeys: [IdempotencyKey] { records.compactMap(\.reference) + (key.map { [$0] } ?? []) }
+
     /// One offset of the stream for each record.
     public init(stream: StreamOrigin, records: [ProposedRecord], mayBeKnown: Bool) {
         precondition(stream.offsets.count == records.count, "a record without an offset, or an offset of no record")
@@ -105,6 +115,8 @@ public enum RecordOutcome: Sendable, Equatable {
     case accepted(ScoredDecision)
     /// The same id with the same content has been taken before.
     case duplicate
+    /// The same reference with the same content has been taken before, under this id.
+    case duplicateOf(TransactionID)
 }
 
 /// What became of a group. Final once the entry that carries it is committed.
@@ -117,6 +129,8 @@ public enum GroupOutcome: Sendable, Equatable {
     case keyReused
     /// These ids belong to other content already. Nothing of the group was taken.
     case idReused([TransactionID])
+    /// The same for the references of the records with these ids.
+    case referenceReused([TransactionID])
     /// All of a stretch of a stream is settled.
     case streamed(StreamReceipt)
     /// A stretch of a stream does not fit: nothing of it was taken.
@@ -168,7 +182,7 @@ extension ProposedRecord: ByteCodable {
         writer.write(fingerprint)
         writer.write(userKey)
         writer.write(occurredAtMicroseconds)
-        writer.writeBlock(body)
+        writer.write(body: body, reference)
     }
 
     public init(from reader: inout ByteReader) throws(MalformedBytes) {
@@ -176,7 +190,26 @@ extension ProposedRecord: ByteCodable {
         fingerprint = try reader.read()
         userKey = try reader.read()
         occurredAtMicroseconds = try reader.read()
-        body = [UInt8](try reader.readBlock())
+        (body, reference) = try reader.readBody()
+    }
+}
+
+/// The highest bit of a body's length says that a reference follows the body. From version 0.3 on.
+private let hasReference: UInt32 = 1 << 31
+
+extension ByteWriter {
+    mutating func write(body: [UInt8], _ reference: IdempotencyKey?) {
+        write(UInt32(body.count) | (reference == nil ? 0 : hasReference))
+        append(body)
+        reference?.encode(into: &self)
+    }
+}
+
+extension ByteReader {
+    mutating func readBody() throws(MalformedBytes) -> ([UInt8], IdempotencyKey?) {
+        let length = try read(UInt32.self)
+        let body = [UInt8](try take(Int(length & ~hasReference)))
+        return (body, length & hasReference == 0 ? nil : try IdempotencyKey(from: &self))
     }
 }
 
@@ -188,6 +221,7 @@ extension GroupOutcome: ByteCodable {
         case idReused = 3
         case streamed = 4
         case streamRefused = 5
+        case referenceReused = 6
     }
 
     public static let minimumByteCount = 1
@@ -206,6 +240,7 @@ extension GroupOutcome: ByteCodable {
         case .idReused(let ids):
             writer.write(Tag.idReused.rawValue)
             writer.writeArray(ids)
+        case .referenceReused(let ids): writer.put(Tag.referenceReused, ids)
         case .streamed(let receipt):
             writer.write(Tag.streamed.rawValue)
             receipt.encode(into: &writer)
@@ -223,6 +258,7 @@ extension GroupOutcome: ByteCodable {
             self = .duplicateKey(first: first, count: Int(try reader.read(UInt32.self)))
         case .keyReused: self = .keyReused
         case .idReused: self = .idReused(try reader.readArray())
+        case .referenceReused: self = .referenceReused(try reader.readArray())
         case .streamed: self = .streamed(try StreamReceipt(from: &reader))
         case .streamRefused: self = .streamRefused(try StreamRefusal(from: &reader))
         }
@@ -233,20 +269,21 @@ extension RecordOutcome: ByteCodable {
     public static let minimumByteCount = 1
     /// In the place of a decision.
     private static let duplicateTag: UInt8 = 255
+    private static let duplicateOfTag: UInt8 = 254
 
     public func encode(into writer: inout ByteWriter) {
         switch self {
         case .accepted(let scored): scored.encode(into: &writer)
         case .duplicate: writer.write(Self.duplicateTag)
+        case .duplicateOf(let id): writer.put(Self.duplicateOfTag, id)
         }
     }
 
     public init(from reader: inout ByteReader) throws(MalformedBytes) {
-        guard reader.peek() == Self.duplicateTag else {
+        guard reader.peek() ?? 0 >= Self.duplicateOfTag else {
             self = .accepted(try ScoredDecision(from: &reader))
             return
         }
-        _ = try reader.take(1)
-        self = .duplicate
+        self = try reader.read() == Self.duplicateTag ? .duplicate : .duplicateOf(reader.next())
     }
 }

@@ -24,8 +24,11 @@ extension Transaction {
     /// The fields that a node of this version can't read. The transaction is valid otherwise.
     public func unreadableFields(in version: ClusterVersion) -> [InvalidField] {
         guard version < .latest else { return [] }
-        var fields = PaymentField.texts.compactMap { field -> InvalidField? in
-            guard let text = self[field] else { return nil }
+        var fields = PaymentField.allCases.compactMap { field -> InvalidField? in
+            guard let text = field == .country ? country?.code : self[field] else {
+                let reason = "is required until `redoubt cluster upgrade finish`"
+                return field.row.isFixed ? InvalidField(field: field.name, reason: reason) : nil
+            }
             guard field.row.since > version else {
                 return InvalidField.tooLong(field.name, text, field.limit ?? .max, in: version)
             }

@@ -1,8 +1,9 @@
-import Detection
+public import Detection
 import Glibc
 
-/// One payment as a client describes it.
+/// One payment or other event as a client describes it.
 public struct Transaction: Sendable, Equatable {
+    /// Empty for a guest. The merchant and the location are empty too if they are absent.
     public var userID: String
     public var amount: Amount
     public var merchant: String
@@ -15,6 +16,23 @@ public struct Transaction: Sendable, Equatable {
     public var channel: String?
     /// Microseconds since 1970 UTC.
     public var occurredAtMicroseconds: Int64
+
+    /// The client's own id.
+    public var reference: String?
+    /// Nil: that of the location.
+    public var country: CountryTag?
+    /// A name of `EventKind`; nil for a payment.
+    public var kind: String?
+    /// A name of `PaymentOutcome`.
+    public var outcome: String?
+    public var outcomeCode: String?
+    public var fields = OwnFields()
+
+    public var eventKind: EventKind { kind.flatMap { EventKind(name: $0) } ?? .payment }
+    public var understoodCountry: CountryTag { country ?? Country.ofLocation(location) }
+
+    /// The id by which it is searched for, held and erased. Each guest is a customer with the id of its one payment.
+    public func customer(of id: TransactionID) -> String { userID.isEmpty ? id.description : userID }
 
     /// Without its texts.
     public init(amount: Amount, occurredAtMicroseconds: Int64) {
@@ -46,16 +64,30 @@ extension Transaction {
         for field in PaymentField.allCases {
             func note(_ reason: String) { found.append(InvalidField(field: field.name, reason: reason)) }
             switch field.row.form {
+            case .name where field == .merchant && merchant.isEmpty && kind == nil: note("must not be empty")
+            case .id where field == .reference && reference.flatMap({ TransactionID($0) }) != nil:
+                note("must not have the form of a transaction_id; send it as that")
+            case .id where field == .outcomeCode && outcomeCode != nil && outcome == nil: note("needs an outcome")
             case .name, .id: if let text = self[field] { Self.check(text, field, &found) }
             case .address where self[field].map(Self.isAddress) == false: note("must be an IPv4 or IPv6 address")
-            case .channel where self[field].map({ PaymentChannel(name: $0) == nil }) == true:
-                note("must be one of \(PaymentChannel.allCases.map(\.name).joined(separator: ", "))")
+            case .word where self[field].map({ field.number(of: $0) == nil }) == true:
+                note("must be one of \(field.words.joined(separator: ", "))")
             case .time where !PaymentEvent.occurredAtRange.contains(occurredAtMicroseconds):
                 note("must be from the years 1970 to 9999")
             default: break
             }
         }
         return found
+    }
+
+    /// The own fields that are not what these rules declare.
+    public func faults(against rules: @autoclosure () -> RuleProgram) -> [InvalidField] {
+        guard !fields.isEmpty else { return [] }
+        return rules().fields.compactMap { field in
+            field.expectation(unmetBy: fields).map {
+                InvalidField(field: "fields.\(field.name)", reason: "must be \($0), as the rules declare it")
+            }
+        }
     }
 
     package static func check(_ text: String, _ field: PaymentField, _ found: inout [InvalidField]) {

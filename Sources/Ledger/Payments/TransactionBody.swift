@@ -6,7 +6,7 @@ public import Security
 /// A transaction's content in bytes: what is sealed. Numbers are little-endian, at fixed places, so that the rules can
 /// read theirs without making strings:
 ///
-///     0  version, 1
+///     0  version: 2 if it has something that version 1 can't hold
 ///     1  channel (`PaymentChannel`; 0 none)
 ///     2  minor unit exponent
 ///     3  which optional strings follow: see `PaymentField.Row.flag`
@@ -16,10 +16,12 @@ public import Security
 ///    18  time of occurrence, 8 bytes
 ///    26  user key, 34 merchant key, 42 device key (0 none), 8 bytes each
 ///    50  strings, each a 16-bit length and UTF-8: user id, merchant, location, then the optional ones
+///
+/// In version 2 the first three strings may be empty, and their keys are then 0. After the strings come the kind
+/// (`EventKind`), the outcome (`PaymentOutcome`; 0 none), and up to the end the `OwnFields`.
 public enum TransactionBody {
-    private static let version: UInt8 = 1
-    /// In the order of the bytes.
-    private static let strings = PaymentField.texts.filter { $0.row.isRequired || $0.row.flag != 0 }
+    /// In the order of the bytes, which is that of `PaymentTexts.Part`.
+    private static let strings = PaymentField.texts.filter { $0.row.isFixed || $0.row.flag != 0 }
     private static let knownFlags = strings.reduce(0) { $0 | $1.row.flag }
     private static var hasMerchantID: UInt8 { PaymentField.merchantID.row.flag }
 
@@ -27,19 +29,28 @@ public enum TransactionBody {
     ///
     /// The merchant key is that of the merchant id where there is one, else that of the merchant's name.
     public static func encode(_ transaction: Transaction, _ blindIndex: BlindIndex) -> [UInt8] {
-        var writer = ByteWriter(reservingCapacity: 192)
-        writer.write(version)
+        var writer = ByteWriter(reservingCapacity: 192 + transaction.fields.bytes.count)
+        let isFirstVersion =
+            !transaction.userID.isEmpty && !transaction.location.isEmpty && transaction.reference == nil
+            && transaction.kind == nil && transaction.outcome == nil && transaction.fields.isEmpty
+        writer.write(UInt8(isFirstVersion ? 1 : 2))
         writer.write(transaction.channel.flatMap { PaymentChannel(name: $0)?.rawValue } ?? 0)
         writer.write(transaction.amount.currency.exponent)
         writer.write(strings.reduce(UInt8(0)) { transaction[$1] == nil ? $0 : $0 | $1.row.flag })
         writer.write(transaction.amount.currency.tag.rawValue)
-        writer.write(Country.ofLocation(transaction.location).rawValue)
+        writer.write(transaction.understoodCountry.rawValue)
         writer.write(transaction.amount.minorUnits)
         writer.write(transaction.occurredAtMicroseconds)
-        writer.write(blindIndex.index(transaction.userID, in: .user))
+        writer.write(transaction[.userID].map { blindIndex.index($0, in: .user) } ?? 0)
         writer.write(merchantKey(transaction, blindIndex))
         writer.write(transaction.deviceID.map { blindIndex.index($0, in: .device) } ?? 0)
-        for field in strings { if let text = transaction[field] { writer.writeString(text) } }
+        for field in strings {
+            if let text = transaction[field] ?? (field.row.isFixed ? "" : nil) { writer.writeString(text) }
+        }
+        guard !isFirstVersion else { return writer.bytes }
+        writer.write(transaction.eventKind.rawValue)
+        writer.write(transaction.outcome.flatMap(PaymentField.outcome.number) ?? 0)
+        writer.append(transaction.fields.bytes)
         return writer.bytes
     }
 
@@ -48,23 +59,27 @@ public enum TransactionBody {
         body.withUnsafeBytes { plain in id.withBigEndianBytes { sealer.seal(plain, associatedData: $0) } }
     }
 
-    /// What the rules need; reads only the fixed front.
-    public static func decodeEvent(_ bytes: UnsafeRawBufferPointer) throws(MalformedBytes) -> PaymentEvent {
-        var reader = ByteReader(bytes)
-        return try readFront(&reader).event
-    }
-
-    /// With the key of the merchant's name also for payments that have the merchant's id.
-    static func decodeEvent(
-        _ bytes: UnsafeRawBufferPointer, _ merchantNames: BlindIndex?
+    /// What the rules need.
+    ///
+    /// - Parameters:
+    ///   - merchantNames: gives the key of the merchant's name also to payments that have the merchant's id.
+    ///   - texts: gives the event its texts.
+    public static func decodeEvent(
+        _ bytes: UnsafeRawBufferPointer, _ merchantNames: BlindIndex? = nil, texts: BlindIndex? = nil
     ) throws(MalformedBytes) -> PaymentEvent {
-        guard let merchantNames else { return try decodeEvent(bytes) }
-        let links = try decodeLinks(bytes)
-        var event = links.event
-        if links.hasMerchantID {
-            event.merchantNameKey = merchantNames.merchant(name: links.merchant)
+        var reader = ByteReader(bytes)
+        var front = try readFront(&reader)
+        guard bytes[0] > 1 || merchantNames != nil || texts != nil else { return front.event }
+        let places = try readStrings(&reader, &front)
+        if let merchantNames, front.flags & hasMerchantID != 0 {
+            front.event.merchantNameKey = merchantNames.merchant(name: bytes[.merchant, places])
         }
-        return event
+        if let texts {
+            let start = reader.offset
+            try OwnFields.skip(&reader)
+            front.event.texts = PaymentTexts(Array(bytes), places, fieldsFrom: start, hash: texts.field)
+        }
+        return front.event
     }
 
     /// What a payment can share with those of other users. The bytes are parts of the body.
@@ -80,43 +95,47 @@ public enum TransactionBody {
 
     package static func decodeLinks(_ bytes: UnsafeRawBufferPointer) throws(MalformedBytes) -> Links {
         var reader = ByteReader(bytes)
-        let front = try readFront(&reader)
-        func isNormal(_ text: UnsafeRawBufferPointer) -> Bool {
-            NormalForm.holds(for: text.assumingMemoryBound(to: UInt8.self))
-        }
-        var isInNormalForm = isNormal(try reader.readStringBytes())
-        let merchant = try reader.readStringBytes()
-        if !isNormal(merchant) { isInNormalForm = false }
-        // The location.
-        _ = try reader.readStringBytes()
-        for _ in 0..<(front.flags & (hasMerchantID | PaymentField.deviceID.row.flag)).nonzeroBitCount {
-            if !isNormal(try reader.readStringBytes()) { isInNormalForm = false }
+        var front = try readFront(&reader)
+        let places = try readStrings(&reader, &front)
+        func isNormal(_ part: PaymentTexts.Part) -> Bool {
+            NormalForm.holds(for: bytes[part, places].assumingMemoryBound(to: UInt8.self))
         }
         return Links(
-            event: front.event, hasMerchantID: front.flags & hasMerchantID != 0, merchant: merchant,
-            address: front.flags & PaymentField.ip.row.flag == 0 ? nil : try reader.readStringBytes(),
-            isInNormalForm: isInNormalForm)
+            event: front.event, hasMerchantID: front.flags & hasMerchantID != 0, merchant: bytes[.merchant, places],
+            address: front.flags & PaymentField.ip.row.flag == 0 ? nil : bytes[.ip, places],
+            isInNormalForm: bytes[0] > 1
+                || (isNormal(.user) && isNormal(.merchant) && isNormal(.merchantID) && isNormal(.device)))
     }
 
     /// The whole transaction; its fields are checked again, so that what comes out is valid.
     public static func decode(_ bytes: UnsafeRawBufferPointer) throws(MalformedBytes) -> Transaction {
         var reader = ByteReader(bytes)
-        let front = try readFront(&reader)
-        guard let currency = Currency(tag: front.event.currency), currency.exponent == front.event.minorUnitExponent,
-            let amount = Amount(minorUnits: front.event.amountMinor, currency: currency)
+        var front = try readFront(&reader)
+        let money = Currency(tag: front.event.currency).flatMap {
+            Amount(minorUnits: front.event.amountMinor, currency: $0)
+        }
+        guard let amount = front.event.currency == .noMoney ? .noMoney : money,
+            amount.currency.exponent == front.event.minorUnitExponent
         else { throw MalformedBytes(offset: 4, reason: "no known currency") }
         var transaction = Transaction(amount: amount, occurredAtMicroseconds: front.event.occurredAtMicroseconds)
         transaction.channel = front.channel?.name
-        for field in strings where field.row.isRequired || front.flags & field.row.flag != 0 {
+        for field in strings where field.row.isFixed || front.flags & field.row.flag != 0 {
             transaction[field] = try reader.readString()
         }
+        if bytes[0] > 1 {
+            try readKind(&reader, &front)
+            transaction[.kind] = front.event.kind.name
+            (transaction.outcome, transaction.fields) = (front.event.outcome?.name, try OwnFields(from: &reader))
+        }
+        if front.event.country != transaction.understoodCountry { transaction.country = front.event.country }
         try reader.expectEnd()
         if let wrong = transaction.validate().first { throw MalformedBytes(offset: 0, reason: "\(wrong)") }
         return transaction
     }
 
     private static func merchantKey(_ transaction: Transaction, _ blindIndex: BlindIndex) -> UInt64 {
-        transaction.merchantID.map(blindIndex.merchant(id:)) ?? blindIndex.merchant(name: transaction.merchant)
+        transaction.merchantID.map(blindIndex.merchant(id:)) ?? transaction[.merchant].map(blindIndex.merchant(name:))
+            ?? 0
     }
 
     /// As if the payment had occurred at the time zero.
@@ -140,12 +159,34 @@ public enum TransactionBody {
     private struct Front {
         let channel: PaymentChannel?
         let flags: UInt8
-        let event: PaymentEvent
+        var event: PaymentEvent
+    }
+
+    /// Reads all between the front and the own fields.
+    private static func readStrings(
+        _ reader: inout ByteReader, _ front: inout Front
+    ) throws(MalformedBytes) -> PaymentTexts.Places {
+        var places = PaymentTexts.Places(repeating: 0..<0)
+        for (part, field) in strings.enumerated() where field.row.isFixed || front.flags & field.row.flag != 0 {
+            let count = try reader.readStringBytes().count
+            if part < places.count { places[part] = reader.offset - count..<reader.offset }
+        }
+        if reader.bytes[0] > 1 { try readKind(&reader, &front) }
+        return places
+    }
+
+    private static func readKind(_ reader: inout ByteReader, _ front: inout Front) throws(MalformedBytes) {
+        front.event.kind = try reader.next()
+        if reader.peek() == 0 {
+            _ = try reader.take(1)
+        } else {
+            front.event.outcome = try PaymentOutcome(from: &reader)
+        }
     }
 
     private static func readFront(_ reader: inout ByteReader) throws(MalformedBytes) -> Front {
         let version = try reader.read(UInt8.self)
-        guard version == Self.version else { throw MalformedBytes(offset: 0, reason: "version \(version) is unknown") }
+        guard 1...2 ~= version else { throw MalformedBytes(offset: 0, reason: "version \(version) is unknown") }
         let channelNumber = try reader.read(UInt8.self)
         let channel = PaymentChannel(rawValue: channelNumber)
         guard channel != nil || channelNumber == 0 else {
@@ -177,7 +218,18 @@ public enum TransactionBody {
     }
 }
 
+extension UnsafeRawBufferPointer {
+    fileprivate subscript(part: PaymentTexts.Part, places: PaymentTexts.Places) -> Self {
+        Self(rebasing: self[places[part.rawValue]])
+    }
+}
+
 extension BlindIndex {
+    /// That of `Transaction.customer(of:)`.
+    package func customer(of event: PaymentEvent, _ id: TransactionID) -> UInt64 {
+        event.userKey == 0 ? index(id.description, in: .user) : event.userKey
+    }
+
     // The first letter keeps a merchant's id apart from another's name.
     package func merchant(id: String) -> UInt64 { index("i\(id)", in: .merchant) }
     package func merchant(name: String) -> UInt64 { index("n\(name)", in: .merchant) }

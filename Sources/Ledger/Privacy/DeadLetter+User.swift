@@ -23,7 +23,7 @@ extension DeadLetter {
         if let transactionID {
             let plain = try? sealer.open(content, associatedData: transactionID.withBigEndianBytes(Array.init))
             let event = try? plain?.withUnsafeBytes { try TransactionBody.decodeEvent($0) }
-            return event.map { [$0.userKey] } ?? []
+            return event.map { [blindIndex.customer(of: $0, transactionID)] } ?? []
         }
         guard let record = try? DeadLetterContent(opening: content, at: offset, of: partition, sealer) else {
             return []

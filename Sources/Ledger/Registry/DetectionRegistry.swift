@@ -23,6 +23,8 @@ public struct DetectionRegistry: Sendable, Equatable {
     public internal(set) var revision: UInt64 = 0
     /// Oldest first; the last one is active. Empty: the rules that the program ships are, as version 0.
     public internal(set) var rules: [RuleVersion] = []
+    /// The active rules. Only a program of another version can have stored some that don't compile.
+    var compiled: Result<RuleProgram, RuleError> = .success(.standard)
     /// By name, in the order in which they came.
     var lists: OrderedDictionary<String, ValueList> = [:]
     /// In the order in which they came.
@@ -190,6 +192,7 @@ extension DetectionRegistry {
         activeModel = try reader.readOptional()
         shadowModel = try reader.readOptional()
         activations = try reader.readArray(atMost: Self.activationsKept)
+        compileRules()
         guard rebuildValueLists() else { throw MalformedBytes(offset: reader.offset, reason: "impossible lists") }
     }
 }

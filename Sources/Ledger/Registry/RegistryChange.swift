@@ -107,6 +107,14 @@ extension RegistryChange: Change {
 
     /// Why nodes of this version can't read the change; nil: they can.
     public func refusal(in version: ClusterVersion) -> RegistryRefusal? {
+        if version < .v0_3, case .putList(_, let kind, _, _, _) = self, kind.holdsTexts {
+            return .upgradeUnfinished(what: "a list of the kind \(kind.name)")
+        }
+        if version < .v0_3, case .putRules(let text, _, _, _) = self,
+            (try? RuleProgram(yaml: text))?.needsVersion0_3 == true
+        {
+            return .upgradeUnfinished(what: "what version 0.3 adds to the rules")
+        }
         guard version < .v0_2 else { return nil }
         switch self {
         case .setAlertLimit: return .upgradeUnfinished(what: "an alert budget")

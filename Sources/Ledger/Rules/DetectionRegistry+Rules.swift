@@ -1,6 +1,13 @@
-import Detection
+public import Detection
 
 extension DetectionRegistry {
+    /// The active rules; the standard ones if this program can't compile them.
+    public var program: RuleProgram { (try? compiled.get()) ?? .standard }
+
+    mutating func compileRules() {
+        if let text = activeRulesText { compiled = Result { () throws(RuleError) in try RuleProgram(yaml: text) } }
+    }
+
     mutating func putRules(
         _ text: String, _ comment: String, _ restores: UInt64?, _ expecting: UInt64?, _ mark: ChangeMark
     ) throws(RegistryRefusal) -> UInt64? {
@@ -10,6 +17,7 @@ extension DetectionRegistry {
         let number = activeRules + 1
         rules.append(RuleVersion(number: number, text: text, comment: comment, restores: restores, mark: mark))
         if rules.count > Self.rulesKept { rules.removeFirst() }
+        compileRules()
         return number
     }
 }

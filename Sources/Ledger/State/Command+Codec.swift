@@ -21,6 +21,7 @@ extension Command {
         case audit = 12
         case `import` = 15
         case answer = 16
+        case outcomes = 18
     }
 
     /// The payload of a log entry. The answer follows the command, from version 0.3 on.
@@ -71,6 +72,9 @@ extension Command {
         case .audit(_, let block):
             begin(.audit)
             block.encode(into: &writer)
+        case .outcomes(_, let outcomes):
+            begin(.outcomes)
+            writer.writeArray(outcomes)
         case .answer: begin(.answer)
         }
         answer?.encode(into: &writer)
@@ -139,6 +143,7 @@ extension Command {
             self = .import(timeMicroseconds: time, LedgerImport(records: records, labels: labels, models: models))
         case .audit: self = .audit(timeMicroseconds: time, try AuditBlock(from: &reader))
         case .reviews: self = .reviews(timeMicroseconds: time, try reader.readArray())
+        case .outcomes: self = .outcomes(timeMicroseconds: time, try reader.readArray())
         case .answer: self = .answer(timeMicroseconds: time)
         }
     }
@@ -168,6 +173,7 @@ extension Command {
         case .audit(_, let block): block.links.count + 64
         case .change(_, _, let change): change.byteCount + 512
         case .reviews(_, let reviews): reviews.reduce(64) { $0 + $1.byteCount }
+        case .outcomes(_, let outcomes): outcomes.reduce(64) { $0 + 64 + $1.body.count }
         case .verify, .answer: 32
         }
     }
@@ -248,7 +254,7 @@ extension LedgerRecord {
         writer.write(decision.rawValue)
         writer.write(score)
         ReasonsCodec.write(reasons, into: &writer)
-        writer.writeBlock(body)
+        writer.write(body: body, reference)
         if form.isObserved, let token { withUnsafeBytes(of: token) { writer.append($0) } }
         if form.isScored { scores.encode(into: &writer) }
     }
@@ -260,7 +266,7 @@ extension LedgerRecord {
         occurredAtMicroseconds = try reader.read()
         let scored = try ScoredDecision(from: &reader)
         (decision, score, reasons) = (scored.decision, scored.score, scored.reasons)
-        body = [UInt8](try reader.readBlock())
+        (body, reference) = try reader.readBody()
         token = form.isObserved ? try reader.take(16).loadUnaligned(as: Token.self) : nil
         guard token?.min() != .min else { throw MalformedBytes(offset: reader.offset, reason: "no payment's token") }
         scores = form.isScored ? try RecordScores(from: &reader) : .none

@@ -13,6 +13,7 @@ public struct LedgerRecord: Sendable, Equatable {
     public let reasons: [UInt8]
     /// Sealed, as in `ProposedRecord`.
     public let body: [UInt8]
+    public let reference: IdempotencyKey?
     /// What the leader's observation left for the user's history: a node that folds the record need not observe it
     /// again. Nil in entries of earlier versions of the program alone.
     public var token: Token?
@@ -28,7 +29,7 @@ public struct LedgerRecord: Sendable, Equatable {
         decision = scored.decision
         score = scored.score
         reasons = scored.reasons
-        body = proposed.body
+        (body, reference) = (proposed.body, proposed.reference)
         self.token = token
         self.scores = scores
     }
@@ -85,6 +86,8 @@ public enum Command: Sendable, Equatable {
     case verify(timeMicroseconds: Int64, id: UInt64)
     /// What became known of payments.
     case labels(timeMicroseconds: Int64, [LedgerLabel])
+    /// Whether payments were authorised. From version 0.3 on.
+    case outcomes(timeMicroseconds: Int64, [LedgerOutcome])
     /// Imported payments and labels. From version 0.2 on.
     case `import`(timeMicroseconds: Int64, LedgerImport)
     /// What became of alerts.
@@ -104,7 +107,7 @@ public enum Command: Sendable, Equatable {
     public var timeMicroseconds: Int64 {
         switch self {
         case .transactions(let time, _, _), .verify(let time, _), .labels(let time, _), .change(let time, _, _),
-            .reviews(let time, _), .audit(let time, _), .import(let time, _), .answer(let time):
+            .reviews(let time, _), .audit(let time, _), .import(let time, _), .answer(let time), .outcomes(let time, _):
             time
         }
     }
@@ -121,6 +124,7 @@ public enum Command: Sendable, Equatable {
             groups == others && models == otherModels
         case (.verify(_, let id), .verify(_, let other)): id == other
         case (.labels(_, let labels), .labels(_, let others)): labels == others
+        case (.outcomes(_, let outcomes), .outcomes(_, let others)): outcomes == others
         case (.import(_, let batch), .import(_, let other)): batch == other
         case (.reviews(_, let reviews), .reviews(_, let others)): reviews == others
         case (.audit(_, let block), .audit(_, let other)): block == other

@@ -8,6 +8,7 @@ public struct ControlState: Sendable, Equatable {
     public static let kinds: [any Change.Type] = [
         RegistryChange.self, AccessChange.self, KeyChange.self, PrivacyChange.self, PurgeChange.self, StreamChange.self,
         ChangeList<DeliveryChange>.self, ChangeList<BackupNote>.self, TrainingNote.self, VersionChange.self,
+        CounterFill.self,
     ]
 
     /// What all nodes keep to.
@@ -51,6 +52,7 @@ public struct ControlState: Sendable, Equatable {
             Part(.v0_2, \.revocations), Part(.v0_2, \.approvals), Part(.v0_2, \.audit),
             Part(.v0_2, \.rotation), Part(.v0_2, \.privacy), Part(.v0_2, \.purges),
             Part(.v0_3, \.privacy.unread), Part(.v0_3, \.training), Part(.v0_3, \.droppedAnswers),
+            Part(.v0_3, { $0.activity?.encodeChallenges(into: &$1) }) { try $0.activity?.decodeChallenges(from: &$1) },
         ]
     }
 

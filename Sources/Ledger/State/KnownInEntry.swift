@@ -13,10 +13,10 @@ struct KnownInEntry {
         known = lookedUp
         mayForget =
             !state.ids.map.hasRoom(for: groups.reduce(0) { $0 + $1.records.count })
-            || !state.keys.map.hasRoom(for: groups.count { $0.key != nil })
+            || !state.keys.map.hasRoom(for: groups.reduce(0) { $0 + $1.allKeys.count })
         guard mayForget else { return }
         for group in groups {
-            if let key = group.key, let before = state.keys[key] { known.keys[key] = before }
+            for key in group.allKeys { if let before = state.keys[key] { known.keys[key] = before } }
             for record in group.records {
                 if let fingerprint = state.ids[record.id] { known.ids[record.id] = fingerprint }
             }
@@ -25,6 +25,9 @@ struct KnownInEntry {
 
     func fingerprint(of id: TransactionID, _ state: borrowing LedgerState) -> UInt64? { state.ids[id] ?? known.ids[id] }
     func key(_ key: IdempotencyKey, _ state: borrowing LedgerState) -> KnownKey? { state.keys[key] ?? known.keys[key] }
+
+    /// For a reference that was new, and whose group is refused.
+    mutating func takeBack(_ key: IdempotencyKey) { if mayForget { known.keys[key] = nil } }
 
     /// - Parameter fingerprint: nil takes the id back.
     mutating func note(_ id: TransactionID, _ fingerprint: UInt64?) { if mayForget { known.ids[id] = fingerprint } }

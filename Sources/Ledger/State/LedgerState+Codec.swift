@@ -13,10 +13,11 @@ extension LedgerState {
     /// The whole state: equal states give equal bytes. Nothing may be pending.
     package func encode(pace: Pace = .unlimited) -> [UInt8] {
         precondition(pendingCount == 0, "a state with pending proposals belongs to no index")
+        let laterBytes = profiles.cellCount * 32 + outcomes.count * 64
         var writer = ByteWriter(
             reservingCapacity: 256 + ids.count * 24 + keys.count * 56 + verdicts.count * 17 + takenLabels.count * 9
                 + standings.count * 64 + profiles.count * UserProfile.byteCount + profiles.merchantCount
-                * MerchantProfile.byteCount)
+                * MerchantProfile.byteCount + laterBytes)
         var paidBytes = 0
         func payFor(_ writtenBytes: Int) {
             // A fraction of a millisecond: payments may wait for this processor.
@@ -46,7 +47,10 @@ extension LedgerState {
         writer.write(ids.stamps.youngSinceMicroseconds)
         writer.write(ids.stamps.evictedBeforeMicroseconds)
         for part in ControlState.parts where part.since <= control.clusterVersion { part.encode(control, &writer) }
-        if control.clusterVersion > .v0_2 { writer.put(answers[0], answers[1]) }
+        guard control.clusterVersion > .v0_2 else { return writer.bytes }
+        outcomes.stamps.encode(into: &writer)
+        outcomes.encode(into: &writer, progress: payFor)
+        writer.put(answers[0], answers[1])
         return writer.bytes
     }
 
@@ -94,7 +98,7 @@ extension LedgerState {
         takenLabels = try GenerationalMap(capacity: configuration.labels, from: &reader)
         try standings.decode(capacity: configuration.labels, from: &reader)
         profiles = try Profiles(
-            users: configuration.users, merchants: configuration.merchants, hasAmounts: control.clusterVersion > .v0_1,
+            users: configuration.users, merchants: configuration.merchants, version: control.clusterVersion,
             from: &reader)
         control.registry = try DetectionRegistry(from: &reader)
         control.reports = try ModelReports(from: &reader)
@@ -106,7 +110,12 @@ extension LedgerState {
         for part in ControlState.parts where part.since <= control.clusterVersion {
             do { try part.decode(&control, &reader) } catch { throw error as! MalformedBytes }
         }
-        if control.clusterVersion > .v0_2 { answers = [try reader.next(), try reader.next()] }
+        if control.clusterVersion > .v0_2 {
+            outcomes.stamps = try EvictionStamps(from: &reader)
+            try outcomes.decode(capacity: configuration.labels, from: &reader)
+            answers = [try reader.next(), try reader.next()]
+        }
+        adoptCounters()
         try reader.expectEnd()
     }
 }
@@ -143,7 +152,7 @@ extension KnownKey: ByteCodable {
 public struct LedgerConfiguration: Codable, Sendable, Equatable {
     /// Transaction ids kept to recognise repetitions; half of them in each of two generations. About 90 bytes each.
     public var transactionIDs: Int
-    /// Idempotency keys, likewise. About 150 bytes each.
+    /// Idempotency keys and references, likewise. About 150 bytes each.
     public var idempotencyKeys: Int
     /// Users with a profile, likewise. About 2.3 KB each.
     public var users: Int

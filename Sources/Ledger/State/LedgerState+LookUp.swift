@@ -1,7 +1,7 @@
 public import Detection
 public import Raft
 
-/// What a database knows of an Idempotency-Key.
+/// What a database knows of an Idempotency-Key or a reference.
 public struct KnownKey: Sendable, Equatable {
     /// The id of the first record of the group that brought the key.
     public let first: TransactionID
@@ -48,6 +48,9 @@ public struct KnownPayment: Sendable, Equatable {
     public internal(set) var verdict: Verdict?
     /// The state of its alert; nil: there is none.
     public internal(set) var alert: AlertStanding?
+    public package(set) var decision = Decision.approve
+    /// The one that was reported after it was stored.
+    public package(set) var outcome: OutcomeReport?
 
     public init(
         userKey: UInt64, body: [UInt8], judged: JudgedPayment, verdict: Verdict?, alert: AlertStanding? = nil
@@ -98,7 +101,7 @@ extension LedgerState {
     ///
     /// - Parameter forgotten: see `ForgottenIDs`.
     public func needsLookUp(_ group: ProposedGroup, forgottenBefore forgotten: Int64 = .max) -> Bool {
-        if let key = group.key, keys.stamps.evicted.index != .zero, keys[key] == nil { return true }
+        if keys.stamps.evicted.index != .zero, group.allKeys.contains(where: { keys[$0] == nil }) { return true }
         guard ids.stamps.evicted.index != .zero else { return false }
         if group.mayBeKnown { return group.records.contains { ids[$0.id] == nil } }
         guard group.stream != nil else { return false }
@@ -120,6 +123,12 @@ extension LedgerState {
     /// The same for a review of their alerts.
     public func isCovered(by known: KnownPayments, _ reviews: [ProposedReview]) -> Bool {
         isCovered(by: known, reviews.lazy.map(\.id))
+    }
+
+    /// The same for their outcomes.
+    public func isCovered(by known: KnownPayments, _ reports: [OutcomeReport]) -> Bool {
+        outcomes.stamps.evicted.index.map { $0 <= known.through } == true
+            && isCovered(by: known, reports.lazy.map(\.id))
     }
 
     private func isCovered(by known: KnownPayments, _ payments: some Sequence<TransactionID>) -> Bool {

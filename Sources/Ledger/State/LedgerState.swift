@@ -25,6 +25,7 @@ public struct LedgerState: Sendable {
     public internal(set) var timeMicroseconds: Int64 = 0
     /// With the fingerprints of their content.
     var ids: StampedMap<TransactionID, UInt64>
+    /// Idempotency-Keys and references.
     var keys: StampedMap<IdempotencyKey, KnownKey>
     /// The newest label of payments labelled lately.
     var verdicts: StampedMap<TransactionID, Recent<Verdict>>
@@ -32,6 +33,8 @@ public struct LedgerState: Sendable {
     var takenLabels: GenerationalMap<UInt64, LabelOutcome>
     /// Where alerts stand that were reviewed lately.
     var standings: StampedMap<TransactionID, Recent<AlertStanding>>
+    /// Those that were reported lately.
+    var outcomes: StampedMap<TransactionID, Recent<OutcomeReport>>
     public internal(set) var profiles: Profiles
     /// The parts that are small, a leader's proposals included. They can be read as members of the state itself.
     public internal(set) var control = ControlState()
@@ -59,8 +62,8 @@ public struct LedgerState: Sendable {
         verdicts = StampedMap(capacity: configuration.labels)
         takenLabels = GenerationalMap(capacity: configuration.labels)
         standings = StampedMap(capacity: configuration.labels)
-        profiles = Profiles(users: configuration.users, merchants: configuration.merchants)
-        profiles.hasAmounts = false
+        outcomes = StampedMap(capacity: configuration.labels)
+        profiles = Profiles(users: configuration.users, merchants: configuration.merchants, version: .v0_1)
     }
 
     public subscript<Part>(dynamicMember part: KeyPath<ControlState, Part>) -> Part { control[keyPath: part] }
@@ -71,6 +74,7 @@ public struct LedgerState: Sendable {
             ("ids", ids.map.turnMark), ("keys", keys.map.turnMark), ("labels", verdicts.map.turnMark),
             ("labels' numbers", takenLabels.turnMark), ("alerts", standings.map.turnMark),
             ("users", profiles.users.turnMark), ("merchants", profiles.merchants.turnMark),
+            ("outcomes", outcomes.map.turnMark),
         ]
     }
 
@@ -88,6 +92,7 @@ public struct LedgerState: Sendable {
         keys.stamps.settle(oldest.ordinal, at: index)
         verdicts.stamps.settle(oldest.ordinal, at: index)
         standings.stamps.settle(oldest.ordinal, at: index)
+        outcomes.stamps.settle(oldest.ordinal, at: index)
         if let revision = oldest.revision { changes.note(revision, at: index) }
         if let request = oldest.request { self[answersTo: request].settle(request.value, at: index) }
         applied = index
@@ -107,17 +112,12 @@ public struct LedgerState: Sendable {
         _ work: (inout LedgerState, inout LedgerUndo) throws(LedgerError) -> Bool
     ) throws(LedgerError) -> LedgerUndo? {
         var undo = beginUndo()
-        do {
-            if try work(&self, &undo) {
-                keepPending(undo)
-                return undo
-            }
-        } catch {
-            rollBack(undo)
-            throw error
-        }
-        rollBack(undo)
-        return nil
+        var counters = profiles.counters.beginUndo()
+        let hasChanged = Result { () throws(LedgerError) in try work(&self, &undo) }
+        profiles.counters.endUndo(&counters)
+        undo.counters = counters
+        if hasChanged == .success(true) { keepPending(undo) } else { rollBack(undo) }
+        return try hasChanged.get() ? undo : nil
     }
 
     /// What was done since `beginUndo` is the newest proposal.
@@ -174,6 +174,7 @@ public struct LedgerState: Sendable {
         switch command {
         case .transactions(_, let groups, let models): try fold(groups, models, time, at: index, sealer: sealer)
         case .labels(_, let labels): try fold(labels, time, at: index, sealer: sealer)
+        case .outcomes(_, let outcomes): try fold(outcomes, time, at: index, sealer: sealer)
         case .import(_, let batch): try fold(batch, time, at: index, sealer: sealer)
         case .reviews(_, let reviews): try fold(reviews, time, at: index, sealer: sealer)
         case .change(_, let author, let change):
@@ -211,18 +212,18 @@ public struct LedgerState: Sendable {
             guard ids[record.id] == nil else { throw refuse(.repeatedID(index: index, id: record.id)) }
             inserted.append(insert(record.id, record.fingerprint, .settled(index)))
         }
-        // What was known before each payment is the same here as it was for the leader that observed it.
-        for (position, event) in events.enumerated() {
-            profiles.prefetch(events, from: position)
-            profiles.fold(event, records[position].token ?? profiles.observe(event).token)
-        }
+        for position in events.indices { fold(events, at: position, records[position]) }
         for group in groups {
+            for record in group.records {
+                _ = insert(record.reference, of: record.id, record.fingerprint, .settled(index))
+            }
             if let key = group.key { _ = insert(key, time, .settled(index)) }
         }
         control.reports.note(records, models)
         control.activity?.note(records, at: time)
         if let limit = control.registry.alertLimit {
-            control.budgets.note(records, by: models, at: time, within: limit)
+            let payments = records.indices.lazy.filter { events[$0].kind == .payment }.map { records[$0] }
+            control.budgets.note(payments, by: models, at: time, within: limit)
         }
     }
 
@@ -241,6 +242,13 @@ public struct LedgerState: Sendable {
         return keys.set(key.key, known, mark, at: timeMicroseconds)
     }
 
+    /// Nil without a reference.
+    mutating func insert(_ reference: IdempotencyKey?, of id: TransactionID, _ fingerprint: UInt64, _ mark: EntryMark)
+        -> GenerationalMap<IdempotencyKey, KnownKey>.Undo?
+    {
+        reference.map { insert(LedgerKey(key: $0, fingerprint: fingerprint, first: id, count: 1), 0, mark) }
+    }
+
     func beginUndo() -> LedgerUndo {
         LedgerUndo(ordinal: nextOrdinal, timeMicroseconds: timeMicroseconds, control: control)
     }
@@ -248,6 +256,8 @@ public struct LedgerState: Sendable {
     private mutating func rollBack(_ undo: LedgerUndo) {
         for change in undo.profiles.reversed() { profiles.undo(change) }
         for change in undo.takenLabels.reversed() { takenLabels.undo(change) }
+        if let counters = undo.counters { profiles.counters.undo(counters) }
+        outcomes.undo(undo.outcomes, of: undo.ordinal)
         standings.undo(undo.standings, of: undo.ordinal)
         verdicts.undo(undo.verdicts, of: undo.ordinal)
         keys.undo(undo.keys, of: undo.ordinal)

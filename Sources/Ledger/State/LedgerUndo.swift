@@ -13,7 +13,9 @@ public struct LedgerUndo: Sendable {
     var verdicts: [GenerationalMap<TransactionID, Recent<Verdict>>.Undo] = []
     var takenLabels: [GenerationalMap<UInt64, LabelOutcome>.Undo] = []
     var standings: [GenerationalMap<TransactionID, Recent<AlertStanding>>.Undo] = []
+    var outcomes: [GenerationalMap<TransactionID, Recent<OutcomeReport>>.Undo] = []
     var profiles: [Profiles.Undo] = []
+    var counters: Counters.Undo?
     var allProfiles: Profiles?
     var answer: (request: RequestNumber, removed: [Answers.Kept])?
 }

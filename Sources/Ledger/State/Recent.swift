@@ -1,7 +1,7 @@
 internal import Basics
 internal import Detection
 
-/// What memory knows of a payment's label or alert, for the time between a look-up in the database and its use.
+/// What memory knows of a payment's label, outcome or alert, for the time between a look-up in the database and its use.
 ///
 /// It counts only until the next deletion, which may have removed the payment. A look-up counts only if it began after
 /// that deletion, so the database then knows better.
@@ -50,6 +50,7 @@ extension LedgerState {
                 known.payments[id]?.verdict = recent.value
                 if let time = recent.labelledAtMicroseconds { known.labelledAtMicroseconds[id] = time }
             }
+            if let recent = current(outcomes[id]) { known.payments[id]?.outcome = recent.value }
             known.payments[id]?.alert = standing(of: id, answer)
         }
         return known

@@ -180,7 +180,7 @@ extension LedgerStore {
     /// Of the alert `a`, behind those of its transaction.
     private static let alertColumns =
         "a.log_index, a.position, a.created_at, a.user_key, a.state::text, a.assignee, a.revision, a.last_review"
-    private static let withTransaction = "LEFT JOIN \(transaction(withID: "a.id")) ON true \(newestLabel)"
+    private static let withTransaction = "LEFT JOIN \(transaction(withID: "a.id")) ON true \(attachments)"
 
     /// The alerts behind `position`, in the order of the log. Throws `invalidLimit` unless `limit` is in `pageLimits`.
     public func alerts(
@@ -443,7 +443,7 @@ extension FilteredQuery {
 }
 
 extension StoredAlert {
-    fileprivate static let firstColumn = 22
+    fileprivate static let firstColumn = 24
 
     fileprivate static func all(_ result: PostgresResult, limit: Int) throws(PostgresError) -> [StoredAlert] {
         var alerts: [StoredAlert] = []
@@ -473,7 +473,7 @@ extension AlertStanding {
 }
 
 extension StoredReview {
-    fileprivate static let firstColumn = 30
+    fileprivate static let firstColumn = 32
 
     fileprivate init(_ result: PostgresResult, _ row: Int) throws(PostgresError) {
         let column = Self.firstColumn

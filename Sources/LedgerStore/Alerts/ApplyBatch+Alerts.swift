@@ -4,7 +4,7 @@ import Postgres
 import Raft
 
 extension ApplyBatch {
-    /// Payments that were not approved.
+    /// Payments for review, and blocked ones.
     func insertAlerts(_ way: Way, _ connection: PostgresConnection) throws(PostgresError) {
         if way == .staging {
             try connection.execute("CREATE TEMPORARY TABLE alert_staging (LIKE alerts) ON COMMIT DROP")
@@ -12,7 +12,7 @@ extension ApplyBatch {
         try copy(.alerts, into: way == .staging ? "alert_staging" : nil, connection) { entry, encoder in
             guard entry.imported == nil else { return }
             var position: Int32 = 0
-            for record in entry.groups.lazy.flatMap(\.records) where record.decision != .approve {
+            for record in entry.groups.lazy.flatMap(\.records) where record.decision.isAlert {
                 encoder.beginRow(fields: 11)
                 encoder.appendUUID(record.id.rawValue)
                 encoder.append(bits: entry.index.rawValue)

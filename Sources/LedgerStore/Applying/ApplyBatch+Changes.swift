@@ -1,4 +1,5 @@
 import Basics
+import Detection
 import Ledger
 import Postgres
 import Raft
@@ -7,6 +8,11 @@ extension ApplyBatch {
     /// - Parameter isFirst: the cluster is of version 0.1 and has no payments.
     func insertChanges(isFirst: Bool, _ connection: PostgresConnection) throws(PostgresError) {
         for entry in entries {
+            if let fill = entry.command?.change(as: CounterFill.self) {
+                try connection.query(
+                    "INSERT INTO counter_fills VALUES ($1, $2)",
+                    [.bits(entry.index.rawValue), .bytea(fill.step.encoded)])
+            }
             guard let (author, change) = entry.registryChange(isFirst: isFirst) else { continue }
             try connection.query(
                 "INSERT INTO detection_changes (log_index, changed_at, author, change) VALUES ($1, $2, $3, $4)",

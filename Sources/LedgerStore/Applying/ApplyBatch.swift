@@ -54,6 +54,7 @@ struct ApplyBatch {
     private(set) var changes = 0
     private(set) var deadLetters = 0
     private var auditBlocks = 0
+    private var outcomes = 0
     private(set) var alerts = 0
     private(set) var reviews = 0
     /// Entries that move streams.
@@ -66,7 +67,7 @@ struct ApplyBatch {
     }
 
     var isEmpty: Bool { entries.isEmpty }
-    var rows: Int { transactions + labels + changes + deadLetters + streamMoves + alerts + reviews }
+    var rows: Int { transactions + labels + changes + deadLetters + streamMoves + alerts + reviews + outcomes }
     var verifyID: UInt64? { entries.last?.verifyID }
     private var clusterVersion: ClusterVersion? { entries.last?.clusterVersion }
     private var expiry: Expiry? {
@@ -108,16 +109,17 @@ struct ApplyBatch {
         switch entry.command {
         case .transactions(_, let groups, _):
             transactions += groups.reduce(0) { $0 + $1.records.count }
-            alerts += groups.reduce(0) { $0 + $1.records.count { $0.decision != .approve } }
+            alerts += groups.reduce(0) { $0 + $1.records.count { $0.decision.isAlert } }
             deadLetters += groups.reduce(0) { $0 + $1.deadLetters.count }
             if groups.contains(where: { $0.source != nil }) { streamMoves += 1 }
         case .labels(_, let labels): self.labels += labels.count
         case .import(_, let batch):
             transactions += batch.records.count
             labels += batch.labels.count
+        case .outcomes(_, let outcomes): self.outcomes += outcomes.count
         case .audit: auditBlocks += 1
         case .change(_, _, let change):
-            if entry.registryChange(isFirst: false) != nil { changes += 1 }
+            if entry.registryChange(isFirst: false) != nil || change is CounterFill { changes += 1 }
             if change is StreamChange { streamMoves += 1 }
         case .reviews(_, let reviews):
             self.reviews += reviews.count
@@ -159,9 +161,11 @@ extension ApplyBatch {
             case .staging: inserted = try insertThroughStaging(connection)
             }
             if hasSearch { try insertLinks(way, &links, connection) }
+            try insertReferences(way, connection)
         }
         try upsertKeys(connection)
         if labels > 0 { try insertLabels(connection) }
+        if outcomes > 0 { try insertOutcomes(connection) }
         if auditBlocks > 0 { try insertAuditBlocks(connection) }
         if changes > 0 {
             // With a later schema the tables may be empty because payments were deleted.

@@ -55,7 +55,7 @@ extension LedgerStore {
                 """
                 SELECT (SELECT applied_index FROM ledger), \(Self.transactionColumns) FROM (
                     SELECT * FROM transactions \(query.condition) ORDER BY occurred_at, id \(end)
-                ) t \(Self.newestLabel) ORDER BY t.occurred_at, t.id
+                ) t \(Self.attachments) ORDER BY t.occurred_at, t.id
                 """, query.parameters)
             let transactions = try result.mapRows { row throws(PostgresError) in try StoredTransaction(result, row) }
             let applied = try (result.rowCount > 0 ? result : connection.query("SELECT applied_index FROM ledger"))

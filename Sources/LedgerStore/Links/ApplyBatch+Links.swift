@@ -27,12 +27,12 @@ extension ApplyBatch {
                         writer.add(
                             record.id, at: entry.index, position, keys, record.decision,
                             occurredAtMicroseconds: record.occurredAtMicroseconds)
-                        if record.decision != .approve, entry.imported == nil {
+                        if record.decision.isAlert, entry.imported == nil {
                             alerts.append(SearchableAlert(record, in: entry, alertPosition, keys, event))
                         }
                     }
                     position += 1
-                    if record.decision != .approve { alertPosition += 1 }
+                    if record.decision.isAlert { alertPosition += 1 }
                 }
             }
         }

@@ -241,7 +241,7 @@ private struct LinkWalk {
             let shared = [LinkEnd(.device, of: keys), LinkEnd(.address, of: keys)].compactMap(\.self)
             guard let user = LinkEnd(.user, of: keys), isWanted(shared) else { continue }
             payments[id] = Payment(
-                user: user, shared: shared, isAlert: try rows.decision(row, 1) != .approve, body: body)
+                user: user, shared: shared, isAlert: try rows.decision(row, 1).isAlert, body: body)
             for end in [user] + shared { examples[end] = id }
         }
     }
@@ -270,7 +270,7 @@ private struct LinkWalk {
         guard let id = examples[end], let payment = payments[id] else { return "" }
         let transaction = try reader.transaction(id, payment.body)
         switch end.kind {
-        case .user: return transaction.userID
+        case .user: return transaction.customer(of: id)
         case .device: return transaction.deviceID ?? ""
         case .address: return transaction.ip.flatMap { in6_addr($0)?.text } ?? ""
         }

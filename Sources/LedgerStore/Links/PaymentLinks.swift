@@ -71,7 +71,7 @@ struct LinkReader: Sendable {
             guard links.isInNormalForm else {
                 return (blindIndex.keys(of: try TransactionBody.decode(plain).inNormalForm), event)
             }
-            var keys = LinkKeys(event.userKey, 0, event.merchantKey, event.deviceKey, 0, 0, 0, 0)
+            var keys = LinkKeys(blindIndex.customer(of: event, id), 0, event.merchantKey, event.deviceKey, 0, 0, 0, 0)
             if links.hasMerchantID {
                 keys[1] = event.merchantKey
                 keys[2] = blindIndex.merchant(name: links.merchant)
@@ -167,6 +167,7 @@ struct LinkBlock {
         case .approve, nil: key
         case .review: key &* 0x9E37_79B9_7F4A_7C15
         case .block: key &* 0xC2B2_AE3D_27D4_EB4F
+        case .challenge: key &* 0x1656_67B1_9E37_79F9
         }
     }
 

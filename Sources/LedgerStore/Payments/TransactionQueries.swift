@@ -25,6 +25,8 @@ public struct StoredTransaction: Equatable, Sendable {
     public let judging: StoredScores
     /// The newest; nil: there is none.
     public let label: StoredLabel?
+    /// The one that was reported after it was stored.
+    public let outcome: OutcomeReport?
 
     public var scored: ScoredDecision { ScoredDecision(decision: decision, score: score, reasons: reasons) }
 }
@@ -60,11 +62,12 @@ public struct StoredLabel: Equatable, Sendable {
 public struct TransactionFilter: Equatable, Sendable {
     /// Those of one user, spelled in several ways; empty: any user.
     public var userKeys: [UInt64]
-    /// In plain text, like the three that follow.
+    /// In plain text, like the four that follow.
     public var merchantID: String?
     public var merchant: String?
     public var deviceID: String?
     public var ip: String?
+    public var reference: String?
     public var decision: Decision?
     /// Not before; microseconds since 1970 UTC.
     public var fromMicroseconds: Int64?
@@ -143,11 +146,11 @@ public struct TransactionCursor: Equatable, Sendable, CustomStringConvertible {
 /// Each query is one statement, or one transaction with a snapshot, so that the answer and the applied index that comes
 /// with it belong together.
 extension LedgerStore {
-    /// Of the transaction `t` and its label `n`: 21 of them.
+    /// Of the transaction `t`, its label `n` and its outcome `o`: 23 of them.
     static let transactionColumns = """
         t.id, t.log_index, t.accepted_at, t.occurred_at, t.decision, t.score, t.reasons, t.fingerprint, t.body,
         t.model_id, t.rules_score, t.forest_score, t.transformer_score, t.probability, t.shadow_model_id,
-        t.shadow_probability, t.shadow_decision, n.verdict, n.source, n.labelled_at, n.log_index
+        t.shadow_probability, t.shadow_decision, n.verdict, n.source, n.labelled_at, n.log_index, o.outcome, o.code
         """
     /// The transaction `t` whose id is in this column. PostgreSQL keeps no statistics of a partitioned table as a whole,
     /// so it would misjudge a plain join.
@@ -162,6 +165,10 @@ extension LedgerStore {
         ) n ON true
         """
 
+    static let laterOutcome = "LEFT JOIN LATERAL (SELECT * FROM outcomes WHERE transaction_id = t.id LIMIT 1) o ON true"
+    /// What `transactionColumns` needs beside `t`.
+    static let attachments = "\(newestLabel) \(laterOutcome)"
+
     /// The transaction, as the database has it.
     ///
     /// - Parameters:
@@ -175,7 +182,7 @@ extension LedgerStore {
             let result = try connection.query(
                 """
                 SELECT l.applied_index, \(Self.transactionColumns)
-                FROM ledger l LEFT JOIN transactions t ON t.id = $1 \(Self.newestLabel)
+                FROM ledger l LEFT JOIN transactions t ON t.id = $1 \(Self.attachments)
                 """, [.uuid(id.rawValue)])
             return (result.isNull(0, 1) ? nil : try StoredTransaction(result, 0), try result.index(0, 0))
         }
@@ -193,7 +200,9 @@ extension LedgerStore {
         return try await read(atLeast: atLeast, deadline: deadline) { [links] connection in
             let found =
                 // One more than wanted: it shows whether there is a next page.
-                if let search {
+                if let reference = filter.reference {
+                    try connection.transactions(withReference: reference, search, links, filter, after: cursor)
+                } else if let search {
                     try connection.linkedTransactions(search, links, filter, limit: limit + 1, after: cursor)
                 } else {
                     try connection.transactions(filter, limit: limit + 1, after: cursor)
@@ -218,6 +227,8 @@ extension LedgerStore {
                 SELECT 0::int4, NULL::uuid, NULL::uuid, applied_index, NULL::int4, NULL::timestamptz FROM ledger
                 UNION ALL SELECT 1, id, NULL, fingerprint, NULL, NULL FROM transactions WHERE id = ANY($1)
                 UNION ALL SELECT 2, key, first_id, fingerprint, count, accepted_at FROM idempotency_keys
+                    WHERE key = ANY($2)
+                UNION ALL SELECT 2, key, transaction_id, fingerprint, 1, 'epoch' FROM payment_references
                     WHERE key = ANY($2)
                 """, [.uuidArray(ids.map(\.rawValue)), .uuidArray(keys.map(\.digest))])
             var known = KnownDuplicates()
@@ -244,11 +255,12 @@ extension LedgerStore {
             let result = try connection.query(
                 """
                 SELECT applied_index, NULL::uuid, NULL::int8, NULL::bytea, NULL::decision, NULL::int8, NULL::int8,
-                    NULL::decision, NULL::verdict, NULL::text, NULL::text, NULL::int4, NULL::uuid, NULL::timestamptz
-                    FROM ledger
+                    NULL::decision, NULL::verdict, NULL::text, NULL::text, NULL::int4, NULL::uuid, NULL::timestamptz,
+                    NULL::text, NULL::text FROM ledger
                 UNION ALL SELECT NULL, t.id, t.user_key, t.body, t.decision, t.model_id, t.shadow_model_id,
-                    t.shadow_decision, n.verdict, a.state::text, a.assignee, a.revision, a.last_review, n.labelled_at
-                    FROM transactions t \(Self.newestLabel) LEFT JOIN alerts a ON a.id = t.id WHERE t.id = ANY($1)
+                    t.shadow_decision, n.verdict, a.state::text, a.assignee, a.revision, a.last_review, n.labelled_at,
+                    o.outcome, o.code
+                    FROM transactions t \(Self.attachments) LEFT JOIN alerts a ON a.id = t.id WHERE t.id = ANY($1)
                 """, [.uuidArray(ids.map(\.rawValue))])
             var known = KnownPayments()
             for row in 0..<result.rowCount {
@@ -259,13 +271,16 @@ extension LedgerStore {
                 let shadow = try result.optional(row, 6, result.modelID)
                 let judged = JudgedPayment(
                     model: try result.optional(row, 5, result.modelID),
-                    isFlagged: try result.decision(row, 4) != .approve, shadowModel: shadow,
-                    isFlaggedByShadow: shadow == nil ? false : try result.decision(row, 7) != .approve)
-                known.payments[try result.id(row, 1)] = KnownPayment(
+                    isFlagged: try result.decision(row, 4).isAlert, shadowModel: shadow,
+                    isFlaggedByShadow: shadow == nil ? false : try result.decision(row, 7).isAlert)
+                let id = try result.id(row, 1)
+                var payment = KnownPayment(
                     userKey: try result.bits(row, 2), body: try result.bytea(row, 3), judged: judged,
                     verdict: try result.optional(row, 8, result.verdict),
                     alert: result.isNull(row, 9) ? nil : try AlertStanding(result, row, 9))
-                known.labelledAtMicroseconds[try result.id(row, 1)] = try result.optional(row, 13, result.timestamp)
+                (payment.decision, payment.outcome) = try (result.decision(row, 4), result.outcome(row, 14, of: id))
+                known.payments[id] = payment
+                known.labelledAtMicroseconds[id] = try result.optional(row, 13, result.timestamp)
             }
             return (known, known.through)
         }
@@ -273,6 +288,22 @@ extension LedgerStore {
 }
 
 extension PostgresConnection {
+    /// One at most.
+    fileprivate func transactions(
+        withReference reference: String, _ search: LinkSearch?, _ reader: LinkReader, _ filter: TransactionFilter,
+        after cursor: TransactionCursor?
+    ) throws -> (transactions: [StoredTransaction], applied: LogIndex) {
+        let named = try query(
+            "SELECT applied_index, (SELECT transaction_id FROM payment_references WHERE key = $1) FROM ledger",
+            [.uuid(IdempotencyKey(reference: reference.inNormalForm, reader.blindIndex).digest)])
+        guard !named.isNull(0, 1) else { return ([], try named.index(0, 0)) }
+        var reader = reader
+        let found = try transactions(filter, among: [named.uuid(0, 1)], limit: 1, after: cursor)
+        return (
+            try found.transactions.filter { try search?.matches(reader.keys($0.id, $0.body)) ?? true }, found.applied
+        )
+    }
+
     /// The newest transactions that pass the filter, and the last entry in the database.
     ///
     /// - Parameter ids: if given, only these are looked at.
@@ -310,7 +341,7 @@ extension PostgresConnection {
         let result = try self.query(
             """
             SELECT l.applied_index, \(LedgerStore.transactionColumns) FROM ledger l LEFT JOIN LATERAL (\(newest)) t
-            ON true \(LedgerStore.newestLabel) ORDER BY t.occurred_at DESC, t.id DESC
+            ON true \(LedgerStore.attachments) ORDER BY t.occurred_at DESC, t.id DESC
             """, query.parameters)
         var transactions: [StoredTransaction] = []
         for row in 0..<result.rowCount where !result.isNull(row, 1) {
@@ -367,6 +398,7 @@ extension StoredTransaction {
         body = try result.bytea(row, 9)
         judging = try StoredScores(result, row, 10)
         label = result.isNull(row, 18) ? nil : try StoredLabel(result, row, 18)
+        outcome = try result.outcome(row, 22, of: id)
     }
 }
 

@@ -135,7 +135,7 @@ extension PostgresConnection {
         return try query("DELETE FROM transactions WHERE id = ANY($1)", parameters).affectedRows
     }
 
-    /// Deletes the labels, alerts and reviews of payments.
+    /// Deletes the references, outcomes, labels, alerts and reviews of payments.
     ///
     /// - Parameter isMeant: the condition on the column with a payment's id.
     func deleteAttachments(where isMeant: (String) -> String, _ parameters: [PostgresParameter]) throws(PostgresError) {
@@ -145,6 +145,8 @@ extension PostgresConnection {
             searchable AS (
                 DELETE FROM alert_search s USING gone g
                 WHERE (s.created_at, s.log_index, s.position) = (g.created_at, g.log_index, g.position)),
+            reported AS (DELETE FROM outcomes WHERE \(isMeant("transaction_id"))),
+            named AS (DELETE FROM payment_references WHERE \(isMeant("transaction_id"))),
             reviewed AS (DELETE FROM alert_reviews WHERE \(isMeant("transaction_id")))
             DELETE FROM labels WHERE \(isMeant("transaction_id"))
             """, parameters)

@@ -54,9 +54,10 @@ extension LedgerTable {
     fileprivate var pieceKey: PieceKey? {
         switch self {
         case .transactions: .id
-        case .idempotencyKeys: .key
+        case .idempotencyKeys, .references: .key
         case .streamOffsets: nil
-        case .labels, .detectionChanges, .deadLetters, .alerts, .alertReviews, .auditLog: .logIndex
+        case .labels, .detectionChanges, .deadLetters, .alerts, .alertReviews, .auditLog, .outcomes, .counterFills:
+            .logIndex
         }
     }
 
@@ -64,7 +65,7 @@ extension LedgerTable {
     fileprivate var rowBytes: String {
         switch self {
         case .transactions: "400"
-        case .idempotencyKeys, .labels, .streamOffsets, .alerts: "150"
+        case .idempotencyKeys, .labels, .streamOffsets, .alerts, .references, .outcomes, .counterFills: "150"
         case .detectionChanges: "150 + octet_length(change)"
         case .deadLetters: "300 + octet_length(content)"
         case .alertReviews: "150 + coalesce(octet_length(note), 0)"

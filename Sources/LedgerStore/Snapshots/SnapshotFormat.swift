@@ -17,6 +17,8 @@ enum SnapshotSection: UInt8 {
     case end
     /// From format 4 on, after the other tables.
     case auditLog
+    /// From format 5 on.
+    case references, outcomes, counterFills
 
     /// Whether a block of `self` may come after one of `previous`, in a file with these tables.
     func mayFollow(_ previous: SnapshotSection?, tables: [LedgerTable]) -> Bool {
@@ -29,9 +31,8 @@ enum SnapshotSection: UInt8 {
 
 extension LedgerTable {
     var section: SnapshotSection {
-        if self == .auditLog { return .auditLog }
-        let position = UInt8(Self.allCases.firstIndex(of: self)!)
-        return SnapshotSection(rawValue: SnapshotSection.transactions.rawValue + position)!
+        let number = SnapshotSection.transactions.rawValue + UInt8(Self.allCases.firstIndex(of: self)!)
+        return SnapshotSection(rawValue: number < SnapshotSection.rowCounts.rawValue ? number : number + 2)!
     }
 }
 

@@ -29,7 +29,7 @@ final class NodeStreams: Service {
             configuration, memberID: "\(node.clusterID)-\(node.nodeID.number)",
             sink: LedgerSink(coordinator: coordinator),
             sealer: sealer, blindIndex: blindIndex, clusterVersion: { coordinator.clusterVersion },
-            clock: { coordinator.clock.now }, logger: logger)
+            clock: { coordinator.clock.now }, faults: { $0.faults(against: coordinator.activeRules) }, logger: logger)
         producer = try StreamProducer(
             configuration, sealer: sealer, blindIndex: blindIndex,
             direct: { submission async throws(BackendError) in try await coordinator.submit(submission) },
@@ -153,7 +153,8 @@ struct LedgerSink: StreamSink {
             // An error of this node, such as different sealing keys. The batch itself is valid.
             case .internal(let reason):
                 return .unavailable(reason: reason, retryAfterMilliseconds: 10 * Self.pauseMilliseconds)
-            case .invalid, .conflict, .notFound, .idempotencyKeyReused, .transactionIDReused, .invalidRules:
+            case .invalid, .conflict, .notFound, .idempotencyKeyReused, .transactionIDReused, .referenceReused,
+                .invalidRules:
                 return .invalid(reason: "\(error)")
             }
         }

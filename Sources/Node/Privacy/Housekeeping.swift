@@ -39,6 +39,11 @@ final class Housekeeping: Service, NodePart {
                     await self.repeating("old files can't be purged yet") { try await self.advance(&purge) }
                 }
                 group.addTask {
+                    await self.repeating("new counters wait for the stored payments") {
+                        while try await self.coordinator.counters.fill(rowsPerSecond: self.rowsPerSecond) {}
+                    }
+                }
+                group.addTask {
                     var sweeper = Sweeper(self.coordinator, rowsPerSecond: self.rowsPerSecond)
                     await self.repeating("resealing and retention wait") { while try await sweeper.step() {} }
                 }

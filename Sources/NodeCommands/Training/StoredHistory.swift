@@ -63,13 +63,15 @@ struct StoredHistory: HistorySource {
     private mutating func training(_ item: LedgerHistoryItem) throws -> Training.HistoryItem? {
         switch item {
         case .transaction(let transaction):
+            let event = try opener.event(of: transaction)
+            guard event.kind == .payment else { return nil }
             let number = numbers.count
             numbers[transaction.id] = number
-            return .payment(try opener.event(of: transaction), number: number)
+            return .payment(event, number: number)
         case .label(let label):
             guard let number = numbers[label.id] else { return nil }
             return .label(try opener.event(of: label), number: number)
-        case .change: return nil
+        case .change, .outcome, .fill: return nil
         }
     }
 }

@@ -22,7 +22,7 @@ public struct ExportService: LedgerService {
             if let label = query.label, label.rawValue != stored.label?.verdict.name ?? "unlabelled" { continue }
             let view = try view(stored)
             let payment = view.transaction
-            if matches(user, payment.userID), matches(merchant, payment.merchant),
+            if matches(user, view.customer), matches(merchant, payment.merchant),
                 matches(merchantID, payment.merchantID)
             {
                 views.append(view)

@@ -6,7 +6,7 @@ import Ledger
 import Raft
 import Security
 
-/// Lists of customers, merchants, devices, countries and currencies.
+/// The lists that rules look values up in.
 public struct ListService: LedgerService {
     let coordinator: Coordinator
 
@@ -65,11 +65,11 @@ public struct ListService: LedgerService {
         var values: [ListedValue] = []
         var faults: [InvalidField] = []
         // Until an upgrade is finished, payments have their names as they were sent.
-        let needsEntriesAsSent = clusterVersion < .v0_2 && ![.country, .currency].contains(kind)
+        let needsEntriesAsSent = clusterVersion < .v0_2 && [.user, .merchant, .device].contains(kind)
         values.reserveCapacity(entries.count)
         for entry in entries {
             do throws(InvalidField) {
-                let form = try Self.form(of: entry, kind)
+                let form = try self.form(of: entry, kind)
                 values.append(value(form, kind))
                 if needsEntriesAsSent, !form.utf8.elementsEqual(entry.utf8) { values.append(value(entry, kind)) }
             } catch {
@@ -112,11 +112,11 @@ public struct ListService: LedgerService {
     public func respellLists() async throws(BackendError) {
         let registry = try await coordinator.registry.current().registry
         for name in registry.listNames {
-            guard let list = registry.list(name), ![.country, .currency].contains(list.kind) else { continue }
+            guard let list = registry.list(name), [.user, .merchant, .device].contains(list.kind) else { continue }
             var missing: [String] = []
             for value in list.page(offset: 0, limit: list.count) where !value.value.sealed.isEmpty {
                 let text = try open(value.value.sealed, value.value.key)
-                guard let form = try? Self.form(of: text, list.kind), !form.utf8.elementsEqual(text.utf8),
+                guard let form = try? self.form(of: text, list.kind), !form.utf8.elementsEqual(text.utf8),
                     list[keys(form, list.kind)[0]] == nil
                 else { continue }
                 missing.append(form)
@@ -148,25 +148,30 @@ public struct ListService: LedgerService {
         case .merchant: blindIndex.merchantKeys(of: entry)
         case .device: blindIndex.keys(of: entry, in: .device)
         case .country, .currency: keys(entry.inNormalForm.uppercased(), kind)
+        default: keys(entry.inNormalForm, kind)
         }
     }
 
     /// The entry as payments have it.
-    private static func form(of entry: String, _ kind: ListKind) throws(InvalidField) -> String {
+    private func form(of entry: String, _ kind: ListKind) throws(InvalidField) -> String {
         let text = entry.inNormalForm
         do throws(UnknownCode) {
             switch kind {
             case .country: return try Country.named(text).description
             case .currency: return try CurrencyTag.named(text).description
-            case .user, .merchant, .device: break
+            default: break
             }
         } catch {
             throw InvalidField(field: "entries", reason: "\(error)")
         }
         var faults: [InvalidField] = []
-        Transaction.check(text, kind == .merchant ? .merchant : .userID, &faults)
+        Transaction.check(text, kind == .merchant || kind.holdsTexts ? .merchant : .userID, &faults)
         if let fault = faults.first { throw InvalidField(field: "entries", reason: fault.reason) }
-        return text
+        guard kind.holdsTexts else { return text }
+        guard let entry = kind.entry(text, blindIndex.field) else {
+            throw InvalidField(field: "entries", reason: "\"\(RuleNames.excerpt(text))\" is not \(kind.expectation)")
+        }
+        return entry.text
     }
 
     /// The value's own key first. A merchant is found by its id and by its name. None: no code.
@@ -177,6 +182,7 @@ public struct ListService: LedgerService {
         case .device: [blindIndex.index(text, in: .device)]
         case .country: CountryTag(text).map { [UInt64($0.rawValue)] } ?? []
         case .currency: CurrencyTag(text).map { [UInt64($0.rawValue)] } ?? []
+        default: kind.entry(text, blindIndex.field).map { [$0.key] } ?? []
         }
     }
 }

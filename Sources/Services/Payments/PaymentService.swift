@@ -17,6 +17,8 @@ public struct TransactionView: Sendable, Equatable {
     /// The newest label.
     public let label: StoredLabel?
 
+    public var customer: String { transaction.customer(of: id) }
+
     public init(
         id: TransactionID, transaction: Transaction, acceptedAtMicroseconds: Int64, logIndex: UInt64,
         decision: ScoredDecision, scores: StoredScores = StoredScores(models: .none, scores: .none),
@@ -49,7 +51,30 @@ public struct PaymentService: LedgerService {
         }
         return ActivityAnswer(
             stepSeconds: step.microseconds / 1_000_000, from: RFC3339.text(from), approve: payments.map(\.approve),
-            review: payments.map(\.review), block: payments.map(\.block))
+            review: payments.map(\.review), block: payments.map(\.block), challenge: payments.map(\.challenge))
+    }
+
+    public func dryRun(_ submitted: SubmittedTransaction) async throws(BackendError) -> ScoredDecision {
+        try await coordinator.dryRun(submitted)
+    }
+
+    public func ids(
+        ofReferences references: [String], consistency: ReadConsistency
+    ) async throws(BackendError) -> [TransactionID?] {
+        try await coordinator.ids(ofReferences: references, consistency: consistency)
+    }
+
+    /// The most outcomes in one call.
+    public static let outcomesPerRequest = 500
+
+    /// Returns one result for each, once all are committed on a majority.
+    public func report(
+        _ reports: [OutcomeReport], by author: Author
+    ) async throws(BackendError) -> Committed<[ReportResult]> {
+        try await coordinator.require(.v0_3, for: "outcomes")
+        return try await coordinator.commit(.outcomes(reports), by: author).map {
+            if case .outcomes(let results) = $0, results.count == reports.count { results } else { nil }
+        }
     }
 
     /// Nil if there is none.

@@ -171,7 +171,7 @@ public final class BacktestService: LedgerService {
             run.status.throughIndex = history.through.rawValue
         }
         var replay = LedgerHistoryReplay(
-            configuration: coordinator.capacities, sealer: sealer, merchantNames: blindIndex)
+            configuration: coordinator.capacities, sealer: sealer, merchantNames: blindIndex, trial: rules)
         // With the model in the shadow, whose scores count when it takes over.
         let judge = Judge(trial: rules)
         var budgets = AlertBudgets()
@@ -179,22 +179,23 @@ public final class BacktestService: LedgerService {
         var processed: UInt64 = 0
         let range = (request.fromMicroseconds ?? .min)..<(request.toMicroseconds ?? .max)
         try history.read { item in
-            try replay.take(item) { moment, replay in
+            try replay.take(item, of: history) { moment, replay in
                 processed += 1
                 if processed.isMultiple(of: Self.paymentsBetweenReports) { try note(processed) }
                 let time = moment.transaction.acceptedAtMicroseconds
                 let limit = replay.registry.alertLimit
                 // What a budget chooses depends on the payments before.
-                guard range.contains(time) || limit != nil else { return }
+                guard range.contains(time) || limit != nil else { return moment.transaction.decision }
                 judge.adopt(replay.registry)
                 judge.stage(moment.event, moment.observation, history: moment.history)
                 let assessment = judge.judgeStaged(&budgets, within: limit, at: time)[0].assessment
-                guard range.contains(time) else { return }
+                guard range.contains(time) else { return assessment.decision }
                 backtest.note(
                     BacktestVerdict(
                         decision: assessment.decision, fired: assessment.reasons.map(\.code),
                         inShadow: assessment.shadowHits.map(\.rule)), stored: moment.transaction.decision,
                     id: moment.transaction.id.description, atMicroseconds: time)
+                return assessment.decision
             }
         }
         try note(processed)

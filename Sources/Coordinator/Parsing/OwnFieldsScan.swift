@@ -1,0 +1,75 @@
+import Basics
+import Detection
+import Ledger
+
+/// Reads the object `fields` of a transaction. `null` equals absence, and texts are taken in their normal form.
+struct OwnFieldsScan {
+    private var found: [OwnFields.Field] = []
+    private(set) var faults: [InvalidField] = []
+
+    /// Only without faults.
+    var fields: OwnFields { found.isEmpty ? OwnFields() : OwnFields(found) }
+
+    /// The cursor is after the opening brace.
+    mutating func run(_ cursor: inout JSONCursor) throws(JSONSyntaxError) {
+        cursor.skipSpace()
+        if cursor.take(UInt8(ascii: "}")) { return }
+        found.reserveCapacity(16)
+        var count = 0
+        repeat {
+            cursor.skipSpace()
+            let key = try cursor.string()
+            cursor.skipSpace()
+            try cursor.expect(UInt8(ascii: ":"), "a colon is expected")
+            cursor.skipSpace()
+            let (name, isTrue) = (cursor.content(of: key), cursor.current == UInt8(ascii: "t"))
+            count += 1
+            switch try cursor.value(depth: 2) {
+            case .null: count -= 1
+            case _ where count > OwnFields.maximumCount: break
+            case .string(let text): add(OwnFields.Field(name, cursor.content(of: text).inNormalForm))
+            case .number(let text): add(OwnFields.Field(name, cursor.content(of: text), as: .number))
+            case .boolean: add(OwnFields.Field(name, isTrue ? "true" : "false", as: .boolean))
+            case .array:
+                note(name, "must be a string, a number or a boolean; join the values of an array to one string")
+            case .object: note(name, "must be a string, a number or a boolean; give each part of an object a field")
+            }
+            cursor.skipSpace()
+        } while cursor.take(UInt8(ascii: ","))
+        try cursor.expect(UInt8(ascii: "}"), "a comma or the object's end is expected")
+        let bytes = found.reduce(0) { $0 + $1.name.utf8.count + $1.value.utf8.count }
+        if count > OwnFields.maximumCount {
+            faults = [InvalidField(field: "fields", reason: "must be at most \(OwnFields.maximumCount), are \(count)")]
+        } else if bytes > OwnFields.maximumBytes {
+            let reason = "must have at most \(OwnFields.maximumBytes) bytes of names and values, have \(bytes)"
+            faults.append(InvalidField(field: "fields", reason: reason))
+        }
+    }
+
+    private mutating func add(_ field: OwnFields.Field) {
+        if !OwnFields.isValid(name: field.name) {
+            note(field.name, "must have a name of 1 to \(OwnFields.maximumNameLength) letters of ASCII, digits and _")
+        } else if !field.value.hasAtMost(characters: OwnFields.maximumValueLength) {
+            let count = field.value.unicodeScalars.count
+            note(field.name, "must have at most \(OwnFields.maximumValueLength) characters, has \(count)")
+        } else if found.contains(where: { $0.name.utf8.count == field.name.utf8.count && $0.name == field.name }) {
+            note(field.name, "appears in the document more than once")
+        } else {
+            found.append(field)
+        }
+    }
+
+    private mutating func note(_ name: String, _ reason: String) {
+        let shown = OwnFields.isValid(name: name) ? name : RuleNames.excerpt(name)
+        faults.append(InvalidField(field: "fields.\(shown)", reason: reason))
+    }
+}
+
+extension JSONCursor {
+    /// That of a string or number which the cursor has passed.
+    func content(of text: JSONText) -> String {
+        let bytes = UnsafeBufferPointer(start: base + text.start, count: text.end - text.start)
+        guard text.hasEscapes else { return String(decoding: bytes, as: UTF8.self) }
+        return String(decoding: JSONUnescape.bytes(of: bytes), as: UTF8.self)
+    }
+}

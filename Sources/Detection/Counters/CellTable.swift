@@ -1,0 +1,160 @@
+import Basics
+
+/// What a counter knows of one key in one slot of time.
+struct Cell: Sendable, Equatable {
+    /// A hash of the key and of a period of many slots.
+    let group: UInt64
+    let slot: Int64
+    var count: Int32 = 0
+    /// The tick of the counter's clock from which on the cell ages.
+    var tick: Int32 = 0
+    /// The counter's measure says what this is.
+    var content: UInt64 = 0
+
+    var isEmpty: Bool { count == 0 && content == 0 }
+}
+
+/// Cells, sorted by group and slot. A group's hash selects a shard and a small page in it.
+///
+/// So a key needs no memory of its own, and its cells are neighbours. Growth and expiry touch one shard at a time, and a
+/// write after a checkpoint copies one page. Equal cells give equal bytes, however the pages fall.
+struct CellTable: Sendable {
+    private struct Shard: Sendable {
+        var pages: [[Cell]] = [[]]
+        var count = 0
+    }
+
+    /// The most cells of a page on average.
+    private static let pageLength = 16
+
+    private var shards: [Shard]
+    private let shardBits: Int
+
+    init(shardBits: Int) { (shards, self.shardBits) = (Array(repeating: Shard(), count: 1 << shardBits), shardBits) }
+
+    var shardCount: Int { shards.count }
+    var count: Int { shards.reduce(0) { $0 + $1.count } }
+    func count(inShard shard: Int) -> Int { shards[shard].count }
+    func cells(inShard shard: Int) -> some Sequence<Cell> { shards[shard].pages.joined() }
+    func shard(of group: UInt64) -> Int { Int(group >> (64 - shardBits)) }
+
+    private func page(of group: UInt64, among count: Int) -> Int {
+        Int((group &<< shardBits).multipliedFullWidth(by: UInt64(count)).high)
+    }
+
+    /// Says that the group will be used soon. Reads the page's reference as an address: to retain it would wait for it.
+    func prefetch(_ group: UInt64) {
+        shards[shard(of: group)].pages.withUnsafeBytes { pages in
+            let addresses = pages.assumingMemoryBound(to: UnsafeRawPointer.self)
+            prefetchMemory(at: addresses[page(of: group, among: addresses.count)], bytes: 448)
+        }
+    }
+
+    /// The group's cells within these slots, oldest first.
+    @inline(__always)
+    func forEach(of group: UInt64, in slots: ClosedRange<Int64>, _ body: (Cell) -> Void) {
+        let shard = shard(of: group)
+        shards[shard].pages[page(of: group, among: shards[shard].pages.count)].withUnsafeBufferPointer { cells in
+            var place = Self.place(of: group, slots.lowerBound, in: cells)
+            while place < cells.count, cells[place].group == group, cells[place].slot <= slots.upperBound {
+                body(cells[place])
+                place += 1
+            }
+        }
+    }
+
+    /// Returns the cell as it was. A cell that is absent equals an empty one.
+    @inline(__always)
+    mutating func update(_ group: UInt64, _ slot: Int64, _ change: (inout Cell) -> Void) -> Cell {
+        func update(_ cells: inout [Cell]) -> (before: Cell, growth: Int) {
+            let place = cells.withUnsafeBufferPointer { Self.place(of: group, slot, in: $0) }
+            let exists = place < cells.count && cells[place].group == group && cells[place].slot == slot
+            let before = exists ? cells[place] : Cell(group: group, slot: slot)
+            var cell = before
+            change(&cell)
+            switch (exists, cell.isEmpty) {
+            case (true, false): cells[place] = cell
+            case (true, true): cells.remove(at: place)
+            case (false, false): cells.insert(cell, at: place)
+            case (false, true): break
+            }
+            return (before, (cell.isEmpty ? 0 : 1) - (exists ? 1 : 0))
+        }
+        let shard = shard(of: group)
+        let pages = shards[shard].pages.count
+        let (before, growth) = update(&shards[shard].pages[page(of: group, among: pages)])
+        shards[shard].count += growth
+        if shards[shard].count > Self.pageLength * pages { split(shard) }
+        return before
+    }
+
+    mutating func put(_ cell: Cell) { _ = update(cell.group, cell.slot) { $0 = cell } }
+
+    /// Returns the removed cells.
+    mutating func remove(inShard shard: Int, where isMeant: (Cell) -> Bool) -> [Cell] {
+        var removed: [Cell] = []
+        for page in shards[shard].pages.indices where shards[shard].pages[page].contains(where: isMeant) {
+            let (cells, before) = (shards[shard].pages[page], removed.count)
+            for cell in cells where isMeant(cell) { removed.append(cell) }
+            // A new array, so that the memory of a busy key becomes free.
+            var kept: [Cell] = []
+            kept.reserveCapacity(cells.count - removed.count + before)
+            for cell in cells where !isMeant(cell) { kept.append(cell) }
+            shards[shard].pages[page] = kept
+        }
+        shards[shard].count -= removed.count
+        return removed
+    }
+
+    @inline(never)
+    private mutating func split(_ shard: Int) {
+        let old = shards[shard].pages
+        shards[shard].pages = old.flatMap { cells in
+            let border = cells.firstIndex { page(of: $0.group, among: 2 * old.count) & 1 == 1 } ?? cells.count
+            return [Array(cells[..<border]), Array(cells[border...])]
+        }
+    }
+
+    /// That of the first cell that is not before this one.
+    private static func place(of group: UInt64, _ slot: Int64, in cells: UnsafeBufferPointer<Cell>) -> Int {
+        var (low, high) = (0, cells.count)
+        while low < high {
+            let middle = (low &+ high) >> 1
+            if (cells[middle].group, cells[middle].slot) < (group, slot) { low = middle &+ 1 } else { high = middle }
+        }
+        return low
+    }
+}
+
+extension CellTable {
+    /// `progress` is called after each page with the size of the writer's content.
+    func encode(into writer: inout ByteWriter, progress: (Int) -> Void) {
+        writer.write(UInt32(count))
+        for page in shards.lazy.flatMap(\.pages) where !page.isEmpty {
+            ProfileWriter.append(to: &writer, atMost: page.count * MemoryLayout<Cell>.size) { writer in
+                for cell in page {
+                    writer.write(cell.group)
+                    writer.write(cell.slot)
+                    writer.write(cell.count)
+                    writer.write(cell.tick)
+                    writer.write(cell.content)
+                }
+            }
+            progress(writer.count)
+        }
+    }
+
+    mutating func decode(slotsUpTo last: Int64, from reader: inout ByteReader) throws(MalformedBytes) {
+        var previous: (UInt64, Int64) = (0, -1)
+        for _ in 0..<(try reader.readCount(elementsOfAtLeast: MemoryLayout<Cell>.size)) {
+            let cell = try Cell(
+                group: reader.read(), slot: reader.read(), count: reader.read(), tick: reader.read(),
+                content: reader.read())
+            guard previous < (cell.group, cell.slot), 0...last ~= cell.slot, !cell.isEmpty else {
+                throw MalformedBytes(offset: reader.offset, reason: "a cell out of order, or an impossible one")
+            }
+            previous = (cell.group, cell.slot)
+            put(cell)
+        }
+    }
+}

@@ -1,0 +1,234 @@
+public import Basics
+
+/// What a counter keeps, whatever it is told to count.
+public struct CounterShape: Sendable, Equatable {
+    public enum Measure: UInt8, Sendable, CaseIterable, ByteCodable {
+        case count, sum, distinct, sinceFirst, sinceLast, last
+    }
+
+    public static let windows: ClosedRange<Int64> = 60_000_000...90 * Limits.dayMicroseconds
+    public static let capacities = 100...20_000_000
+    public static let defaultCapacity = 2_500_000
+    /// Cells outlive their window by this, for late payments. One of the days is the lead that a payment's time may have.
+    public static let graceMicroseconds = 4 * Limits.dayMicroseconds
+
+    public let measure: Measure
+    public let windowMicroseconds: Int64
+    /// In cells.
+    public var capacity = defaultCapacity
+    /// The customer is the key or a part of it. An erasure finds such cells.
+    public var isByUser = false
+    /// Some events make it start again. It then has a cell for each event.
+    public var resets = false
+}
+
+/// What one event adds to one counter.
+public struct Contribution: Sendable, Equatable {
+    public enum Effect: UInt8, Sendable, ByteCodable {
+        case nothing, counts, resets
+    }
+
+    let key: UInt64
+    let timeMicroseconds: Int64
+    /// The bits of a number, or the hash of a distinct value.
+    var value: UInt64 = 0
+    var effect = Effect.counts
+}
+
+/// The memory of one counter: when it forgets, and how a leader takes changes back. `Counter+Measures` has the sums.
+///
+/// It reads no clock. Its time is that of the latest event, so a backtest forgets what the cluster forgot.
+public struct Counter: Sendable {
+    /// A window is so many slots and the one in which it ends.
+    static let slotsOfWindow: Int64 = 60
+    /// Each tick expires the cells of one shard, so that all have their turn once a day.
+    private static let ticksOfDay: Int32 = 256
+    private static let tickMicroseconds = Limits.dayMicroseconds / Int64(ticksOfDay)
+
+    public let shape: CounterShape
+    let slotMicroseconds: Int64
+    /// A window that ends in a slot begins so many slots earlier.
+    let reach: Int64
+    /// A group has 2^this slots: so many that most windows are within one, and so few that its page stays small.
+    private let periodBits: Int
+    private var table: CellTable
+    private var marks = Marks()
+    /// The cells as they were before each change; nil unless an undo is being made.
+    private var journal: [Cell]?
+
+    fileprivate struct Marks: Sendable {
+        var tick: Int32 = 0
+        var missingThrough: Int64 = -1
+        var evicted: UInt64 = 0
+    }
+
+    struct Undo: Sendable {
+        fileprivate let marks: Marks
+        fileprivate var cells: [Cell] = []
+    }
+
+    init(_ shape: CounterShape) {
+        self.shape = shape
+        slotMicroseconds = shape.resets ? 1 : (shape.windowMicroseconds + Self.slotsOfWindow - 1) / Self.slotsOfWindow
+        reach = shape.resets ? shape.windowMicroseconds : Self.slotsOfWindow
+        periodBits = shape.resets ? 64 - reach.leadingZeroBitCount : 9
+        table = CellTable(shardBits: min(8, Int.bitWidth - (shape.capacity >> 14).leadingZeroBitCount))
+    }
+
+    public var cellCount: Int { table.count }
+    /// The cells that had to make room before their time.
+    public var evicted: UInt64 { marks.evicted }
+    /// Events up to this time may be missing; negative if none is.
+    public internal(set) var missingThroughMicroseconds: Int64 {
+        get { marks.missingThrough }
+        set { marks.missingThrough = newValue }
+    }
+
+    /// The slots of the window that ends at this time.
+    func window(endingAt time: Int64) -> ClosedRange<Int64> {
+        let last = time / slotMicroseconds
+        return max(0, last - reach)...last
+    }
+
+    // MARK: Cells
+
+    /// A key for two things together. A customer's keys all end with the same 32 bits.
+    func key(_ key: UInt64, with other: UInt64) -> UInt64 {
+        let mixed = Self.mixed(key &+ Self.mixed(other))
+        return shape.isByUser ? mixed << 32 | key & 0xFFFF_FFFF : mixed
+    }
+
+    private func group(_ key: UInt64, period: Int64) -> UInt64 { self.key(key, with: UInt64(period)) }
+
+    /// The finaliser of SplitMix64.
+    private static func mixed(_ number: UInt64) -> UInt64 {
+        var number = number &+ 0x9E37_79B9_7F4A_7C15
+        number = (number ^ number >> 30) &* 0xBF58_476D_1CE4_E5B9
+        number = (number ^ number >> 27) &* 0x94D0_49BB_1331_11EB
+        return number ^ number >> 31
+    }
+
+    func prefetch(_ key: UInt64, at time: Int64) {
+        table.prefetch(group(key, period: (time / slotMicroseconds) &>> periodBits))
+    }
+
+    /// Oldest first.
+    @inline(__always)
+    func forEachCell(of key: UInt64, in slots: ClosedRange<Int64>, _ body: (Cell) -> Void) {
+        for period in (slots.lowerBound &>> periodBits)...(slots.upperBound &>> periodBits) {
+            table.forEach(of: group(key, period: period), in: slots, body)
+        }
+    }
+
+    /// - Parameter isNews: false for stored history, which ages from its own time on. A late event ages from now on, so
+    ///   that it meets the other late ones.
+    @inline(__always)
+    mutating func update(_ key: UInt64, at slot: Int64, isNews: Bool, _ change: (inout Cell) -> Void) {
+        let group = group(key, period: slot &>> periodBits)
+        let tick = max(Self.tick(at: (slot + 1) * slotMicroseconds), isNews ? marks.tick : 0)
+        let before = table.update(group, slot) { cell in
+            cell.tick = max(cell.tick, tick)
+            change(&cell)
+        }
+        journal?.append(before)
+        let shard = table.shard(of: group)
+        if table.count(inShard: shard) * table.shardCount > shape.capacity { makeRoom(inShard: shard) }
+    }
+
+    // MARK: Forgetting
+
+    private static func tick(at time: Int64) -> Int32 { Int32(clamping: time / tickMicroseconds) }
+
+    func isBehind(_ time: Int64) -> Bool { Self.tick(at: time) > marks.tick }
+
+    /// An event of this time has come.
+    mutating func advance(to time: Int64) {
+        guard isBehind(time) else { return }
+        let now = Self.tick(at: time)
+        let oldest = now - Self.tick(at: shape.windowMicroseconds + CounterShape.graceMicroseconds) - 1
+        for tick in max(marks.tick + 1, now - Self.ticksOfDay + 1)...now
+        where tick % Self.ticksOfDay < table.shardCount {
+            forget(inShard: Int(tick % Self.ticksOfDay)) { $0.tick < oldest }
+        }
+        marks.tick = now
+    }
+
+    /// Drops an eighth of the shard: the oldest cells, and of those the smallest, so that a busy key outlasts a flood.
+    @inline(never)
+    private mutating func makeRoom(inShard shard: Int) {
+        let before = table.count(inShard: shard)
+        // A sample finds the border nearly as well as all cells would.
+        let stride = before / 256 + 1
+        let sample = table.cells(inShard: shard).enumerated().filter { $0.offset.isMultiple(of: stride) }
+        let border = sample.map { ($1.slot, $1.count, $1.group.byteSwapped) }.sorted(by: <)[sample.count / 8]
+        forget(inShard: shard) { ($0.slot, $0.count, $0.group.byteSwapped) <= border }
+        marks.evicted += UInt64(before - table.count(inShard: shard))
+    }
+
+    private mutating func forget(inShard shard: Int, where isMeant: (Cell) -> Bool) {
+        let removed = table.remove(inShard: shard, where: isMeant)
+        guard let newest = removed.lazy.map(\.slot).max() else { return }
+        marks.missingThrough = max(marks.missingThrough, (newest + 1) * slotMicroseconds - 1)
+        journal?.append(contentsOf: removed)
+    }
+
+    mutating func removeUsers(_ keys: [UInt64]) {
+        guard shape.isByUser else { return }
+        let ends = keys.map(UInt32.init(truncatingIfNeeded:))
+        for shard in 0..<table.shardCount {
+            _ = table.remove(inShard: shard) { ends.contains(UInt32(truncatingIfNeeded: $0.group)) }
+        }
+    }
+
+    // MARK: Undo
+
+    /// Notes all changes until `endUndo`.
+    mutating func beginUndo() -> Undo {
+        journal = []
+        return Undo(marks: marks)
+    }
+
+    mutating func endUndo(_ undo: inout Undo) { undo.cells = journal.take() ?? [] }
+
+    mutating func undo(_ undo: Undo) {
+        for cell in undo.cells.reversed() { table.put(cell) }
+        marks = undo.marks
+    }
+}
+
+// MARK: - Bytes
+
+extension Counter {
+    func encode(into writer: inout ByteWriter, progress: (Int) -> Void) {
+        writer.put(shape.measure, shape.windowMicroseconds, UInt32(shape.capacity), shape.isByUser, shape.resets)
+        writer.put(marks.tick, marks.missingThrough, marks.evicted)
+        table.encode(into: &writer, progress: progress)
+    }
+
+    init(from reader: inout ByteReader) throws(MalformedBytes) {
+        let shape = try CounterShape(
+            measure: reader.next(), windowMicroseconds: reader.next(), capacity: Int(reader.read(UInt32.self)),
+            isByUser: reader.next(), resets: reader.next())
+        let marks = try Marks(tick: reader.next(), missingThrough: reader.next(), evicted: reader.next())
+        guard CounterShape.windows ~= shape.windowMicroseconds, CounterShape.capacities ~= shape.capacity,
+            marks.tick >= 0, marks.evicted < 1 << 62
+        else { throw MalformedBytes(offset: reader.offset, reason: "an impossible counter") }
+        self.init(shape)
+        self.marks = marks
+        try table.decode(slotsUpTo: 2 * PaymentEvent.occurredAtRange.upperBound / slotMicroseconds, from: &reader)
+    }
+}
+
+extension Contribution: ByteCodable {
+    public static let minimumByteCount = 25
+
+    public func encode(into writer: inout ByteWriter) {
+        for number in [key, UInt64(timeMicroseconds), value] { writer.write(number) }
+        writer.write(effect.rawValue)
+    }
+
+    public init(from reader: inout ByteReader) throws(MalformedBytes) {
+        try self.init(
+            key: reader.read(), timeMicroseconds: reader.readTime(), value: reader.read(), effect: reader.next())
+    }
+}

@@ -1,0 +1,95 @@
+import Yams
+
+/// Compiles one entry of the section `counters`.
+struct CounterCompiler {
+    static let keys = ["by", "within", "where", "sum", "distinct", "since", "last", "reset", "capacity"]
+
+    private var scope: RuleScope
+    private var code: RuleCode
+    /// All that makes the counter what it is, for its identity.
+    private var meaning = ""
+
+    /// - Parameter code: with the tables of amounts.
+    init(_ scope: RuleScope, _ code: RuleCode) {
+        (self.scope, self.code) = (scope, code)
+        self.scope.isCounter = true
+    }
+
+    consuming func compile(_ counter: RuleDocument.Counter) throws(RuleError) -> CounterDefinition {
+        let entries = counter.entries
+        func fault(_ reason: String) -> RuleError {
+            RuleDocument.error(counter.node, "the counter \(counter.name) \(reason)")
+        }
+        guard let by = entries["by"] else { throw fault("has no by, such as by: ip") }
+        guard let within = entries["within"] else { throw fault("has no within, such as within: 1h") }
+        let measures = ["sum", "distinct", "since", "last"].filter { entries[$0] != nil }
+        guard measures.count <= 1 else { throw fault("has both \(measures[0]) and \(measures[1]); make two of it") }
+        let keys = by.sequence.map(Array.init) ?? [by]
+        guard 1...2 ~= keys.count else { throw fault("must be by one key or by a pair, such as [user, merchant]") }
+
+        var parts = CounterDefinition.Parts()
+        for key in keys { parts.keys.append(try expression(key, "by")) }
+        if parts.keys.last?.type == .key(.user) { parts.keys.reverse() }
+        if let filter = entries["where"] { parts.filter = try expression(filter, "where", isCondition: true) }
+        if let reset = entries["reset"] { parts.reset = try expression(reset, "reset", isCondition: true) }
+        var measure = CounterShape.Measure.count
+        if let since = entries["since"] {
+            let end = try RuleDocument.oneOf(["first", "last"], RuleDocument.scalar(since, "since"), since, "since") {
+                $0
+            }
+            measure = end == "first" ? .sinceFirst : .sinceLast
+        } else if let name = measures.first {
+            let value = try expression(entries[name]!, name)
+            guard name == "distinct" || value.type.isNumber else {
+                throw fault("needs a number for \(name), and this is \(value.type.shown)")
+            }
+            (parts.value, measure) = (value, name == "sum" ? .sum : name == "last" ? .last : .distinct)
+        }
+        var shape = CounterShape(
+            measure: measure, windowMicroseconds: try Self.window(within), isByUser: parts.keys[0].type == .key(.user),
+            resets: parts.reset != nil)
+        if let capacity = entries["capacity"] {
+            let bounds = Double(CounterShape.capacities.lowerBound)...Double(CounterShape.capacities.upperBound)
+            shape.capacity = Int(try RuleDocument.number(capacity, "capacity", in: bounds))
+        }
+        if let reason = conflict(in: shape) { throw fault(reason) }
+        meaning += "\(measure.rawValue) \(shape.windowMicroseconds) \(shape.capacity)"
+        return CounterDefinition(counter.name, identity: RuleNames.fingerprint(meaning.utf8), shape, parts, code)
+    }
+
+    private func conflict(in shape: CounterShape) -> String? {
+        let later = code.laterFacts
+        if shape.resets, shape.measure != .count, shape.measure != .sum { return "can only reset a count or a sum" }
+        if later.contains(.label), later != .label { return "can't read label together with decision or outcome" }
+        guard shape.measure == .last, !later.isDisjoint(with: [.label, .outcome]) else { return nil }
+        return "can't keep a last value by label or outcome, which may come later"
+    }
+
+    private mutating func expression(
+        _ node: Node, _ role: String, isCondition: Bool = false
+    ) throws(RuleError) -> CounterDefinition.Expression {
+        let (scalar, start) = (try RuleDocument.expression(node, role), code.end)
+        do {
+            var parser = try RuleExpressionParser(scalar.text.utf8, scope: scope, code: code.take())
+            if isCondition { try parser.condition() }
+            let type = isCondition ? .boolean : try parser.term()
+            code = parser.code
+            meaning += "\(role): \(parser.meaning)\n"
+            return CounterDefinition.Expression(type: type, code: start..<code.end)
+        } catch {
+            throw RuleDocument.error(scalar, error)
+        }
+    }
+
+    private static func window(_ node: Node) throws(RuleError) -> Int64 {
+        let text = try RuleDocument.scalar(node, "within")
+        if let tokens = try? RuleLexer.tokens(of: text.utf8), tokens.count == 2, text.last?.isLetter == true,
+            case .number(let seconds) = tokens[0].kind, let window = Int64(exactly: (seconds * 1e6).rounded()),
+            CounterShape.windows ~= window
+        {
+            return window
+        }
+        throw RuleDocument.error(
+            node, "within must be a time from 1m to 90d, such as 10m or 24h, and is \"\(RuleNames.excerpt(text))\"")
+    }
+}

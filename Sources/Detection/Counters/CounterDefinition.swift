@@ -1,0 +1,88 @@
+import Security
+
+/// What a counter counts: its compiled key, filter and value.
+public final class CounterDefinition: Sendable {
+    struct Expression: Sendable {
+        let type: RuleType
+        let code: Range<Int>
+    }
+
+    /// What becomes known of an event after rules have read its counters.
+    struct LaterFacts: OptionSet {
+        let rawValue: UInt8
+
+        static let decision = LaterFacts(rawValue: 1)
+        static let outcome = LaterFacts(rawValue: 2)
+        static let label = LaterFacts(rawValue: 4)
+    }
+
+    struct Parts: Sendable {
+        /// One or two; the customer first.
+        var keys: [Expression] = []
+        var filter, reset, value: Expression?
+    }
+
+    /// The first one that the rules give it, or that of the feature for which it counts.
+    public let name: String
+    /// A hash of all but the name. Rules with the same definition keep the counter's content.
+    public let identity: UInt64
+    public let shape: CounterShape
+    let reads: LaterFacts
+    /// It sums money, in approximate euros.
+    let isMoney: Bool
+    private let parts: Parts
+    private let code: RuleCode
+
+    init(_ name: String, identity: UInt64, _ shape: CounterShape, _ parts: Parts, _ code: RuleCode) {
+        (self.name, self.identity, self.shape, self.parts, self.code) = (name, identity, shape, parts, code)
+        reads = code.laterFacts
+        isMoney = shape.measure != .distinct && parts.value?.type == .money
+    }
+
+    /// Whether its value includes the event that is being judged.
+    var includesPresent: Bool { shape.measure.rawValue <= CounterShape.Measure.distinct.rawValue }
+
+    /// Nil if the event lacks the key.
+    func contribution(of context: borrowing RuleContext, to counter: borrowing Counter) -> Contribution? {
+        guard var key = hash(parts.keys[0], context) else { return nil }
+        if parts.keys.count > 1 {
+            guard let other = hash(parts.keys[1], context) else { return nil }
+            key = counter.key(key, with: other)
+        }
+        var event = Contribution(key: key, timeMicroseconds: context.event.occurredAtMicroseconds, effect: .nothing)
+        if let reset = parts.reset?.code, code.value(of: reset, context) == 1 {
+            event.effect = .resets
+        } else if parts.filter == nil || code.value(of: parts.filter!.code, context) == 1, let value = value(context) {
+            (event.value, event.effect) = (value, .counts)
+        }
+        return event
+    }
+
+    /// What the rules get for a counter's value.
+    func result(_ value: Double, for event: borrowing PaymentEvent) -> Double {
+        guard isMoney || shape.measure == .sum else { return value }
+        // 0.1 and 0.2 must be 0.3.
+        return ((isMoney ? value * CurrencyScale.unitsPerEuro(event.currency) : value) * 1e4).rounded() / 1e4
+    }
+
+    private func value(_ context: borrowing RuleContext) -> UInt64? {
+        guard let place = parts.value?.code else { return 0 }
+        guard shape.measure != .distinct else { return hash(parts.value!, context) }
+        let number = code.value(of: place, context)
+        guard number.magnitude <= RuleLexer.largestNumber else { return nil }
+        return (isMoney ? number / CurrencyScale.unitsPerEuro(context.event.currency) : number).bitPattern
+    }
+
+    private func hash(_ expression: borrowing Expression, _ context: borrowing RuleContext) -> UInt64? {
+        switch expression.type {
+        case .key(let kind):
+            let key = context.event.key(kind)
+            return key == 0 ? nil : key
+        case .text(let text): return context.event.texts.flatMap(text.key)
+        default:
+            // Adding zero makes -0 and 0 the same.
+            let number = code.value(of: expression.code, context) + 0
+            return number.isNaN ? nil : context.event.texts?.hash.key(of: UInt128(number.bitPattern))
+        }
+    }
+}

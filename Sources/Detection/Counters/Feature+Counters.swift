@@ -1,0 +1,37 @@
+import Yams
+
+/// A profile has a fixed size, so some of its counts are estimates or have a ceiling. That is enough for models. A rule
+/// gets the true number from a counter, or is refused if it asks for more than the ceiling.
+extension Feature {
+    /// The counter that rules get in its place; nil if they get the profile's number.
+    var counter: RuleDocument.Counter? {
+        let entries: [String: String]
+        switch self {
+        case .count24h, .count7d, .count30d: entries = ["by": "user"]
+        case .sum24h, .sum7d, .sum30d: entries = ["by": "user", "sum": "amount"]
+        case .distinctMerchants24h: entries = ["by": "user", "distinct": "merchant"]
+        case .merchantCount1h, .merchantCount1d, .merchantCount7d, .merchantCount30d: entries = ["by": "merchant"]
+        default: return nil
+        }
+        let common = ["where": "kind == payment", "within": String(name.split(separator: "_").last!)]
+        return RuleDocument.Counter(
+            name: name, node: Node(name), entries: entries.merging(common) { own, _ in own }.mapValues { Node($0) })
+    }
+
+    /// The profile has its true number as long as the customer's last 32 payments cover the day.
+    var isOfLastDay: Bool { self == .count24h || self == .sum24h || self == .distinctMerchants24h }
+
+    /// The most that a profile is sure to count, and a counter without that limit.
+    var ceiling: (value: Double, counter: String)? {
+        switch self {
+        case .smallCount1h: (32, "{by: user, where: amount <= 1, within: 1h}")
+        case .newMerchants24h: (33, "{by: user, distinct: merchant, within: 24h}")
+        case .userFrauds28d: (8, "{by: user, where: label == fraud, within: 28d}")
+        case .highCount1d, .highCount3d, .highCount7d, .highCount14d:
+            (255, "{by: user, where: amount > 500, within: 1d}")
+        case .runLength, .runUnexplained: (64, "{by: merchant, where: label == fraud, within: 28d}")
+        case .merchantFrauds28d: (65_535, "{by: merchant, where: label == fraud, within: 28d}")
+        default: nil
+        }
+    }
+}

@@ -1,0 +1,114 @@
+package import Basics
+
+/// The fields that a business adds to a payment: texts, numbers and booleans by name.
+///
+/// They are kept as the bytes that a body holds, sorted by name. A field is the length of its name, its form, the length
+/// of its value in 2 bytes, the name and the value. Numbers keep the digits that they were sent with.
+public struct OwnFields: Sendable, Equatable {
+    public static let maximumCount = 64
+    public static let maximumNameLength = 64
+    /// In characters.
+    public static let maximumValueLength = 1_024
+    /// Of all names and values together.
+    public static let maximumBytes = 16_384
+
+    /// What a value is in JSON.
+    public enum Form: UInt8, Sendable {
+        case text, number, boolean
+    }
+
+    public struct Field: Sendable, Equatable {
+        public var name: String
+        public var form: Form
+        public var value: String
+
+        public init(_ name: String, _ value: String, as form: Form = .text) {
+            (self.name, self.form, self.value) = (name, form, value)
+        }
+    }
+
+    package private(set) var bytes: [UInt8] = []
+
+    public init() {}
+
+    /// The fields must be within the limits, and their names must differ.
+    public init(_ fields: [Field]) {
+        bytes.reserveCapacity(fields.reduce(0) { $0 + 4 + $1.name.utf8.count + $1.value.utf8.count })
+        for var field in fields.sorted(by: { $0.name < $1.name }) {
+            let length = UInt16(field.value.utf8.count)
+            let head = UInt32(UInt8(field.name.utf8.count)) | UInt32(field.form.rawValue) << 8 | UInt32(length) << 16
+            withUnsafeBytes(of: head.littleEndian) { bytes += $0 }
+            field.name.withUTF8 { bytes += $0 }
+            field.value.withUTF8 { bytes += $0 }
+        }
+    }
+
+    /// Takes all bytes that are left.
+    package init(from reader: inout ByteReader) throws(MalformedBytes) {
+        bytes = Array(reader.bytes[reader.offset...])
+        try Self.skip(&reader)
+    }
+
+    /// Moves to the end, and checks that only fields are on the way.
+    package static func skip(_ reader: inout ByteReader) throws(MalformedBytes) {
+        while !reader.isAtEnd {
+            let (name, form) = (try reader.read(UInt8.self), try reader.read(UInt8.self))
+            guard Form(rawValue: form) != nil else {
+                throw MalformedBytes(offset: reader.offset - 1, reason: "an unknown form of a field")
+            }
+            _ = try reader.take(Int(name) + Int(try reader.read(UInt16.self)))
+        }
+    }
+
+    public var isEmpty: Bool { bytes.isEmpty }
+
+    public var all: [Field] {
+        var (fields, start) = ([Field](), 0)
+        while start < bytes.count {
+            let value = Self.value(ofFieldAt: start, in: bytes)
+            fields.append(
+                Field(
+                    String(decoding: bytes[start + 4..<value.lowerBound], as: UTF8.self),
+                    String(decoding: bytes[value], as: UTF8.self), as: Form(rawValue: bytes[start + 1])!))
+            start = value.upperBound
+        }
+        return fields
+    }
+
+    /// As a JSON object.
+    public var json: [UInt8] {
+        var json = JSONWriter(capacity: 2 * bytes.count)
+        json.object { json in
+            for field in all {
+                json.name(dynamic: field.name)
+                if field.form == .text { json.string(field.value) } else { json.json(Array(field.value.utf8)) }
+            }
+        }
+        return json.bytes
+    }
+
+    /// Letters of ASCII, digits and _, so that a rule can name it.
+    public static func isValid(name: String) -> Bool {
+        1...maximumNameLength ~= name.utf8.count
+            && name.utf8.allSatisfy { ($0 | 0x20) &- 0x61 < 26 || $0 &- 0x30 < 10 || $0 == UInt8(ascii: "_") }
+    }
+
+    /// Where the value with this name is among the fields from `start` on; empty if there is none.
+    static func value(of name: [UInt8], in bytes: [UInt8], from start: Int = 0) -> Range<Int> {
+        var start = start
+        while start < bytes.count {
+            let value = value(ofFieldAt: start, in: bytes)
+            if bytes[start] == name.count, name.indices.allSatisfy({ name[$0] == bytes[start + 4 + $0] }) {
+                return value
+            }
+            start = value.upperBound
+        }
+        return 0..<0
+    }
+
+    @inline(__always)
+    private static func value(ofFieldAt start: Int, in bytes: [UInt8]) -> Range<Int> {
+        let first = start + 4 + Int(bytes[start])
+        return first..<first + (Int(bytes[start + 2]) | Int(bytes[start + 3]) << 8)
+    }
+}

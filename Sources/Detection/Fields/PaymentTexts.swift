@@ -1,0 +1,49 @@
+package import Security
+
+/// The texts of a payment, while rules and counters read them. Only keyed hashes of them get into the state.
+public final class PaymentTexts: Sendable, Equatable {
+    package enum Part: Int, Sendable {
+        case user, merchant, location, merchantID, device, ip, reference, outcomeCode
+    }
+
+    /// Where each part is in the bytes; empty if it is absent.
+    package typealias Places = InlineArray<8, Range<Int>>
+
+    private let bytes: [UInt8]
+    private let places: Places
+    /// The own fields go from here to the end.
+    private let fieldsStart: Int
+    /// Counts instead of the part.
+    private let laterCode: [UInt8]?
+    let hash: SipHash
+
+    package init(_ bytes: [UInt8], _ places: Places, fieldsFrom start: Int, hash: SipHash, laterCode: [UInt8]? = nil) {
+        (self.bytes, self.places, fieldsStart, self.hash, self.laterCode) = (bytes, places, start, hash, laterCode)
+    }
+
+    subscript(part: Part) -> ArraySlice<UInt8>? {
+        if part == .outcomeCode, let laterCode { return laterCode[...] }
+        return text(at: places[part.rawValue])
+    }
+
+    subscript(field name: [UInt8]) -> ArraySlice<UInt8>? {
+        text(at: OwnFields.value(of: name, in: bytes, from: fieldsStart))
+    }
+
+    package var outcomeCode: String? { self[.outcomeCode].map { String(decoding: $0, as: UTF8.self) } }
+
+    func with(outcomeCode code: String) -> PaymentTexts {
+        PaymentTexts(bytes, places, fieldsFrom: fieldsStart, hash: hash, laterCode: Array(code.utf8))
+    }
+
+    private func text(at place: Range<Int>) -> ArraySlice<UInt8>? { place.isEmpty ? nil : bytes[place] }
+
+    public static func == (one: PaymentTexts, other: PaymentTexts) -> Bool {
+        one.bytes == other.bytes && one.laterCode == other.laterCode
+    }
+}
+
+extension SipHash {
+    func key(of text: ArraySlice<UInt8>) -> UInt64 { text.withUnsafeBytes(hash64) }
+    func key(of number: UInt128) -> UInt64 { withUnsafeBytes(of: number.littleEndian, hash64) }
+}

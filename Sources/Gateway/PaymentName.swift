@@ -1,0 +1,100 @@
+import API
+import Coordinator
+import Ledger
+import NIOCore
+import NIOHTTP1
+
+/// How a client names a stored payment. No reference has the form of an id.
+enum PaymentName: Hashable {
+    case id(TransactionID)
+    case reference(String)
+}
+
+/// One line of a request that says something about stored payments.
+struct NamedLine<Content> {
+    let number: Int
+    /// Nil if the line names no payment, or has a reference that is unknown.
+    var id: TransactionID?
+    /// One of these two is nil.
+    var content: Content?
+    var faults: [InputFault]?
+}
+
+extension TransactionID {
+    /// Stands in for a reference that is unknown, so that the ledger answers for it as for an unknown id.
+    static var unknown: TransactionID { TransactionID(rawValue: .random(in: .min ... .max)) }
+}
+
+extension Responder {
+    /// The payment in the path.
+    func transactionID(_ request: Request) async throws -> TransactionID {
+        if let id = TransactionID(request.parameter) { return id }
+        let reference = try request.name()
+        if request.route?.method == .GET { try request.checkSearch(by: "reference") }
+        let found = try await backend.payments.ids(ofReferences: [reference], consistency: request.query.consistency())
+        guard let id = found[0] else {
+            throw Problem(
+                .notFound,
+                "no transaction has this reference, and a transaction id is \"txn_\" and a ULID of 26 characters")
+        }
+        request.notes?.describe("id=\(id)")
+        return id
+    }
+
+    /// Nil for a reference that is unknown.
+    func ids(of names: [PaymentName?]) async throws(BackendError) -> [TransactionID?] {
+        let references = names.compactMap { if case .reference(let text) = $0 { text } else { nil } }
+        var found =
+            references.isEmpty
+            ? [] : try await backend.payments.ids(ofReferences: references, consistency: .linearizable)[...]
+        return names.map { name in
+            switch name {
+            case .id(let id): id
+            case .reference: found.removeFirst()
+            case nil: nil
+            }
+        }
+    }
+
+    /// All lines that are not blank.
+    ///
+    /// - Parameter what: a line is one, such as "label".
+    func lines<Content>(
+        of body: ByteBuffer, _ what: String, _ read: (inout DocumentFields) -> Content?
+    ) async throws -> [NamedLine<Content>] {
+        var (lines, names) = ([NamedLine<Content>](), [PaymentName?]())
+        try body.withUnsafeReadableBytes { bytes throws(Problem) in
+            for (number, text) in NewlineDelimited(bytes) {
+                guard lines.count < configuration.maxBatchLines else {
+                    throw Problem(.tooLarge, "the body has more than \(configuration.maxBatchLines) \(what)s")
+                }
+                var (line, name) = (NamedLine<Content>(number: number), PaymentName?.none)
+                do throws(TransactionParserError) {
+                    var fields = DocumentFields(try StrictDocument.read(text, maxBytes: 4096))
+                    name = fields.paymentName()
+                    guard let content = read(&fields), fields.allFaults.isEmpty else { throw .fields(fields.allFaults) }
+                    line.content = content
+                } catch {
+                    line.faults = error.faults(inLine: nil)
+                }
+                lines.append(line)
+                names.append(name)
+            }
+        }
+        guard !lines.isEmpty else { throw Problem(.malformedDocument, "the body holds no \(what)") }
+        for (place, id) in try await ids(of: names).enumerated() { lines[place].id = id }
+        return lines
+    }
+}
+
+extension DocumentFields {
+    /// The id counts if both are given, as in the rows of an export. Nil if a fault was added.
+    mutating func paymentName() -> PaymentName? {
+        let reference = optionalID("reference", as: .reference)
+        guard let text = reference == nil ? string("transaction_id") : optionalString("transaction_id") else {
+            return reference.map(PaymentName.reference)
+        }
+        return TransactionID(text).map(PaymentName.id)
+            ?? fault("transaction_id", "must be \"txn_\" and a ULID of 26 characters")
+    }
+}

@@ -1,0 +1,56 @@
+internal import Basics
+internal import Coordinator
+internal import Detection
+internal import Ledger
+internal import LedgerStore
+internal import Raft
+internal import RaftSimulator
+
+/// `fillCounters` makes them, because it needs a node's tables.
+extension CounterFill: SimulatedChange {
+    static var operations: [LedgerClients.Operation] { [] }
+}
+
+/// Own data, outcomes, and the counters that read them.
+extension LedgerClients {
+    /// Continues a list of rules. The model recounts the first three counters.
+    static let countingRules = """
+
+          - { id: busy, when: counters.cards > 3 and counters.stops < 2, decision: challenge }
+        fields: { card: id }
+        counters:
+          events: { by: user, within: 90d, capacity: 999 }
+          declines: { by: user, where: outcome == declined, within: 90d, capacity: 999 }
+          frauds: { by: user, where: label == fraud, within: 90d, capacity: 999 }
+          cards: { by: merchant, distinct: fields.card, where: not known(outcome), within: 1d, capacity: 100 }
+          stops: { by: fields.card, sum: amount, where: decision != approve, within: 1h, capacity: 100 }
+        """
+
+    func addOwnData(to transaction: inout Transaction) {
+        if random.chance(percent: 30) { transaction.reference = "order-\(nextNumber())" }
+        if random.chance(percent: 70) { transaction.fields = OwnFields([.init("card", "\(random.next(below: 30))")]) }
+        if random.chance(percent: 15) { transaction.outcome = random.pick(PaymentOutcome.allCases).name }
+        if random.chance(percent: 10) { transaction[.kind] = random.pick(EventKind.allCases).name }
+        if random.chance(percent: 10) { transaction.userID = "" }
+    }
+
+    func reportOutcomes(at machine: LedgerMachine) {
+        guard version >= .v0_3 else { return }
+        let reports = (0..<random.within(1...3)).map { _ in
+            OutcomeReport(id: anyID(), outcome: random.pick(PaymentOutcome.allCases), code: nil)
+        }
+        send(.outcomes(reports), to: machine)
+    }
+
+    /// As `CounterService.fill`, but any node may think that it leads.
+    func fillCounters(at machine: LedgerMachine, _ node: LedgerMachine.Process) {
+        let state = node.sequencer.committedFold.state
+        guard version >= .v0_3, machine.store.applied >= state.applied, let order = state.profiles.counters.nextFill,
+            let began = state.changes.index(of: order.filling.revision)
+        else { return }
+        let (step, payments) = machine.store.nextStep(of: order.filling, began: began, limit: random.pick([5, 30]))
+        guard let parts = try? order.parts(of: payments, node.sealer) else { return }
+        let fill = CounterFill(step, parts: parts, afterErasures: state.privacy.erasureCount)
+        send(.change(author: "redoubt", fill), to: machine)
+    }
+}

@@ -1,0 +1,41 @@
+internal import Basics
+internal import Detection
+internal import Ledger
+
+/// Outcomes and counters in the model.
+extension LedgerModel {
+    mutating func answer(_ report: OutcomeReport, _ given: ReportResult) -> ReportResult {
+        // After a deletion the leader may miss a payment that its database has yet to get.
+        guard let payment = payments[report.id], given != .unknownTransaction || deletions == 0 else {
+            return .unknownTransaction
+        }
+        if let before = payment.outcome { return before == report.outcome ? .unchanged : .conflict }
+        payments[report.id]?.outcome = report.outcome
+        noteChange()
+        return .accepted
+    }
+
+    /// A counter that calls itself exact must have the stored payments of its window, whenever it began.
+    func recount(_ state: LedgerState) throws(Violation) {
+        if state.profiles.counters.entries.contains(where: { $0.counter.evicted > 0 }) { count(Counted.evicted) }
+        // Counters keep payments that have expired.
+        guard !hasExpired, let now = payments.values.map(\.occurredAt).max() else { return }
+        let filters: [(name: String, isMeant: (Payment) -> Bool)] = [
+            ("events", { _ in true }), ("declines", { $0.outcome == .declined }),
+            ("frauds", { $0.label?.verdict == .fraud }),
+        ]
+        let slot = 90 * SimulatedTime.day / 60
+        for (name, isMeant) in filters {
+            guard let entry = state.registry.program.counterNames[name].map({ state.profiles.counters.entries[$0] }),
+                entry.isExact(at: now)
+            else { continue }
+            count(Counted.recounted)
+            for user in LedgerClients.userKeys {
+                let own = payments.values.count {
+                    $0.user == user && now / slot - $0.occurredAt / slot <= 60 && isMeant($0)
+                }
+                try require(entry.counter.value(of: user, at: now), is: Double(own), "counters: the count of \(name)")
+            }
+        }
+    }
+}

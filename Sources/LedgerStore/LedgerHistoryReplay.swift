@@ -1,0 +1,106 @@
+import Basics
+public import Detection
+public import Ledger
+public import Security
+
+/// Lives through the history again: the profiles and the registry as they were at each payment, by the code that made
+/// them the first time. So what is scored by them is scored as it was then.
+public struct LedgerHistoryReplay {
+    public private(set) var profiles: Profiles
+    public private(set) var registry = DetectionRegistry()
+    private var opener: HistoryOpener
+    private let sealer: Sealer
+    private let trial: RuleProgram?
+    private var version = ClusterVersion.v0_1
+    private var hasPayments = false
+
+    /// - Parameters:
+    ///   - configuration: the cluster's: what is forgotten when depends on it.
+    ///   - merchantNames: for merchants that lists have by their names.
+    ///   - trial: rules whose counters count from the beginning, instead of those of the registry.
+    public init(
+        configuration: LedgerConfiguration, sealer: Sealer, merchantNames: BlindIndex? = nil, trial: RuleProgram? = nil
+    ) {
+        (self.sealer, self.trial) = (sealer, trial)
+        profiles = Profiles(users: configuration.users, merchants: configuration.merchants, version: .v0_1)
+        if let trial { profiles.counters.adopt(trial) }
+        opener = HistoryOpener(sealer: sealer, merchantNames: merchantNames)
+        opener.countsArrival = false
+        opener.bodies.readsTexts = (trial ?? .standard).readsTexts
+    }
+
+    /// One payment as it was met.
+    public struct Moment {
+        public let transaction: HistoryTransaction
+        public let event: PaymentEvent
+        public let observation: Observation
+        /// The user's tokens before it.
+        public let history: TokenSequence
+    }
+
+    /// Takes the next thing in. A payment is shown to `body` before it is folded: the profiles and the registry are
+    /// then as they were when it was judged. `body` returns the decision that counters are to count.
+    public mutating func take(
+        _ item: LedgerHistoryItem, of history: LedgerHistory,
+        _ body: (Moment, borrowing LedgerHistoryReplay) throws -> Decision
+    ) throws {
+        switch item {
+        case .transaction(let transaction):
+            let event = try opener.event(of: transaction)
+            var observation = profiles.observe(event)
+            observation.counts = profiles.counters.take(event)
+            let tokens = profiles[user: event.userKey]?.sequence ?? TokenSequence()
+            let decision = try body(
+                Moment(transaction: transaction, event: event, observation: observation, history: tokens), self)
+            profiles.fold(event, observation.token)
+            hasPayments = true
+            guard profiles.counters.readDecisions else { return }
+            profiles.counters.note(decision, of: event)
+        case .label(let label):
+            let event = try opener.event(of: label)
+            profiles.fold(event)
+            profiles.counters.fold(event)
+        case .outcome(let new, _):
+            let event = try opener.bodies.event(new.report.id, new.userKey, new.body, group: 0)
+            profiles.counters.fold(new.report.outcome, code: new.report.code, of: event, new.decision)
+        case .fill(let step, _):
+            guard trial == nil else { return }
+            let parts = try profiles.counters.order(at: step.from).parts(of: history.payments(of: step), sealer)
+            profiles.counters.fill(step, with: parts)
+        case .change(let change):
+            let outcome = registry.apply(
+                change.change, author: change.author, timeMicroseconds: change.changedAtMicroseconds)
+            guard case .changed = outcome else { throw LedgerError.impossibleChange(index: change.logIndex) }
+            if case .upgrade(let new, _) = change.change {
+                (version, opener.countsArrival) = (new, true)
+                profiles.upgrade(to: new)
+            }
+            guard trial == nil, version >= .v0_3 else { return }
+            profiles.counters.adopt(registry, hasHistory: hasPayments)
+            opener.bodies.readsTexts = registry.program.readsTexts
+        }
+    }
+}
+
+/// Opens what the history holds sealed: the numbers of payments and of what labels say of them.
+public struct HistoryOpener {
+    fileprivate var bodies: BodyReader
+    /// Whether channels count and times are held against arrival, as in the ledger since version 0.2.
+    fileprivate var countsArrival = true
+
+    public init(sealer: Sealer, merchantNames: BlindIndex? = nil) {
+        bodies = BodyReader(sealer: sealer, merchantNames: merchantNames)
+    }
+
+    public mutating func event(of transaction: HistoryTransaction) throws(LedgerError) -> PaymentEvent {
+        // An imported payment is stored with its own time, and did not arrive before those that it follows.
+        if countsArrival { bodies.arrival = max(bodies.arrival ?? 0, transaction.acceptedAtMicroseconds) }
+        return try bodies.event(transaction.id, transaction.userKey, transaction.body, group: 0)
+    }
+
+    public mutating func event(of label: HistoryLabel) throws(LedgerError) -> LabelEvent {
+        LabelEvent(
+            payment: try bodies.event(label.id, label.userKey, label.body, group: 0), verdict: label.verdict,
+            previous: label.previous, labelledAtMicroseconds: label.labelledAtMicroseconds)
+    }
+}

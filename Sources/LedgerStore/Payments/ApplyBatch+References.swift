@@ -1,0 +1,26 @@
+import Ledger
+import Postgres
+
+extension ApplyBatch {
+    /// A reference that is there already stays with its payment, on every node alike.
+    func insertReferences(_ way: Way, _ connection: PostgresConnection) throws(PostgresError) {
+        var (keys, ids, fingerprints) = ([UInt128](), [UInt128](), [Int64]())
+        for group in entries.lazy.flatMap(\.groups) {
+            for place in group.records.indices {
+                guard let reference = group.records[place].reference else { continue }
+                keys.append(reference.digest)
+                ids.append(group.records[place].id.rawValue)
+                fingerprints.append(Int64(bitPattern: group.records[place].fingerprint))
+            }
+        }
+        guard !keys.isEmpty else { return }
+        // Staging may have left a payment out.
+        let isStored = "WHERE EXISTS (SELECT FROM transactions t WHERE (t.id, t.fingerprint) = (r.id, r.fingerprint))"
+        try connection.query(
+            """
+            INSERT INTO payment_references SELECT r.key, r.id, r.fingerprint
+            FROM unnest($1::uuid[], $2::uuid[], $3::int8[]) WITH ORDINALITY AS r (key, id, fingerprint, place)
+            \(way == .staging ? isStored : "") ORDER BY r.key, r.place ON CONFLICT DO NOTHING
+            """, [.uuidArray(keys), .uuidArray(ids), .int8Array(fingerprints)])
+    }
+}
