@@ -36,11 +36,16 @@ paths:
       description: >-
         Answers once the transaction is committed on a majority. With `Prefer: wait` the answer includes the
         decision. To repeat a request safely, send the same Idempotency-Key (remembered for 24 hours) or the
-        same transaction_id (remembered for ever). With Kafka, a node answers 202 once all in-sync replicas of
-        the brokers have the payment. Requests with an Idempotency-Key or `Prefer: wait` bypass Kafka.
+        same transaction_id (remembered for ever) or reference (remembered while the transaction is stored). With
+        Kafka, a node answers 202 once all in-sync replicas of the brokers have the payment. Requests with an
+        Idempotency-Key, a reference or `Prefer: wait` bypass Kafka.
       parameters:
         - $ref: "#/components/parameters/IdempotencyKey"
         - $ref: "#/components/parameters/Prefer"
+        - name: dry_run
+          in: query
+          description: Answers with the decision that a new transaction would get now. Nothing is stored or counted.
+          schema: { type: boolean, default: false }
       requestBody:
         required: true
         content:
@@ -48,12 +53,15 @@ paths:
             schema: { $ref: "#/components/schemas/NewTransaction" }
       responses:
         "200":
-          description: "Committed and decided (with `Prefer: wait`)."
+          description: "Committed and decided (with `Prefer: wait`), or only decided (with `dry_run=true`)."
           headers:
             Preference-Applied: { schema: { const: wait } }
           content:
             application/json:
-              schema: { $ref: "#/components/schemas/Result" }
+              schema:
+                oneOf:
+                  - { $ref: "#/components/schemas/Result" }
+                  - { $ref: "#/components/schemas/DryRun", x-only-with: query dry_run }
         "202":
           description: Committed, or accepted by the Kafka brokers.
           content:
@@ -85,6 +93,7 @@ paths:
       parameters:
         - name: user_id
           in: query
+          description: For a guest, the id of its transaction.
           schema: { type: [string, integer], minLength: 1, maxLength: 128 }
         - name: merchant_id
           in: query
@@ -100,6 +109,9 @@ paths:
           in: query
           description: In any spelling.
           schema: { type: string }
+        - name: reference
+          in: query
+          schema: { type: [string, integer], minLength: 1, maxLength: 128 }
         - name: decision
           in: query
           schema: { $ref: "#/components/schemas/Decision" }
@@ -218,7 +230,7 @@ paths:
     post:
       tags: [labels]
       operationId: labelTransaction
-      summary: Labels one transaction as fraud or legitimate. Role analyst.
+      summary: Labels one transaction as fraud or legitimate. Role ingest or analyst.
       description: >-
         A later label replaces an earlier one and its effects. Repeating a label changes nothing. A label also closes the
         alert of the transaction, if nobody has decided it.
@@ -250,10 +262,10 @@ paths:
     post:
       tags: [labels]
       operationId: postLabels
-      summary: Labels many transactions, each line independently. Role analyst.
+      summary: Labels many transactions, each line independently. Role ingest or analyst.
       description: >-
-        One JSON object on each line, a label with the field transaction_id. At most 10,000 lines, 8 MiB, and 4
-        KiB a line. Invalid lines are listed with their errors; the others take effect.
+        One JSON object on each line, a label with the field transaction_id or reference. At most 10,000 lines,
+        8 MiB, and 4 KiB a line. Invalid lines are listed with their errors; the others take effect.
       parameters:
         - $ref: "#/components/parameters/IdempotencyKey"
       requestBody:
@@ -276,6 +288,69 @@ paths:
         "422": { $ref: "#/components/responses/Problem" }
         "429": { $ref: "#/components/responses/RetryLater" }
         "503": { $ref: "#/components/responses/RetryLater" }
+  /transactions/{id}/outcome:
+    post:
+      tags: [transactions]
+      operationId: postOutcome
+      summary: Reports that a transaction was authorised or declined. Role ingest.
+      description: >-
+        An outcome is final. Repeating it changes nothing, and another outcome or code is a 409 of the type
+        urn:redoubt:problem:outcome-differs. Also a 409 until an upgrade from 0.2 is finished.
+      parameters:
+        - $ref: "#/components/parameters/TransactionID"
+        - $ref: "#/components/parameters/IdempotencyKey"
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: "#/components/schemas/Outcome" }
+      responses:
+        "200":
+          description: Committed.
+          content:
+            application/json:
+              schema: { $ref: "#/components/schemas/OutcomeAnswer" }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "404": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "413": { $ref: "#/components/responses/Problem" }
+        "415": { $ref: "#/components/responses/Problem" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
+  /outcomes:
+    post:
+      tags: [transactions]
+      operationId: postOutcomes
+      summary: Reports the outcomes of many transactions, each line independently. Role ingest.
+      description: >-
+        One JSON object on each line, an outcome with the field transaction_id or reference. At most 10,000 lines,
+        8 MiB, and 4 KiB a line. Invalid lines are listed with their errors; the others take effect. A 409 until an
+        upgrade from 0.2 is finished.
+      parameters:
+        - $ref: "#/components/parameters/IdempotencyKey"
+      requestBody:
+        required: true
+        content:
+          application/x-ndjson:
+            schema: { type: string }
+      responses:
+        "200":
+          description: The result of each line. Check `conflicts`, `unknown` and `invalid`.
+          content:
+            application/json:
+              schema: { $ref: "#/components/schemas/OutcomeResults" }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "413": { $ref: "#/components/responses/Problem" }
+        "415": { $ref: "#/components/responses/Problem" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
   /import:
     post:
       tags: [transactions]
@@ -283,9 +358,9 @@ paths:
       summary: Imports historical payments and labels, which raise no alerts. Role operator.
       description: >-
         One JSON object on each line, in the order in which things happened: a transaction with transaction_id and
-        occurred_at, or a label with transaction_id and labelled_at. At most 4,096 lines and 8 MiB. All lines are
-        taken or none, and a repetition changes nothing. Send the next request after the answer, to keep the order.
-        A 409 until an upgrade from 0.1 is finished.
+        occurred_at, or a label with labelled_at and a transaction_id or reference. At most 4,096 lines and 8 MiB. All
+        lines are taken or none, and a repetition changes nothing. Send the next request after the answer, to keep the
+        order. A 409 until an upgrade from 0.1 is finished.
       parameters:
         - $ref: "#/components/parameters/IdempotencyKey"
       requestBody:
@@ -327,7 +402,8 @@ paths:
       summary: Returns payments with decisions, scores and labels, oldest occurrence first. Role analyst.
       description: >-
         A page has the matches among the next `limit` payments, so it may be empty and have a successor. Any node
-        continues at a cursor. All conditions must hold.
+        continues at a cursor. All conditions must hold. What a transaction lacks is null, or empty in CSV, where the
+        column `fields` holds JSON.
       parameters:
         - { name: from, in: query, schema: { type: string, format: date-time }, description: Inclusive. }
         - { name: to, in: query, schema: { type: string, format: date-time }, description: Exclusive. }
@@ -444,7 +520,7 @@ paths:
                           maximum: 4
                           description: The number of links from here to what was asked for.
                         payments: { type: integer }
-                        alerts: { type: integer, description: Of the payments, those that were not approved. }
+                        alerts: { type: integer, description: Of the payments, those that raised an alert. }
                         known_frauds: { type: integer }
                         shared_by_many:
                           type: boolean
@@ -501,6 +577,7 @@ paths:
                   approve: { type: array, items: { type: integer } }
                   review: { type: array, items: { type: integer } }
                   block: { type: array, items: { type: integer } }
+                  challenge: { type: array, items: { type: integer } }
         "401": { $ref: "#/components/responses/Unauthorized" }
         "403": { $ref: "#/components/responses/Problem" }
         "409": { $ref: "#/components/responses/Conflict" }
@@ -739,6 +816,24 @@ paths:
         "404": { $ref: "#/components/responses/Problem" }
         "409": { $ref: "#/components/responses/Conflict" }
         "412": { $ref: "#/components/responses/PreconditionFailed" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
+  /counters:
+    get:
+      tags: [rules]
+      operationId: getCounters
+      summary: Lists the counters of the active rules, with their sizes and states. Role viewer.
+      parameters:
+        - $ref: "#/components/parameters/Consistency"
+      responses:
+        "200":
+          description: Sorted by name.
+          content:
+            application/json:
+              schema: { type: object, required: [counters], properties: { counters: { type: array, items: { $ref: "#/components/schemas/Counter" } } } }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
         "422": { $ref: "#/components/responses/Problem" }
         "429": { $ref: "#/components/responses/RetryLater" }
         "503": { $ref: "#/components/responses/RetryLater" }
@@ -1422,9 +1517,10 @@ paths:
                   items:
                     type: object
                     additionalProperties: false
-                    required: [transaction_id, action]
+                    required: [action]
                     properties:
                       transaction_id: { $ref: "#/components/schemas/TransactionID" }
+                      reference: { type: [string, integer, "null"], minLength: 1, maxLength: 128, description: Required without a transaction_id. }
                       action: { enum: [assign, confirm, dismiss, note] }
                       assignee: { type: [string, "null"], minLength: 1, maxLength: 255, description: "Goes with assign; nobody if absent." }
                       note: { type: [string, "null"], minLength: 1, maxLength: 4096, description: Required with the action note. }
@@ -3112,7 +3208,8 @@ components:
       name: id
       in: path
       required: true
-      schema: { $ref: "#/components/schemas/TransactionID" }
+      description: The transaction's id, or its reference. Reading by reference takes the role analyst.
+      schema: { type: string }
     ProfileID:
       name: id
       in: path
@@ -3268,14 +3365,17 @@ components:
       type: string
       pattern: "^txn_[0-7][0-9A-HJKMNP-TV-Z]{25}$"
     Decision:
-      enum: [approve, review, block]
+      description: >-
+        review and block raise an alert. challenge asks for a second factor and raises none; only your own rules decide
+        it.
+      enum: [approve, review, block, challenge]
     Reasons:
       type: array
       items:
         type: object
         required: [code, text, points]
         properties:
-          code: { type: string }
+          code: { type: string, description: "A rule's id, or a code of the engine such as no_exact_count: a counter may lack events." }
           text: { type: string }
           points: { type: number }
     Engine:
@@ -3293,35 +3393,39 @@ components:
         shadow_model: { $ref: "#/components/schemas/ModelID" }
         shadow: { type: number, description: The probability that the model in the shadow gives. }
     NewTransaction:
+      description: >-
+        A payment or another event. Until an upgrade from 0.2 is finished, user_id, amount, currency, merchant and
+        location are required, and reference, country, kind, outcome, outcome_code and fields are refused.
       type: object
       additionalProperties: false
-      required: [user_id, amount, currency, merchant, location]
       properties:
         user_id:
-          type: [string, integer]
+          type: [string, integer, "null"]
           minLength: 1
           maxLength: 128
           description: >-
             An integer of any size is the same id as its digits in a string, and answers have that string. It is written
-            without a fraction or an exponent: 12345.0 is refused. The same holds for merchant_id and device_id.
+            without a fraction or an exponent: 12345.0 is refused. The same holds for merchant_id, device_id, reference
+            and outcome_code. Absent for a guest.
         amount:
           description: >-
             A decimal number without a sign, exact to the currency's minor unit. A string or a number; never rounded.
-            An exponent is taken: 1.25E7.
+            An exponent is taken: 1.25E7. Required for the kinds payment, refund, incoming and payout.
           oneOf:
             - { type: string }
             - { type: number, minimum: 0 }
+            - { type: "null" }
         currency:
-          type: string
-          description: A code of ISO 4217. A currency that has ended is taken for payments of its time.
-        merchant: { type: string, minLength: 1, maxLength: 256 }
+          type: [string, "null"]
+          description: A code of ISO 4217, required with an amount. A currency that has ended is taken for payments of its time.
+        merchant: { type: [string, "null"], minLength: 1, maxLength: 256, description: Required for the kind payment. }
         location:
-          type: string
+          type: [string, "null"]
           minLength: 1
           maxLength: 256
           description: >-
-            A country after the last comma sets the payment's country: "Berlin, DE". A code of ISO 3166 or an English
-            name.
+            Without the field country, a country after the last comma counts: "Berlin, DE". It is unknown if it may be a
+            state or province: "San Francisco, CA".
         occurred_at:
           type: [string, "null"]
           format: date-time
@@ -3335,9 +3439,32 @@ components:
           oneOf:
             - { $ref: "#/components/schemas/TransactionID" }
             - { type: "null" }
+        reference:
+          type: [string, integer, "null"]
+          minLength: 1
+          maxLength: 128
+          description: >-
+            Your own id of this attempt, in any form but that of a transaction_id. A repetition with the same content is
+            a duplicate and gets the first id. Other content is a 409 of the type urn:redoubt:problem:reference-reused.
+        country:
+          type: [string, integer, "null"]
+          description: 'A country of ISO 3166: "US", "USA", 840 or "United States".'
+        kind: { enum: [payment, refund, incoming, payout, login, signup, account_change, null], default: payment }
+        outcome: { enum: [authorised, authorized, declined, null], description: If it is known already. }
+        outcome_code: { type: [string, integer, "null"], minLength: 1, maxLength: 64, description: Needs an outcome. }
+        fields:
+          type: [object, "null"]
+          description: >-
+            Your own data: at most 64 values of at most 1,024 characters, and 16 KiB with their names. A name has 1 to 64
+            ASCII letters, digits and underscores. Null is the same as absent. A value that contradicts the type that
+            the active rules declare is a 422.
+          propertyNames: { pattern: "^[A-Za-z0-9_]{1,64}$" }
+          additionalProperties: { type: [string, number, boolean, "null"], maxLength: 1024 }
       examples:
         - { user_id: u-1001, amount: "42.50", currency: EUR, merchant: Bakery, location: "Berlin, DE" }
         - { user_id: 12345, amount: 1500.00, currency: USD, merchant: Online Store, location: "New York, US" }
+        - { reference: order-1001, amount: "49.90", currency: USD, merchant: Shop, country: US, fields: { card: fp_9a1, prepaid: true } }
+        - { kind: login, user_id: 12345, ip: 192.0.2.7, outcome: declined, outcome_code: wrong_password }
     Result:
       type: object
       required: [transaction_id, decision, score, reasons, duplicate]
@@ -3356,20 +3483,42 @@ components:
         engine: { $ref: "#/components/schemas/Engine" }
         scores: { $ref: "#/components/schemas/Scores" }
         duplicate: { type: boolean, description: It had been taken before. }
+        country: { type: [string, "null"], description: The two-letter code of the country that was understood. }
+        reference: { type: string }
+    DryRun:
+      type: object
+      required: [dry_run, decision, score, reasons, engine, country]
+      properties:
+        dry_run: { const: true }
+        decision: { $ref: "#/components/schemas/Decision" }
+        score: { type: number, minimum: 0, maximum: 1 }
+        reasons: { $ref: "#/components/schemas/Reasons" }
+        engine: { $ref: "#/components/schemas/Engine" }
+        country: { type: [string, "null"], description: The two-letter code of the country that was understood. }
+        reference: { type: string }
     Transaction:
       type: object
       required: [transaction_id, user_id, amount, currency, merchant, location, occurred_at, accepted_at, log_index, decision, score, reasons]
       properties:
         transaction_id: { $ref: "#/components/schemas/TransactionID" }
-        user_id: { type: string }
-        amount: { type: string, description: 'With all decimals of the currency: "42.50".' }
-        currency: { type: string }
-        merchant: { type: string }
-        location: { type: string }
+        user_id: { type: string, description: Empty for a guest. }
+        amount: { type: string, description: 'With all decimals of the currency: "42.50". "0" for an event without money.' }
+        currency: { type: string, description: XXX for an event without money. }
+        merchant: { type: string, description: Empty if none was sent. }
+        location: { type: string, description: Empty if none was sent. }
         merchant_id: { type: string }
         device_id: { type: string }
         ip: { type: string }
         channel: { type: string }
+        reference: { type: string, description: Viewers don't get it. }
+        country: { type: string, description: The two-letter code; absent if it is unknown. Viewers don't get it. }
+        kind: { enum: [payment, refund, incoming, payout, login, signup, account_change], description: Only a node before 0.3 leaves it out. }
+        outcome: { enum: [authorised, declined] }
+        outcome_code: { type: string }
+        fields:
+          type: object
+          description: Viewers get `***` for each value.
+          additionalProperties: { type: [string, number, boolean] }
         occurred_at: { type: string, format: date-time }
         accepted_at: { type: string, format: date-time }
         log_index: { type: integer }
@@ -3567,6 +3716,43 @@ components:
               status: { $ref: "#/components/schemas/LabelStatus" }
               outdated: { type: boolean, description: As in LabelAnswer. }
               errors: { type: array, items: { type: object, required: [detail], properties: { field: { type: string }, detail: { type: string } } } }
+    Outcome:
+      type: object
+      additionalProperties: false
+      required: [outcome]
+      properties:
+        outcome: { enum: [authorised, authorized, declined] }
+        outcome_code: { type: [string, integer, "null"], minLength: 1, maxLength: 64, description: Such as the issuer's response code. }
+    OutcomeStatus:
+      description: unchanged if the transaction had this outcome, conflict if it has another outcome or code.
+      enum: [accepted, unchanged, conflict, unknown_transaction, invalid]
+    OutcomeAnswer:
+      type: object
+      required: [transaction_id, status, log_index]
+      properties:
+        transaction_id: { $ref: "#/components/schemas/TransactionID" }
+        status: { $ref: "#/components/schemas/OutcomeStatus" }
+        log_index: { type: integer }
+    OutcomeResults:
+      type: object
+      required: [accepted, unchanged, conflicts, unknown, invalid, results]
+      properties:
+        accepted: { type: integer }
+        unchanged: { type: integer }
+        conflicts: { type: integer }
+        unknown: { type: integer }
+        invalid: { type: integer }
+        log_index: { type: integer, description: Absent if no line is valid. }
+        results:
+          type: array
+          items:
+            type: object
+            required: [line, status]
+            properties:
+              line: { type: integer, description: "Counted from 1, blank lines included." }
+              transaction_id: { type: string, description: Absent if the line has neither an id nor a known reference. }
+              status: { $ref: "#/components/schemas/OutcomeStatus" }
+              errors: { type: array, items: { type: object, required: [detail], properties: { field: { type: string }, detail: { type: string } } } }
     UserProfile:
       type: object
       required: [user_id, log_index, payments]
@@ -3699,6 +3885,19 @@ components:
               rule: { type: string }
               shadow: { type: boolean }
               hits: { type: integer }
+    Counter:
+      type: object
+      required: [name, built_in, window_seconds, cells, capacity, evicted, filling, exact]
+      properties:
+        name: { type: string }
+        built_in: { type: boolean, description: It counts for the built-in feature of this name. }
+        window_seconds: { type: integer }
+        cells: { type: integer, description: In use. A cell holds a key's events of one slot of time. }
+        capacity: { type: integer, description: In cells. }
+        evicted: { type: integer, description: Cells that were dropped early to make room. }
+        filling: { type: boolean, description: It still reads the transactions that were stored before it. }
+        exact: { type: boolean, description: It has all events of a window that ends now. }
+        missing_through: { type: string, format: date-time, description: Events up to this time may be missing; absent if none is. }
     BacktestRequest:
       type: object
       additionalProperties: false
@@ -3755,7 +3954,11 @@ components:
                   candidate: { $ref: "#/components/schemas/Decision" }
                   fired: { type: array, items: { type: string } }
     ListKind:
-      enum: [user, merchant, device, country, currency]
+      description: >-
+        ip holds IP addresses and ranges, id texts whose case counts, text and email those whose case does not, domain
+        domains with their subdomains, and prefix beginnings of at most 64 bytes. These six need an upgrade from 0.2 to be
+        finished.
+      enum: [user, merchant, device, country, currency, ip, id, text, email, domain, prefix]
     List:
       type: object
       required: [name, kind, description, entries, version, changed_at, changed_by]
@@ -3949,7 +4152,7 @@ components:
       type: object
       required: [transaction_id, status, state, assignee, revision]
       properties:
-        transaction_id: { type: [string, "null"], description: Null if the review has no valid id. }
+        transaction_id: { type: [string, "null"], description: Null if the review has neither a valid id nor a known reference. }
         status:
           description: >-
             unchanged: the same request was made before. alert_changed: the alert does not have the revision that the review

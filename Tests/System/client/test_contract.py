@@ -6,7 +6,7 @@ import copy
 import dataclasses
 import importlib
 import inspect
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from datetime import datetime, timezone
 from decimal import Decimal
 from typing import Any, Literal, get_args, get_origin, get_type_hints
@@ -20,12 +20,13 @@ from redoubt import _alerts, _payments
 Schema = dict[str, Any]
 NOW = datetime(2026, 3, 10, tzinfo=timezone.utc)
 # The client has a method for each route below these paths, except for those that `Client.request` is good enough for.
-PATHS = ("/transactions", "/labels", "/alerts")
+PATHS = ("/transactions", "/labels", "/outcomes", "/alerts", "/counters")
 LEFT_OUT = {"GET /alerts/statistics", "GET /alerts/budget", "PUT /alerts/budget"}
 RENAMED = {"since": "from", "before": "to", "page_size": "limit"}
 # For each method: its route, the status that it asks for, and the field of the answer that it returns.
 METHODS = {
     "payments.decide": ("POST /transactions", "200", ""),
+    "payments.dry_run": ("POST /transactions", "200", ""),
     "payments.submit": ("POST /transactions", "202", "transaction_id"),
     "payments.decide_many": ("POST /transactions/batch", "200", "results"),
     "payments.submit_many": ("POST /transactions/batch", "202", "transaction_ids"),
@@ -33,6 +34,9 @@ METHODS = {
     "payments.list": ("GET /transactions", "200", "transactions"),
     "labels.add": ("POST /transactions/{id}/label", "200", ""),
     "labels.add_many": ("POST /labels", "200", "results"),
+    "outcomes.add": ("POST /transactions/{id}/outcome", "200", ""),
+    "outcomes.add_many": ("POST /outcomes", "200", "results"),
+    "counters.status": ("GET /counters", "200", "counters"),
     "alerts.get": ("GET /alerts/{id}", "200", ""),
     "alerts.counts": ("GET /alerts/counts", "200", ""),
     "alerts.take_next": ("POST /alerts/next", "200", ""),
@@ -41,6 +45,7 @@ METHODS = {
     "alerts.list": ("GET /alerts", "200", "alerts"),
     "alerts.stream": ("GET /alerts/stream", "200", ""),
 }
+SENT = {"payments": redoubt.Payment, "labels": redoubt.Label, "outcomes": redoubt.Outcome, "alerts": redoubt.Review}
 # The JSON types, or formats, that a Python type stands for.
 TYPES = {str: "string", int: "integer", float: "number", bool: "boolean", datetime: "date-time", type(None): "null"}
 
@@ -67,12 +72,12 @@ def load() -> Schema:
 
     paths = {path: resolve(item) for path, item in whole["paths"].items() if path.startswith(PATHS)}
     routes = {f"{method.upper()} {path}": route for path, item in paths.items() for method, route in item.items()}
-    schemas = {name: whole["components"]["schemas"][name] for name in ("NewTransaction", "Label", "Problem")}
+    schemas = {name: whole["components"]["schemas"][name] for name in ("NewTransaction", "Label", "Outcome", "Problem")}
     return {"routes": routes, "schemas": resolve(schemas)}
 
 
 def alternatives(hint: Any) -> tuple[Any, ...]:
-    return get_args(hint) if get_origin(hint) not in (None, Literal, tuple, list) else (hint,)
+    return get_args(hint) if get_origin(hint) not in (None, Literal, tuple, list, Mapping) else (hint,)
 
 
 def values(schema: Schema) -> set[str]:
@@ -94,10 +99,13 @@ def compare(where: str, hint: Any, schema: Schema, *, ignore_null: bool = False)
         elif get_origin(one) in (tuple, list):
             ours.add("array")
             yield from compare(where, get_args(one)[0], inner["items"]) if "items" in inner else ()
+        elif get_origin(one) is Mapping:
+            ours.add("object")
+            yield from compare(where, get_args(one)[1], inner["additionalProperties"])
         elif dataclasses.is_dataclass(one):
             ours.add("object")
             yield from compare_fields(one, inner)
-        elif Decimal in alternatives(hint) and one is not type(None):
+        elif Decimal in alternatives(hint) and one not in (bool, type(None)):
             ours |= values(schema) & {"string", "number"}
         else:
             ours.add(TYPES[one])
@@ -110,10 +118,12 @@ def compare_fields(model: Any, schema: Schema) -> Iterator[str]:
     fields = {field.name: field for field in dataclasses.fields(model) if field.init}
     # One type serves for the errors of all routes, and only problems have lines and columns.
     missing = {"line", "column"} - set(properties) if model is redoubt.FieldError else set()
+    # The type says what a constant would.
+    missing |= {name for name, one in properties.items() if "const" in one}
     for name in (set(fields) ^ set(properties)) - missing:
         yield f"{model.__name__}.{name}: only the {'client' if name in fields else 'API'} has it"
     for name in set(fields) & set(properties):
-        is_optional = fields[name].default is not dataclasses.MISSING
+        is_optional = (fields[name].default, fields[name].default_factory) != (dataclasses.MISSING,) * 2
         if is_optional == (name in schema.get("required", [])):
             yield f"{model.__name__}.{name}: required by only one side"
         # The client asks again if a result has no decision.
@@ -128,6 +138,8 @@ def example_of(schema: Schema) -> Any:
         return schema.get("const") or schema["enum"][0]
     if "properties" in schema:
         return {name: example_of(one) for name, one in schema["properties"].items()}
+    if "additionalProperties" in schema:
+        return {"name": example_of(schema["additionalProperties"])}
     if "items" in schema:
         return [example_of(schema["items"])]
     known = {"string": "1", "integer": 1, "number": 0.5, "boolean": True, "date-time": "2026-03-10T08:00:00Z"}
@@ -141,6 +153,8 @@ def argument_for(name: str, hint: Any) -> Any:
     hint = alternatives(hint)[0]
     if get_origin(hint) is Literal:
         return get_args(hint)[0]
+    if get_origin(hint) is Mapping:
+        return {"name": "value"}
     if isinstance(hint, type) and dataclasses.is_dataclass(hint):
         return hint(**{key: argument_for(key, one) for key, one in get_type_hints(hint).items() if key[0] != "_"})
     return {str: "1.0" if name == "after" else ID, int: 1, float: 0.5, Decimal: Decimal(1), datetime: NOW}[hint]
@@ -172,6 +186,8 @@ class Contract(MockTest):
         """Calls the method with all arguments, and lets a node answer with all fields."""
         described = spec["routes"][route]
         ((_, content),) = described["responses"][status]["content"].items()
+        if forms := content["schema"].get("oneOf"):
+            content = {"schema": forms[name == "payments.dry_run"]}
         script: list[Reply] = [events("id: 1.0\n\n")]
         if name != "alerts.stream":
             document = example_of(content["schema"])
@@ -213,6 +229,7 @@ class Contract(MockTest):
         if kind not in contents:
             return
         document, schema = seen.lines[0], contents[kind]["schema"]
+        model = SENT[name.split(".")[0]]
         if name == "alerts.review_many":
             document, schema = document["reviews"][0], schema["properties"]["reviews"]
             if schema["maxItems"] != _alerts._LIMIT.items:
@@ -221,22 +238,21 @@ class Contract(MockTest):
         elif kind == "application/x-ndjson":
             if f"{_payments._LIMIT.items:,} " not in described["description"]:
                 yield f"{name}: another limit"
-            schema = spec["schemas"]["Label" if name == "labels.add_many" else "NewTransaction"]
-        model = {"payments": redoubt.Payment, "labels": redoubt.Label, "alerts": redoubt.Review}[name.split(".")[0]]
+            schema = spec["schemas"]["NewTransaction" if model is redoubt.Payment else model.__name__]
         whole = schema
         if "transaction_id" not in schema["properties"]:
             # It is in the path, or the description of the lines names it.
-            properties = schema["properties"] | {"transaction_id": {"type": "string"}}
-            whole = {"properties": properties, "required": [*schema["required"], "transaction_id"]}
+            names = {"transaction_id": {"type": "string"}, "reference": {"type": ["string", "integer"]}}
+            whole = schema | {"properties": schema["properties"] | names}
         yield from compare_fields(model, whole)
-        for key in set(document) ^ set((whole if name == "labels.add_many" else schema)["properties"]):
+        for key in set(document) ^ set((whole if name.endswith(".add_many") else schema)["properties"]):
             yield f"{name}: only one side has the field {key}"
         for key in set(hints) & set(schema["properties"]):
             yield from compare(f"{name}({key})", hints[key], schema["properties"][key], ignore_null=True)
 
     def test_the_client_agrees_with_openapi_yaml(self) -> None:
         client = self.client()
-        resources = ("payments", "labels", "alerts")
+        resources = (*SENT, "counters")
         methods = {f"{one}.{name}" for one in resources for name in dir(getattr(client, one)) if name[0] != "_"}
         self.assertEqual(methods, set(METHODS))
         self.assertEqual(self.differences(self.spec), [])
@@ -256,7 +272,7 @@ class Contract(MockTest):
                 parameters=[{"in": "header", "name": "New", "schema": {}}]
             ),
             "alerts.list(sort)": lambda routes: routes["GET /alerts"]["parameters"][0]["schema"]["enum"].pop(),
-            "Payment.ip": lambda routes: body(routes)["required"].append("ip"),
+            "Payment.ip": lambda routes: body(routes).update(required=["ip"]),
             "Payment.channel": lambda routes: body(routes)["properties"]["channel"]["enum"].append("cheque"),
             "AlertCounts.new": lambda routes: fields(routes, "GET /alerts/counts").update(new={"type": "integer"}),
             "Reason.points": lambda routes: fields(routes, "GET /transactions/{id}")["reasons"]["items"]["properties"][

@@ -19,7 +19,10 @@ def parameters(name: str, function: Any) -> Iterator[str]:
     with suppress(ValueError):
         found = [one for one in inspect.signature(function).parameters.values() if one.name != "self"]
         for position, one in enumerate(found):
-            yield f"{name}({one.name})" if one.default is one.empty else f"{name}({one.name}={one.default!r})"
+            # A required parameter may become optional, and not the reverse.
+            yield f"{name}({one.name})"
+            if one.default is not one.empty:
+                yield f"{name}({one.name}={one.default!r})"
             if one.kind is one.POSITIONAL_OR_KEYWORD:
                 yield f"{name}({position}: {one.name})"
 
@@ -38,7 +41,7 @@ def describe(name: str, thing: Any) -> Iterator[str]:
 def offered() -> set[str]:
     things = {name: getattr(redoubt, name) for name in redoubt.__all__}
     client = redoubt.Client("https://127.0.0.1", token="t")
-    things |= {name: type(getattr(client, name)) for name in ("payments", "labels", "alerts")}
+    things |= {name: type(getattr(client, name)) for name in ("payments", "labels", "outcomes", "alerts", "counters")}
     return {line for name, thing in things.items() for line in describe(name, thing) if "cluster" not in line}
 
 

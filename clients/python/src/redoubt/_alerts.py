@@ -31,8 +31,8 @@ _LIMIT = BatchLimit(500, (4 << 20) - len('{"reviews":[]}'))
 
 class Alerts(Resource[Mode]):
     @operation
-    async def get(self, alert_id: str, *, consistency: Consistency | None = None) -> AlertWithReviews:
-        """Raises `NotFoundError` if there is no such alert."""
+    async def get(self, alert_id: str | int, *, consistency: Consistency | None = None) -> AlertWithReviews:
+        """Takes the id or the reference of its payment. Raises `NotFoundError` if there is no such alert."""
         request = Request("GET", f"/alerts/{segment(alert_id)}", {"consistency": consistency})
         return await self._cluster.call(request, partial(decode, AlertWithReviews))
 
@@ -51,7 +51,7 @@ class Alerts(Resource[Mode]):
     @operation
     async def review(
         self,
-        alert_id: str,
+        alert_id: str | int,
         action: ReviewAction,
         *,
         assignee: str | None = None,
@@ -65,14 +65,14 @@ class Alerts(Resource[Mode]):
         """
         document = fields_of(
             Review(
-                transaction_id=alert_id,
+                reference=alert_id,
                 action=action,
                 assignee=assignee,
                 note=note,
                 expected_revision=expected_revision,
             )
         )
-        path = f"/alerts/{segment(document.pop('transaction_id'))}/review"
+        path = f"/alerts/{segment(document.pop('reference'))}/review"
         request = Request("POST", path, headers={"Idempotency-Key": key_or_new(idempotency_key)}, body=encode(document))
         return await self._cluster.call(request, partial(decode, ReviewReceipt))
 

@@ -49,6 +49,10 @@ class Request(NamedTuple):
     """Whether it takes effect once if it arrives twice."""
     is_ingest: bool = False
 
+    @property
+    def is_dry_run(self) -> bool:
+        return self.query.get("dry_run") is True
+
     def encode(self, node: Node, token: str) -> bytes:
         query = urlencode(
             {name: text(value) for name, value in self.query.items() if value is not None}, quote_via=quote
@@ -76,10 +80,10 @@ class OpenAnswer(NamedTuple):
     first_bytes: bytes
 
 
-def segment(value: str) -> str:
-    if not value:
+def segment(value: str | int) -> str:
+    if value in ("", None):
         raise ValueError("the id is empty")
-    return quote(value, safe="")
+    return quote(text(value), safe="")
 
 
 def pause(failures: int) -> float:
@@ -124,7 +128,7 @@ class Cluster:
         source = self.ingest_token if request.is_ingest else self.token
         if source is None:
             raise errors.ConfigurationError(
-                "REDOUBT_INGEST_TOKEN only posts payments: set REDOUBT_TOKEN, or pass token"
+                "REDOUBT_INGEST_TOKEN only posts payments, outcomes and labels: set REDOUBT_TOKEN, or pass token"
             )
         token = (source if isinstance(source, str) else source()).strip()
         if not re.fullmatch("[!-~]+", token):
@@ -199,7 +203,7 @@ class _Call(Generic[Value]):
                 due = {other: max(moment, due[node]) for other, moment in due.items()}
             else:
                 nodes.leave(node)
-            may_have_effect |= self.was_sent and self.request.method != "GET"
+            may_have_effect |= self.was_sent and self.request.method != "GET" and not self.request.is_dry_run
             if may_have_effect and not self.request.is_repeatable:
                 break
             if not may_have_effect and all(isinstance(failures.get(one), ssl.SSLCertVerificationError) for one in due):

@@ -13,9 +13,10 @@ from typing import Any, ClassVar, Literal, TypeVar
 from ._alerts import Alerts
 from ._calls import Cluster, Request, Token
 from ._codec import encode
+from ._counters import Counters
 from ._io import Asyncio, Blocking
 from ._nodes import Nodes
-from ._payments import Labels, Payments
+from ._payments import Labels, Outcomes, Payments
 from ._resource import Mode, Resource, operation
 from .errors import ConfigurationError
 
@@ -50,7 +51,7 @@ class _Client(Resource[Mode]):
         Args:
             urls: Of all nodes. Default: `REDOUBT_URLS`.
             token: A token, or a function that gives the current one. Default: `REDOUBT_TOKEN`, and to post payments
-                `REDOUBT_INGEST_TOKEN` if that is set.
+                and outcomes `REDOUBT_INGEST_TOKEN` if that is set.
             cacert: PEM file of the nodes' authority. Default: `REDOUBT_CACERT`, else the system's authorities.
             timeout: Seconds for a request with all its attempts.
             attempt_timeout: Seconds after which a silent node is left for the next.
@@ -77,6 +78,14 @@ class _Client(Resource[Mode]):
     @property
     def labels(self) -> Labels[Mode]:
         return Labels(self._cluster)
+
+    @property
+    def outcomes(self) -> Outcomes[Mode]:
+        return Outcomes(self._cluster)
+
+    @property
+    def counters(self) -> Counters[Mode]:
+        return Counters(self._cluster)
 
     @property
     def alerts(self) -> Alerts[Mode]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import dataclasses
 import json
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from datetime import datetime, timezone
 from decimal import Decimal
 from functools import cache
@@ -68,6 +68,8 @@ def _decoder(kind: Any) -> Callable[[Any], Any]:
     if origin is tuple:
         item = _decoder(arguments[0])
         return lambda value: tuple(map(item, _expect(list, value)))
+    if origin is Mapping:
+        return _decoder(dict)
     if type(None) in arguments:
         present = _decoder(arguments[0])
         return lambda value: None if value is None else present(value)

@@ -1,4 +1,4 @@
-"""`client.payments` and `client.labels`."""
+"""`client.payments`, `client.labels` and `client.outcomes`."""
 
 from __future__ import annotations
 
@@ -7,15 +7,31 @@ from collections.abc import Awaitable, Callable, Iterable, Sequence
 from dataclasses import replace
 from datetime import datetime
 from functools import partial
-from typing import Any
+from typing import Any, TypeVar
 
-from ._calls import Request, segment
+from ._calls import Cluster, Request, segment
 from ._codec import decode, encode, fields_of
 from ._resource import BatchLimit, Mode, Resource, Value, batch_key, in_batches, key_or_new, listing, operation
-from .models import Consistency, Decision, Label, LabelReceipt, LabelResult, LabelValue, Payment, Result, StoredPayment
+from .models import (
+    Consistency,
+    Decision,
+    DryRun,
+    Label,
+    LabelReceipt,
+    LabelResult,
+    LabelValue,
+    Outcome,
+    OutcomeReceipt,
+    OutcomeResult,
+    OutcomeValue,
+    Payment,
+    Result,
+    StoredPayment,
+)
 
 _LIMIT = BatchLimit(10_000, 8 << 20)
 _NDJSON = "application/x-ndjson"
+Line = TypeVar("Line", LabelResult, OutcomeResult)
 
 
 def _line(payment: Payment, key: str | None) -> bytes:
@@ -46,6 +62,12 @@ class Payments(Resource[Mode]):
         """
         request = _post("/transactions", _line(payment, idempotency_key), idempotency_key, "wait")
         return await self._cluster.call(request, _result)
+
+    @operation
+    async def dry_run(self, payment: Payment) -> DryRun:
+        """Returns the decision that a new payment would get now. Stores and counts nothing."""
+        request = Request("POST", "/transactions", {"dry_run": True}, body=encode(fields_of(payment)), is_ingest=True)
+        return await self._cluster.call(request, partial(decode, DryRun))
 
     @operation
     async def submit(self, payment: Payment, *, idempotency_key: str | None = None) -> str:
@@ -90,8 +112,8 @@ class Payments(Resource[Mode]):
         return await in_batches(_LIMIT.split((_line(payment, key) for payment in payments), batch_size), send, key)
 
     @operation
-    async def get(self, transaction_id: str, *, consistency: Consistency | None = None) -> StoredPayment:
-        """Raises `NotFoundError` if there is no such payment."""
+    async def get(self, transaction_id: str | int, *, consistency: Consistency | None = None) -> StoredPayment:
+        """Takes an id or a reference. Raises `NotFoundError` if there is no such payment."""
         request = Request("GET", f"/transactions/{segment(transaction_id)}", {"consistency": consistency})
         return await self._cluster.call(request, partial(decode, StoredPayment))
 
@@ -104,6 +126,7 @@ class Payments(Resource[Mode]):
         merchant: str | None = None,
         device_id: str | int | None = None,
         ip: str | None = None,
+        reference: str | int | None = None,
         decision: Decision | None = None,
         since: datetime | None = None,
         before: datetime | None = None,
@@ -117,6 +140,7 @@ class Payments(Resource[Mode]):
             "merchant": merchant,
             "device_id": device_id,
             "ip": ip,
+            "reference": reference,
             "decision": decision,
             "from": since,
             "to": before,
@@ -126,21 +150,38 @@ class Payments(Resource[Mode]):
         return Request("GET", "/transactions", query), "transactions", StoredPayment
 
 
+def _report(cluster: Cluster, path: str, body: bytes, key: str | None) -> Request:
+    # Labels go by the application's token only if there is no other, since nodes before 0.3 refuse it.
+    is_ingest = cluster.token is None or path.endswith(("/outcome", "/outcomes"))
+    return Request("POST", path, headers={"Idempotency-Key": key}, body=body, is_ingest=is_ingest)
+
+
+async def _report_many(
+    cluster: Cluster, path: str, items: Iterable[Label | Outcome], kind: type[Line], batch_size: int, key: str
+) -> list[Line]:
+    async def send(batch: list[bytes], before: int) -> list[Line]:
+        request = _report(cluster, path, b"\n".join(batch), batch_key(key, before))._replace(content_type=_NDJSON)
+        results = await cluster.call(request, lambda answer: [decode(kind, one) for one in answer["results"]])
+        return [replace(result, line=result.line + before) for result in results]
+
+    return await in_batches(_LIMIT.split((encode(fields_of(item)) for item in items), batch_size), send, key)
+
+
 class Labels(Resource[Mode]):
     @operation
     async def add(
         self,
-        transaction_id: str,
+        transaction_id: str | int,
         label: LabelValue,
         *,
         labelled_at: datetime | None = None,
         source: str | None = None,
         idempotency_key: str | None = None,
     ) -> LabelReceipt:
-        """Says what a payment has turned out to be. The label with the latest `labelled_at` counts."""
-        document = fields_of(Label(transaction_id=transaction_id, label=label, labelled_at=labelled_at, source=source))
-        path = f"/transactions/{segment(document.pop('transaction_id'))}/label"
-        request = Request("POST", path, headers={"Idempotency-Key": key_or_new(idempotency_key)}, body=encode(document))
+        """Says what the payment with this id or reference has turned out to be. The latest `labelled_at` counts."""
+        document = fields_of(Label(reference=transaction_id, label=label, labelled_at=labelled_at, source=source))
+        path = f"/transactions/{segment(document.pop('reference'))}/label"
+        request = _report(self._cluster, path, encode(document), key_or_new(idempotency_key))
         return await self._cluster.call(request, partial(decode, LabelReceipt))
 
     @operation
@@ -149,13 +190,29 @@ class Labels(Resource[Mode]):
     ) -> list[LabelResult]:
         """Each label counts by itself: check the `status` of each result."""
         key = key_or_new(idempotency_key)
+        return await _report_many(self._cluster, "/labels", labels, LabelResult, batch_size, key)
 
-        async def send(batch: list[bytes], before: int) -> list[LabelResult]:
-            headers = {"Idempotency-Key": batch_key(key, before)}
-            request = Request("POST", "/labels", headers=headers, body=b"\n".join(batch), content_type=_NDJSON)
-            results = await self._cluster.call(
-                request, lambda answer: decode(tuple[LabelResult, ...], answer["results"])
-            )
-            return [replace(result, line=result.line + before) for result in results]
 
-        return await in_batches(_LIMIT.split((encode(fields_of(label)) for label in labels), batch_size), send, key)
+class Outcomes(Resource[Mode]):
+    @operation
+    async def add(
+        self,
+        transaction_id: str | int,
+        outcome: OutcomeValue,
+        *,
+        outcome_code: str | int | None = None,
+        idempotency_key: str | None = None,
+    ) -> OutcomeReceipt:
+        """Takes an id or a reference. Raises `ConflictError` if the payment has another outcome or code."""
+        document = fields_of(Outcome(reference=transaction_id, outcome=outcome, outcome_code=outcome_code))
+        path = f"/transactions/{segment(document.pop('reference'))}/outcome"
+        request = _report(self._cluster, path, encode(document), key_or_new(idempotency_key))
+        return await self._cluster.call(request, partial(decode, OutcomeReceipt))
+
+    @operation
+    async def add_many(
+        self, outcomes: Iterable[Outcome], *, batch_size: int = 1000, idempotency_key: str | None = None
+    ) -> list[OutcomeResult]:
+        """Each outcome counts by itself: check the `status` of each result."""
+        key = key_or_new(idempotency_key)
+        return await _report_many(self._cluster, "/outcomes", outcomes, OutcomeResult, batch_size, key)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import time
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
 from decimal import Decimal
@@ -12,10 +13,13 @@ from typing import Literal
 AlertState = Literal["open", "assigned", "confirmed", "dismissed"]
 Channel = Literal["card_present", "online", "mobile", "atm", "transfer", "other"]
 Consistency = Literal["linearizable", "local"]
-Decision = Literal["approve", "review", "block"]
+Decision = Literal["approve", "review", "block", "challenge"]
 Engine = Literal["rules", "hybrid"]
+Kind = Literal["payment", "refund", "incoming", "payout", "login", "signup", "account_change"]
 LabelStatus = Literal["accepted", "changed", "unchanged", "unknown_transaction", "invalid"]
 LabelValue = Literal["fraud", "legitimate"]
+OutcomeStatus = Literal["accepted", "unchanged", "conflict", "unknown_transaction", "invalid"]
+OutcomeValue = Literal["authorised", "authorized", "declined"]
 ReviewAction = Literal["assign", "confirm", "dismiss", "note"]
 ReviewStatus = Literal["reviewed", "unchanged", "alert_changed", "unknown_alert", "invalid"]
 
@@ -31,53 +35,89 @@ def _require_zone(name: str, moment: datetime | None) -> None:
         raise ValueError(f"{name} must be a datetime with a time zone, not {moment!r}")
 
 
+def _require_name(item: Label | Outcome | Review) -> None:
+    if item.transaction_id is None and item.reference is None:
+        raise TypeError(f"{type(item).__name__} needs a transaction_id or a reference")
+
+
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Payment:
-    """A payment to send. One object is one payment: it is stored once, however often you send it."""
+    """A payment or another event to send. One object is stored once, however often you send it."""
 
-    user_id: str | int
-    """`12345` and `"12345"` are the same customer. So it is with `merchant_id` and `device_id`."""
-    amount: Decimal | int | str
-    """In whole units, such as `Decimal("12.50")`. It is never rounded."""
-    currency: str
-    merchant: str
-    location: str
+    user_id: str | int | None = None
+    """None for a guest. `12345` and `"12345"` are the same customer. So it is with the other ids."""
+    amount: Decimal | int | str | None = None
+    """In whole units, such as `Decimal("12.50")`. It is never rounded. Required for the kinds that move money."""
+    currency: str | None = None
+    merchant: str | None = None
+    """Required for the kind `payment`."""
+    location: str | None = None
     occurred_at: datetime | None = None
     merchant_id: str | int | None = None
     device_id: str | int | None = None
     ip: str | None = None
     channel: Channel | None = None
     transaction_id: str | None = None
+    reference: str | int | None = None
+    """Your own id of this attempt. It makes repetitions safe, and names the payment in later calls."""
+    country: str | int | None = None
+    kind: Kind | None = None
+    outcome: OutcomeValue | None = None
+    outcome_code: str | int | None = None
+    fields: Mapping[str, str | float | Decimal | bool | None] | None = field(default=None, hash=False)
+    """Your own data. A `Decimal` is stored as a string, which rules can read as a number."""
     _id: str = field(default_factory=new_transaction_id, init=False, repr=False, compare=False)
 
     def __post_init__(self) -> None:
-        if isinstance(self.amount, bool) or not isinstance(self.amount, Decimal | int | str):
+        if isinstance(self.amount, bool) or not isinstance(self.amount, Decimal | int | str | None):
             raise TypeError(f"amount must be exact: a Decimal, an int or a str, not {type(self.amount).__name__}")
         _require_zone("occurred_at", self.occurred_at)
+        if self.fields is not None:
+            # A repetition must have the same content, even if the caller reuses its dictionary.
+            object.__setattr__(self, "fields", dict(self.fields))
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Label:
     """What a payment has turned out to be."""
 
-    transaction_id: str
+    transaction_id: str | None = None
+    reference: str | int | None = None
     label: LabelValue
     labelled_at: datetime | None = None
     source: str | None = None
 
     def __post_init__(self) -> None:
+        _require_name(self)
         _require_zone("labelled_at", self.labelled_at)
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Outcome:
+    """Whether a payment was authorised or declined."""
+
+    transaction_id: str | None = None
+    reference: str | int | None = None
+    outcome: OutcomeValue
+    outcome_code: str | int | None = None
+
+    def __post_init__(self) -> None:
+        _require_name(self)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Review:
     """What an analyst does with an alert."""
 
-    transaction_id: str
+    transaction_id: str | None = None
+    reference: str | int | None = None
     action: ReviewAction
     assignee: str | None = None
     note: str | None = None
     expected_revision: int | None = None
+
+    def __post_init__(self) -> None:
+        _require_name(self)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -124,6 +164,21 @@ class Result:
     """An earlier request has stored the payment. That may be an earlier attempt of the same call."""
     engine: Engine | None = None
     scores: Scores | None = None
+    country: str | None = None
+    """The two-letter code of the country that was understood."""
+    reference: str | None = None
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class DryRun:
+    """The decision that a payment would get."""
+
+    decision: Decision
+    score: float
+    reasons: tuple[Reason, ...]
+    engine: Engine
+    country: str | None
+    reference: str | None = None
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -136,6 +191,8 @@ class StoredLabel:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class StoredPayment:
+    """An absent `user_id`, `merchant` or `location` is empty. An event without money has 0 of the currency `XXX`."""
+
     transaction_id: str
     user_id: str
     amount: Decimal
@@ -155,6 +212,12 @@ class StoredPayment:
     engine: Engine | None = None
     scores: Scores | None = None
     label: StoredLabel | None = None
+    reference: str | None = None
+    country: str | None = None
+    kind: Kind = "payment"
+    outcome: Literal["authorised", "declined"] | None = None
+    outcome_code: str | None = None
+    fields: Mapping[str, str | float | bool] = field(default_factory=dict, hash=False)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -176,6 +239,40 @@ class LabelResult:
     transaction_id: str | None = None
     errors: tuple[FieldError, ...] = ()
     outdated: bool = False
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class OutcomeReceipt:
+    transaction_id: str
+    status: OutcomeStatus
+    log_index: int
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class OutcomeResult:
+    """What has become of one of many outcomes."""
+
+    line: int
+    """The number of the outcome among all that the call was given, from 1."""
+    status: OutcomeStatus
+    transaction_id: str | None = None
+    errors: tuple[FieldError, ...] = ()
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Counter:
+    """The size and state of a counter of the active rules."""
+
+    name: str
+    built_in: bool
+    window_seconds: int
+    cells: int
+    capacity: int
+    evicted: int
+    filling: bool
+    exact: bool
+    """It has all events of a window that ends now."""
+    missing_through: datetime | None = None
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
