@@ -5,6 +5,8 @@ import { count, facts, h, loaded, name, number, sheet, table, time } from './dom
 import { ask, change, notify } from './messages.js'
 import { session } from './session.js'
 
+const eventNames = { alert: 'Alerts', label: 'Verdicts and labels', 'alert,label': 'Alerts, verdicts and labels' }
+
 export function show(main, { signal }) {
   document.title = 'Webhooks · Redoubt'
   const list = loaded(
@@ -13,25 +15,29 @@ export function show(main, { signal }) {
     ([{ webhooks }, known]) =>
       webhooks.length
         ? webhooks.map(webhook => section(webhook, known?.get(webhook.name)))
-        : h('section', { class: 'sheet' }, h('p', null, 'No webhooks yet. A webhook gets every alert.')),
+        : h('section', { class: 'sheet' }, h('p', null, 'No webhooks yet. A webhook gets alerts, labels or both.')),
     10,
   )
   const field = (name, title, attributes) =>
     h('label', null, title, h('input', { name, required: true, autocomplete: 'off', ...attributes }))
+  const choices = Object.entries(eventNames).map(([value, text]) => h('option', { value }, text))
   const create = h(
     'form',
     {
       'aria-label': 'New webhook',
       onsubmit: async event => {
         event.preventDefault()
-        const { name, url, secret } = Object.fromEntries(new FormData(event.target))
+        const { name, url, secret, events } = Object.fromEntries(new FormData(event.target))
         const options = { headers: { 'If-None-Match': '*' } }
-        if (await change('PUT', path`/webhooks/${name}`, { url, secret }, options)) event.target.reset()
+        // A cluster refuses `events` until its upgrade is finished.
+        const webhook = { url, secret, events: events === 'alert' ? undefined : events.split(',') }
+        if (await change('PUT', path`/webhooks/${name}`, webhook, options)) event.target.reset()
       },
     },
     field('name', 'Name', { pattern: '[a-z0-9_\\-]{1,48}' }),
     field('url', 'URL', { type: 'url' }),
     field('secret', 'Secret, 16 characters or more', { type: 'password', minlength: 16 }),
+    h('label', null, 'Events', h('select', { name: 'events' }, choices)),
     h('button', { type: 'submit' }, 'Create'),
   )
   main.append(
@@ -62,7 +68,8 @@ async function deliveries(signal) {
 const circuits = ['takes alerts', 'is tried again', 'takes nothing: one alert at a time is tried']
 
 function section(webhook, delivery) {
-  const { name: id, url, enabled } = webhook
+  const { name: id, url, enabled, events = ['alert'], filter = {} } = webhook
+  const conditions = Object.entries(filter).map(([key, value]) => `${key}: ${[value].flat().join(', ')}`)
   const button = (text, action, say) =>
     h(
       'button',
@@ -79,13 +86,13 @@ function section(webhook, delivery) {
       text,
     )
   const toggle = async () => {
-    const text = enabled ? 'Its alerts wait until it is enabled again.' : 'It gets the alerts that have waited.'
+    const text = enabled ? 'Its events wait until it is enabled again.' : 'It gets the events that have waited.'
     const title = `${enabled ? 'Disable' : 'Enable'} ${id}?`
     const isSure = await ask(title, h('p', null, text), [['yes', enabled ? 'Disable' : 'Enable']])
     if (isSure) await change('PUT', path`/webhooks/${id}`, { url, enabled: !enabled })
   }
   const remove = async () => {
-    const text = h('p', null, 'It gets no more alerts. Its failed deliveries are deleted too.')
+    const text = h('p', null, 'It gets no more events. Its failed deliveries are deleted too.')
     if (await ask(`Delete ${id}?`, text, [['yes', 'Delete', 'danger']])) await change('DELETE', path`/webhooks/${id}`)
   }
   const { circuit, oldest_seconds } = delivery ?? {}
@@ -93,11 +100,13 @@ function section(webhook, delivery) {
     [id, enabled ? '' : ' (disabled)'],
     h('p', null, name(url)),
     facts(
+      ['Events', eventNames[events.join()]],
+      ['Filter', conditions.length > 0 && name(conditions.join('; '))],
       [
         'Receiver',
         enabled && circuit !== undefined && (circuit ? h('strong', { class: 'bad' }, circuits[circuit]) : circuits[0]),
       ],
-      ['Oldest alert on its way', oldest_seconds > 0 && `${number(Math.round(oldest_seconds))} s`],
+      ['Oldest event on its way', oldest_seconds > 0 && `${number(Math.round(oldest_seconds))} s`],
       ['Not delivered', webhook.failure_count ? h('strong', { class: 'bad' }, number(webhook.failure_count)) : '0'],
     ),
     h(
@@ -111,7 +120,7 @@ function section(webhook, delivery) {
           'Deliver again',
           'replay',
           answer =>
-            `${count(answer.delivered, 'alert')} delivered, ${number(answer.left)} left. ${answer.reason ?? ''}`,
+            `${count(answer.delivered, 'event')} delivered, ${number(answer.left)} left. ${answer.reason ?? ''}`,
         ),
       h('button', { id: `toggle-${id}`, type: 'button', onclick: toggle }, enabled ? 'Disable' : 'Enable'),
       h('button', { id: `delete-${id}`, type: 'button', onclick: remove }, 'Delete'),
@@ -119,7 +128,7 @@ function section(webhook, delivery) {
     webhook.failures.length
       ? table(
           'Failed deliveries',
-          ['Time', 'Alert', 'Attempts', 'Reason'],
+          ['Time', 'Transaction', 'Attempts', 'Reason'],
           webhook.failures
             .slice(0, 20)
             .map(failure => [

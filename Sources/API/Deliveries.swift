@@ -37,6 +37,14 @@ public struct DeliveryFailure: Codable, Equatable, Sendable {
     }
 }
 
+/// The conditions on what a webhook gets. Nil is no condition.
+public struct WebhookFilter: Codable, Equatable, Sendable {
+    public var decisions, kinds, rules, labels: [String]?
+    public var minScore: Float?
+
+    public init() {}
+}
+
 /// A webhook and the state of its deliveries. Its secret is never shown.
 public struct WebhookStatus: Codable, Equatable, Sendable {
     public var name, url: String
@@ -46,6 +54,9 @@ public struct WebhookStatus: Codable, Equatable, Sendable {
     public var version: UInt64?
     /// Whether two secrets sign. Nil from a node of version 0.1.
     public var hasNextSecret: Bool?
+    /// "alert", "label" or both. Nil from a node before version 0.3, as is `filter`.
+    public var events: [String]?
+    public var filter: WebhookFilter?
     /// Everything up to here is delivered or has failed for good.
     public var position: String
     /// The number of failed deliveries that are stored. A list of webhooks contains only the oldest of them.
@@ -56,7 +67,8 @@ public struct WebhookStatus: Codable, Equatable, Sendable {
 
     public init(
         name: String, url: String, enabled: Bool, createdBy: String, createdAt: String, changedBy: String,
-        changedAt: String, version: UInt64?, hasNextSecret: Bool = false, deliveries: DeliveryChannel
+        changedAt: String, version: UInt64?, hasNextSecret: Bool = false, events: [String], filter: WebhookFilter,
+        deliveries: DeliveryChannel
     ) {
         self.name = name
         self.url = url
@@ -67,6 +79,8 @@ public struct WebhookStatus: Codable, Equatable, Sendable {
         self.changedAt = changedAt
         self.version = version
         self.hasNextSecret = hasNextSecret
+        self.events = events
+        self.filter = filter
         position = deliveries.position
         failureCount = deliveries.failureCount
         failures = deliveries.failures

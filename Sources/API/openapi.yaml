@@ -1567,6 +1567,10 @@ paths:
           in: query
           description: The same for clients that can't set the header. The header takes precedence.
           schema: { $ref: "#/components/schemas/Position" }
+        - name: events
+          in: query
+          description: What to send. An event `label` has a LabelEvent as its data and the position as its id.
+          schema: { enum: [alert, label, "alert,label", "label,alert"], default: alert }
       responses:
         "200":
           description: Events until the client disconnects or the node stops.
@@ -4166,6 +4170,31 @@ components:
         assignee: { type: [string, "null"] }
         revision: { type: [integer, "null"] }
         errors: { type: array, items: { type: object, required: [detail], properties: { field: { type: string }, detail: { type: string } } } }
+    LabelEvent:
+      description: >-
+        A transaction's first label or the opposite one, from an analyst's verdict or a report. Sent by the live stream,
+        webhooks and the topic of labels.
+      type: object
+      required: [id, position, label, previous, source, labelled_at, log_index, transaction]
+      properties:
+        id: { type: string, description: The same in every delivery of this event. }
+        position: { $ref: "#/components/schemas/Position" }
+        label: { enum: [fraud, legitimate] }
+        previous: { enum: [fraud, legitimate, null] }
+        source: { type: string }
+        labelled_at: { type: string, format: date-time }
+        log_index: { type: integer }
+        transaction: { $ref: "#/components/schemas/Transaction" }
+    WebhookFilter:
+      description: An event's transaction must meet all conditions, and one value of each list.
+      type: object
+      additionalProperties: false
+      properties:
+        decisions: { type: array, minItems: 1, maxItems: 64, items: { $ref: "#/components/schemas/Decision" } }
+        kinds: { type: array, minItems: 1, maxItems: 64, items: { enum: [payment, refund, incoming, payout, login, signup, account_change] } }
+        rules: { type: array, minItems: 1, maxItems: 64, items: { type: string, minLength: 1, maxLength: 64 }, description: Codes of reasons. }
+        min_score: { type: number, minimum: 0, maximum: 1 }
+        labels: { type: array, minItems: 1, maxItems: 64, items: { enum: [fraud, legitimate] }, description: Does not apply to alerts. }
     FailedDelivery:
       type: object
       required: [position, attempts, reason, failed_at]
@@ -4189,6 +4218,8 @@ components:
         changed_at: { type: string, format: date-time }
         version: { type: integer, format: int64, description: Of the webhook's settings; its ETag. }
         has_next_secret: { type: boolean, description: True while two secrets sign. }
+        events: { type: array, items: { enum: [alert, label] } }
+        filter: { $ref: "#/components/schemas/WebhookFilter" }
         position:
           description: Everything up to here is delivered or has failed for good.
           $ref: "#/components/schemas/Position"
@@ -4216,6 +4247,17 @@ components:
           minLength: 16
           maxLength: 256
         enabled: { type: [boolean, "null"], default: true }
+        events:
+          description: >-
+            If absent, a new webhook gets alerts and an existing one keeps its events. A 409 until the upgrade to 0.3 is
+            finished, as is `filter`.
+          type: [array, "null"]
+          minItems: 1
+          maxItems: 64
+          items: { enum: [alert, label] }
+        filter:
+          description: If absent, the webhook keeps its filter. An empty object removes it.
+          $ref: "#/components/schemas/WebhookFilter"
     Pipeline:
       type: object
       required: [reader, producer, offsets, channels]

@@ -5,6 +5,7 @@ public protocol AlertChannel: Sendable {
     /// Changes with the channel's settings. A channel with the same name and another revision replaces this one.
     var revision: UInt64 { get }
     var options: ChannelOptions { get }
+    var selection: EventSelection { get }
 
     /// Makes one attempt; `attempt` counts from 1. Returns when the receiver has acknowledged the alert, when the
     /// attempt has failed, or soon after the task is cancelled.

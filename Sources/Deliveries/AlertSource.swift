@@ -1,22 +1,42 @@
 public import Ledger
 import Synchronization
 
-/// An alert to deliver.
+/// An alert to deliver, or a label, which this module treats in the same way.
 public struct OutgoingAlert: Sendable, Equatable {
+    /// Nil: nothing is sent. It only moves the cursor past events that a filter has left out.
+    public let event: DeliveryEvent?
     public let position: EntryPosition
-    /// The transaction's id. It is the same in every delivery, so receivers can drop duplicates.
+    /// The transaction's id.
     public let id: String
     /// A keyed hash of the user. Alerts with the same key are delivered in order.
     public let userKey: UInt64
     /// The JSON object to send.
     public let document: [UInt8]
 
-    public init(position: EntryPosition, id: String, userKey: UInt64, document: [UInt8]) {
+    public init(
+        _ event: DeliveryEvent? = .alert, position: EntryPosition, id: String, userKey: UInt64, document: [UInt8]
+    ) {
+        self.event = event
         self.position = position
         self.id = id
         self.userKey = userKey
         self.document = document
     }
+
+    /// The same in every delivery of this event, so receivers can drop duplicates.
+    public var deliveryID: String { event == .label ? Self.labelID(of: id, at: position) : id }
+
+    /// A transaction may get several labels. Standard Webhooks allows no full stop in an id.
+    public static func labelID(of transaction: String, at position: EntryPosition) -> String {
+        "\(transaction)-\(position.description.split(separator: ".").joined(separator: "-"))"
+    }
+}
+
+/// Which events a reader gets.
+public enum EventSelection: Sendable {
+    case all(Set<DeliveryEvent>)
+    /// Those that the webhook with this name asks for when they are read.
+    case webhook(String)
 }
 
 /// Alerts in order, and the position up to which there are no others: the last alert's or a later one.
@@ -32,6 +52,9 @@ public protocol AlertSource: Sendable {
 
     /// Announces new alerts.
     var news: AlertNews { get }
+
+    /// The same source with other events.
+    func selecting(_ selection: EventSelection) -> any AlertSource
 }
 
 extension AlertSource {
@@ -41,9 +64,9 @@ extension AlertSource {
         while true {
             let found = try await alerts(after: position, limit: limit)
             if !found.alerts.isEmpty { return found.alerts }
-            position = max(position, found.through)
             // An announced alert may not be readable yet, and is not announced a second time.
-            if news.newest > position { try await Task.sleep(for: .milliseconds(20)) }
+            if found.through <= position, news.newest > position { try await Task.sleep(for: .milliseconds(20)) }
+            position = max(position, found.through)
             try await news.wait(beyond: position)
         }
     }

@@ -19,6 +19,7 @@ actor AlertReader {
     private static let revocationCheck = Duration.seconds(2)
 
     private let stream: AlertStream
+    private let buffer: AlertBuffer
     /// The last alert that the client has seen; nil: start with the next new alert.
     private let start: EntryPosition?
     private let end: ContinuousClock.Instant
@@ -26,16 +27,17 @@ actor AlertReader {
     private var phase = Phase.beginning
 
     init(
-        _ stream: AlertStream, after start: EntryPosition?, until end: ContinuousClock.Instant,
+        _ stream: AlertStream, _ buffer: AlertBuffer, after start: EntryPosition?, until end: ContinuousClock.Instant,
         isRevoked: @escaping @Sendable () -> Bool
     ) {
         self.stream = stream
+        self.buffer = buffer
         self.start = start
         self.end = end
         self.isRevoked = isRevoked
     }
 
-    deinit { stream.leave() }
+    deinit { stream.leave(buffer) }
 
     /// Nil if the stream has ended; its last piece contains the reason. Throws only `CancellationError`.
     func next() async throws -> [UInt8]? {
@@ -50,7 +52,7 @@ actor AlertReader {
     private func begin() async throws -> [UInt8] {
         var text = ServerSentEvent.retry(stream.options.retry)
         do {
-            let position = if let start { start } else { try await stream.source.newest() }
+            let position = if let start { start } else { try await buffer.source.newest() }
             ServerSentEvent(id: position.description).append(to: &text)
             phase = .reading(after: position, isLive: false)
             return text
@@ -67,7 +69,7 @@ actor AlertReader {
         while true {
             if isRevoked() { return finish("end", because: "token_revoked", at: position) }
             var hasAll = false
-            switch stream.look(after: position, limit: Self.pieceLimit) {
+            switch buffer.look(after: position, limit: Self.pieceLimit) {
             case .closed: return finish("end", because: "stopping", at: position)
             case .alerts(let alerts): return piece(alerts, isLive: true)
             case .nothing: hasAll = true
@@ -77,9 +79,11 @@ actor AlertReader {
                 return finish("dropped", because: "too_slow", at: position)
             case .older(let start):
                 do {
-                    let older = try await stream.source.alerts(after: position, limit: Self.pieceLimit)
+                    let older = try await buffer.source.alerts(after: position, limit: Self.pieceLimit)
                     if !older.alerts.isEmpty { return piece(older.alerts[...], isLive: false) }
+                    let hasMoved = older.through > position
                     position = max(position, older.through)
+                    if hasMoved, ContinuousClock.now < heartbeat { continue }
                 } catch {
                     try Task.checkCancellation()
                     return finish("error", because: "unavailable", at: position)
@@ -94,7 +98,7 @@ actor AlertReader {
             if hasAll {
                 let (last, limit) = (position, min(heartbeat - .now, Self.revocationCheck))
                 do {
-                    try await withTimeLimit(limit) { [stream] in try await stream.news.wait(beyond: last) }
+                    try await withTimeLimit(limit) { [buffer] in try await buffer.news.wait(beyond: last) }
                 } catch is TimeLimitExceeded {}
             } else {
                 try await Task.sleep(for: AlertStream.patience)
@@ -105,7 +109,8 @@ actor AlertReader {
     private func piece(_ alerts: ArraySlice<OutgoingAlert>, isLive: Bool) -> [UInt8] {
         var text: [UInt8] = []
         for alert in alerts {
-            ServerSentEvent(id: alert.position.description, name: "alert", data: alert.document).append(to: &text)
+            ServerSentEvent(id: alert.position.description, name: alert.event?.name, data: alert.document).append(
+                to: &text)
         }
         phase = .reading(after: alerts.last!.position, isLive: isLive)
         return text

@@ -25,7 +25,7 @@ struct ChannelWorker: Sendable {
         logger: Logger
     ) {
         self.channel = channel
-        self.source = source
+        self.source = source.selecting(channel.selection)
         self.cursors = cursors
         self.keeper = keeper
         var logger = logger
@@ -92,7 +92,7 @@ struct ChannelWorker: Sendable {
             }
             while let alert = lanes.next() {
                 group.addTask {
-                    try await deliver(alert)
+                    if alert.event != nil { try await deliver(alert) }
                     return .finished(alert)
                 }
             }

@@ -11,7 +11,7 @@ public struct WebhookEndpoint: Sendable, Equatable, CustomStringConvertible {
     let secret: [UInt8]
     /// Also signs them for Standard Webhooks, while the secret is being changed.
     let nextSecret: [UInt8]?
-    /// Changes with the URL and the secrets.
+    /// Changes with the URL, the secrets and the subscription.
     public let revision: UInt64
 
     /// Throws `secretTooShort`.
@@ -47,6 +47,7 @@ public struct WebhookChannel: AlertChannel {
 
     public var name: String { endpoint.channelName }
     public var revision: UInt64 { endpoint.revision }
+    public var selection: EventSelection { .webhook(endpoint.name) }
 
     public func deliver(_ alert: OutgoingAlert, attempt: Int) async -> AttemptOutcome {
         await sender.deliver(alert, to: endpoint, attempt: attempt).outcome

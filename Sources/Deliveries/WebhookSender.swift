@@ -1,6 +1,7 @@
 import Basics
 package import Foundation
 import HTTPSClient
+import Ledger
 import NIOHTTP1
 import Security
 
@@ -28,7 +29,7 @@ public final class WebhookSender: Sendable {
 
     /// Makes one attempt to deliver an alert. `attempt` counts from 1.
     public func deliver(_ alert: OutgoingAlert, to endpoint: WebhookEndpoint, attempt: Int) async -> Report {
-        await post(WebhookBody.alert(alert), id: alert.id, to: endpoint, attempt: attempt)
+        await post(WebhookBody.alert(alert), id: alert.deliveryID, to: endpoint, attempt: attempt)
     }
 
     /// Sends one test message, so an operator can check the endpoint.
@@ -118,12 +119,13 @@ public final class WebhookSender: Sendable {
 enum WebhookBody {
     /// Receivers drop duplicates by the id, and sort alerts by the position.
     static func alert(_ alert: OutgoingAlert) -> [UInt8] {
+        let type = (alert.event ?? .alert).name
         var json = JSONWriter(capacity: alert.document.count + 128)
         json.object {
-            $0.field("type", "alert")
-            $0.field("id", alert.id)
+            $0.field("type", type)
+            $0.field("id", alert.deliveryID)
             $0.field("position", "\(alert.position)")
-            $0.name("alert")
+            $0.name(dynamic: type)
             $0.json(alert.document)
         }
         return json.bytes

@@ -180,7 +180,7 @@ struct DocumentFields {
     }
 
     /// Null for an optional field equals its absence.
-    private mutating func isPresent(_ name: String) -> Bool {
+    mutating func isPresent(_ name: String) -> Bool {
         if !asked.contains(name) { asked.append(name) }
         return document.members.contains { $0.name == name && $0.value != .null }
     }

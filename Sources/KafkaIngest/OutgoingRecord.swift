@@ -6,7 +6,7 @@ import Security
 /// The records that alerts, dead letters and the audit log become. docs/kafka.md lists the headers.
 public enum OutgoingRecord {
     public enum Header {
-        /// The same for all copies of an alert.
+        /// The same for all copies of an alert or a label.
         public static let alertID = "redoubt-alert-id"
         /// The alert's position in the log, `index.ordinal`. It only rises.
         public static let position = "redoubt-position"
@@ -17,7 +17,7 @@ public enum OutgoingRecord {
         public static let originOffset = "redoubt-origin-offset"
     }
 
-    /// `json` is the alert as `GET /alerts` shows it. A user's alerts stay in order.
+    /// `json` is the alert as `GET /alerts` shows it, or a label. A user's records stay in order.
     public static func alert(
         id: String, position: EntryPosition, userKey: UInt64, json: [UInt8], topic: String
     ) -> KafkaRecord {

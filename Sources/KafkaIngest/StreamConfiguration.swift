@@ -20,6 +20,8 @@ public struct StreamConfiguration: Sendable, Equatable {
     public var shard = 0
     /// Gets the alerts; nil: alerts are not sent to Kafka.
     public var alertsTopic: String?
+    /// Gets verdicts and labels; nil: they are not sent to Kafka.
+    public var labelsTopic: String?
     /// Gets the records that are not payments; nil: only the ledger keeps them.
     public var deadLetterTopic: String?
     /// Gets the audit log; nil: only the ledger keeps it.
@@ -49,6 +51,9 @@ public struct StreamConfiguration: Sendable, Equatable {
         self.topic = topic
     }
 
+    /// The topics that the leader writes to.
+    public var outgoingTopics: [String] { [alertsTopic, labelsTopic, deadLetterTopic, auditTopic].compactMap(\.self) }
+
     /// For payments, alerts and dead letters.
     public var producer: KafkaProducerConfiguration {
         KafkaProducerConfiguration(
@@ -72,6 +77,7 @@ public struct StreamConfiguration: Sendable, Equatable {
         _ = try consumer(memberID: "node-1").properties()
         for (name, field) in [
             (alertsTopic, "alertsTopic"), (deadLetterTopic, "deadLetterTopic"), (auditTopic, "auditTopic"),
+            (labelsTopic, "labelsTopic"),
         ] {
             guard let name else { continue }
             guard KafkaTopicName.isValid(name) else {
@@ -80,6 +86,7 @@ public struct StreamConfiguration: Sendable, Equatable {
             // The node would read its own output as payments.
             if name == topic { throw .invalid(field, "is the topic of payments") }
         }
+        if let labelsTopic, labelsTopic == alertsTopic { throw .invalid("labelsTopic", "is the topic of alerts") }
         for (value, range, field) in [
             (patienceMilliseconds, 100...60_000, "patienceMilliseconds"), (batchesUnderWay, 1...64, "batchesUnderWay"),
             (heldRecords, 1...1_000_000, "heldRecords"), (heldBytes, (1 << 16)...(1 << 30), "heldBytes"),

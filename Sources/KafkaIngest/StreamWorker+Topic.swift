@@ -74,8 +74,7 @@ extension StreamWorker {
 
     /// Runs until it is cancelled. A deleted topic has no partitions that could stop, so this raises its alarm.
     func watchTopics() async {
-        let outgoing = [configuration.alertsTopic, configuration.deadLetterTopic, configuration.auditTopic].compactMap(
-            \.self)
+        let outgoing = configuration.outgoingTopics
         var unknownSince: ContinuousClock.Instant?
         while !Task.isCancelled {
             try? await storeStart()

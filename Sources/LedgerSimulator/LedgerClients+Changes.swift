@@ -148,10 +148,18 @@ extension LedgerClients {
     fileprivate func webhookChange(_ node: LedgerMachine.Process) -> DeliveryChange {
         let name = random.pick(["desk", "pager"])
         guard random.chance(percent: 70) else { return .removeWebhook(name: name) }
+        var subscription: SubscriptionChange?
+        if version >= .v0_3 {
+            var filter = DeliveryFilter()
+            (filter.decisions, filter.rules, filter.minimumScore) = ([.block], ["large"], 0.5)
+            let events: [[DeliveryEvent]?] = [nil, [.alert], [.label], [.alert, .label]]
+            subscription = SubscriptionChange(
+                events: random.pick(events), filter: random.pick([nil, filter, DeliveryFilter()]))
+        }
         return .putWebhook(
             name: name, url: "https://example.org/\(random.next(below: 2))",
             secret: WebhookSecret.seal([UInt8](repeating: 1, count: 16), of: name, node.sealer), isEnabled: true,
-            from: .start)
+            from: .end(of: node.sequencer.state.applied), subscription: subscription)
     }
 
     fileprivate func approval(_ state: LedgerState) -> AccessChange {

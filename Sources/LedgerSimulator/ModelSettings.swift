@@ -12,6 +12,12 @@ struct ModelSettings: Equatable {
         let change: RegistryChange?
     }
 
+    private struct Receiver: Equatable {
+        let url: String
+        let events: [DeliveryEvent]
+        let filter: DeliveryFilter
+    }
+
     var retention: RetentionPolicy?
     var holds: Set<UInt64> = []
     var erasures: Set<UInt64> = []
@@ -21,7 +27,7 @@ struct ModelSettings: Equatable {
     private var needsApproval = false
     private var requests: [UInt64: Request] = [:]
     private var revoked: Set<Revocation.Target> = []
-    private var webhooks: [String: String] = [:]
+    private var webhooks: [String: Receiver] = [:]
     private var auditRecords: UInt64 = 0
     private var auditSequences: [UInt64: UInt64] = [:]
 
@@ -61,7 +67,11 @@ struct ModelSettings: Equatable {
     }
 
     private mutating func follow(_ change: DeliveryChange, _ effect: ChangeEffect) throws(Violation) {
-        if case .putWebhook(let name, let url, _, _, _, _) = change { webhooks[name] = url }
+        if case .putWebhook(let name, let url, _, _, _, _, let wanted) = change {
+            let before = webhooks[name] ?? Receiver(url: url, events: [.alert], filter: DeliveryFilter())
+            webhooks[name] = Receiver(
+                url: url, events: wanted?.events ?? before.events, filter: wanted?.filter ?? before.filter)
+        }
         guard case .removeWebhook(let name) = change else { return }
         try require(
             effect == .changed, is: webhooks.removeValue(forKey: name) != nil, "answer: whether a webhook was removed")
@@ -126,7 +136,10 @@ struct ModelSettings: Equatable {
         }
         try require(state.approvals.isRequired, is: needsApproval, "content: the setting of four eyes")
         try require(Set(state.revocations.all.map(\.target)), is: revoked, "content: the set of revocations")
-        try require(state.deliveries.webhooks.mapValues(\.url), is: webhooks, "content: the set of webhooks")
+        let receivers = state.deliveries.webhooks.mapValues {
+            Receiver(url: $0.url, events: $0.subscription.events, filter: $0.subscription.filter)
+        }
+        try require(receivers, is: webhooks, "content: the set of webhooks")
         try require(state.audit.count, is: auditRecords, "content: the length of the audit log")
     }
 }

@@ -47,7 +47,7 @@ public struct LedgerStoreProgress: Equatable, Sendable {
     public var statistics = LedgerStoreStatistics()
     /// Of the background step under way; nil: there is none.
     public var migration: BackgroundProgress?
-    /// The database may hold alerts of entries up to here that nobody has been told of.
+    /// The database may hold alerts or labels of entries up to here that nobody has been told of.
     var alerts = LogIndex.zero
 
     /// Why entries can't be applied although the server takes connections, as with a full disk; nil if they can.

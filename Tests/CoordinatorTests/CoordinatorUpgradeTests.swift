@@ -58,6 +58,21 @@ import Testing
         #expect(restarted.coordinator.clusterVersion == .latest)
     }
 
+    @Test func `a webhook has no subscription`() async throws {
+        let node = try SoloNode.leading()
+        defer { node.stop() }
+        _ = try await node.coordinator.change(VersionChange(to: .v0_2), by: "ada")
+        func put() async throws {
+            _ = try await node.coordinator.deliveries.putWebhook(
+                "shop", url: "https://example.com", secret: [UInt8](repeating: 5, count: 32), isEnabled: true,
+                subscription: SubscriptionChange(events: [.label], filter: nil), author: "ada")
+        }
+        guard case .conflict(.upgradeNotFinished, _) = await refusal({ try await put() }) else {
+            Issue.record("a subscription was taken")
+            return
+        }
+    }
+
     @Test func `a webhook has no next secret`() async throws {
         let node = try SoloNode.leading()
         defer { node.stop() }

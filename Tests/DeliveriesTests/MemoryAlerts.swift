@@ -42,6 +42,8 @@ final class MemoryAlerts: AlertSource {
         return (found, through: found.last?.position ?? position)
     }
 
+    func selecting(_ selection: EventSelection) -> any AlertSource { self }
+
     func newest() async throws -> EntryPosition {
         try check()
         return all.withLock { $0.last?.position ?? .start }

@@ -1,4 +1,5 @@
 import Deliveries
+import Ledger
 import Synchronization
 
 /// A receiver that does as the test says, and keeps the books.
@@ -18,6 +19,7 @@ final class ScriptedChannel: AlertChannel {
     let name: String
     let revision: UInt64
     let options: ChannelOptions
+    let selection = EventSelection.all([.alert])
     private let script: Script
     let books = Mutex(Books())
 

@@ -241,5 +241,7 @@ final class MemoryAlertSource: AlertSource {
         return (found, through: found.last?.position ?? position)
     }
 
+    func selecting(_ selection: EventSelection) -> any AlertSource { self }
+
     func newest() async throws -> EntryPosition { published.withLock { $0.last?.position ?? .start } }
 }

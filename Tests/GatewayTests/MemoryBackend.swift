@@ -290,7 +290,7 @@ final class MemoryBackend: GatewayBackend, LedgerBackend, PaymentBackend, Counte
 
     func putWebhook(
         _ name: String, url: String, secret: [UInt8]?, nextSecret: [UInt8]?, isEnabled: Bool,
-        if precondition: Precondition?, author: Author
+        subscription: SubscriptionChange?, if precondition: Precondition?, author: Author
     ) async throws(BackendError) -> WebhookReceipt {
         state.withLock { $0.preconditions.append(precondition) }
         let text = secret.map { String(decoding: $0, as: UTF8.self) }

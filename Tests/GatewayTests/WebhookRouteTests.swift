@@ -58,6 +58,12 @@ struct WebhookRouteTests {
             (#"{"url":"https://example.com","secret":""}"#, ["secret"]),
             (#"{"url":"https://example.com","next_secret":"fifteen bytes!!"}"#, ["next_secret"]),
             (#"{"url":"https://example.com","enabled":"yes","token":"x"}"#, ["enabled", "token"]),
+            (#"{"url":"https://example.com","events":[],"filter":[]}"#, ["events", "filter"]),
+            (#"{"url":"https://example.com","events":["alert","verdict"]}"#, ["events[1]"]),
+            (
+                #"{"url":"https://example.com","filter":{"kinds":["sale"],"min_score":2,"rule":"a"}}"#,
+                ["filter.kinds[0]", "filter.min_score", "filter.rule"]
+            ),
         ])
     func faults(body: String, fields: [String]) async throws {
         try await TestGateway.run { (gateway: TestGateway) async throws -> Void in

@@ -1,4 +1,5 @@
 import Basics
+import Detection
 import Ledger
 import LedgerFixture
 import Raft
@@ -34,6 +35,25 @@ import Testing
         .putWebhook(
             name: name, url: "https://example.com/\(name)", secret: secret, nextSecret: next, isEnabled: isEnabled,
             from: position(index))
+    }
+
+    @Test mutating func aSubscriptionKeepsWhatAChangeLeavesOut() throws {
+        func put(_ events: [DeliveryEvent]?, _ filter: DeliveryFilter?, at index: UInt64) -> DeliveryChange {
+            .putWebhook(
+                name: "a", url: "https://a", secret: [1], isEnabled: true, from: .end(of: LogIndex(index)),
+                subscription: SubscriptionChange(events: events, filter: filter))
+        }
+        var filter = DeliveryFilter()
+        (filter.decisions, filter.kinds, filter.labels) = ([.block], [.refund], [.fraud])
+        (filter.rules, filter.minimumScore) = (["large"], 0.5)
+        #expect(try make(put(nil, nil, at: 1), put([.alert], DeliveryFilter(), at: 2)) == [.changed, .unchanged])
+        #expect(try make(put([.alert, .label], nil, at: 3), put(nil, filter, at: 4)) == [.changed, .changed])
+        #expect(try make(put([.label, .alert], nil, at: 5), put(nil, nil, at: 6)) == [.unchanged, .unchanged])
+        let webhook = try #require(state.deliveries.webhooks["a"])
+        #expect(webhook.subscription.filter == filter)
+        #expect(webhook.subscription.start(of: .alert) == .start)
+        #expect(webhook.subscription.start(of: .label) == .end(of: LogIndex(3)))
+        #expect(try Webhook(decoding: webhook.encoded) == webhook)
     }
 
     @Test mutating func aNextSecretStaysUntilASecretIsGiven() throws {

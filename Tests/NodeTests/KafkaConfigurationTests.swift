@@ -85,6 +85,7 @@ import Testing
     @Test(arguments: [
         ("shards: 2", "kafka.shard"), ("shards: 2, shard: 2", "kafka.shard"), ("shards: 0", "kafka.shards"),
         ("when_unavailable: drop", "kafka.when_unavailable"), ("start: middle", "kafka.start"),
+        ("labels_topic: payments", "kafka.labels_topic"),
         ("alerts_topic: payments", "kafka.alerts_topic"), ("dead_letter_topic: \"a b\"", "kafka.dead_letter_topic"),
         ("audit_topic: payments", "kafka.audit_topic"),
         ("group: \"\"", "kafka.group"), ("batches_under_way: 0", "kafka.batches_under_way"),

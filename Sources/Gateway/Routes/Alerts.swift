@@ -33,7 +33,7 @@ extension Route {
         },
         Route(.POST, "/alerts/next", .analyst) { try await $0.assignNextAlert($1) },
         Route(.POST, "/alerts/reviews", .analyst, body: .json(4 << 20)) { try await $0.postReviews($1) },
-        Route(.GET, "/alerts/stream", .analyst, query: ["last_event_id"]) { try $0.alertStream($1) },
+        Route(.GET, "/alerts/stream", .analyst, query: ["last_event_id", "events"]) { try $0.alertStream($1) },
         Route(.GET, "/alerts/budget", .viewer, query: ["consistency"]) {
             let budget = try await $0.backend.alerts.alertBudget(consistency: try $1.query.consistency())
             return try .json(budget).tagged(budget.version)
@@ -220,6 +220,12 @@ extension Responder {
                     faults: [InputFault(field: name, detail: EntryPosition.fault)])
             }
         }
+        let events = try request.query.value("events", "must be \"alert\", \"label\" or \"alert,label\"") {
+            text -> Set<DeliveryEvent>? in
+            let names = Set(text.split(separator: ",", omittingEmptySubsequences: false))
+            let events = DeliveryEvent.allCases.filter { names.contains($0.name[...]) }
+            return events.count == names.count ? Set(events) : nil
+        }
         if let position { request.notes?.describe("after=\(position)") }
         let stream = try backend.alertStream
         let seconds = max(0, request.principal.validUntilSeconds - backend.nowMicroseconds / 1_000_000)
@@ -227,7 +233,7 @@ extension Responder {
         do throws(AlertStreamError) {
             return Reply(
                 stream: try stream.subscribe(
-                    after: position, until: .now + .seconds(min(seconds, 1 << 31)),
+                    to: events ?? [.alert], after: position, until: .now + .seconds(min(seconds, 1 << 31)),
                     isRevoked: { [self, principal = request.principal] in
                         backend.access.isRevoked(principal) || isKeyWithdrawn(of: token)
                     }),

@@ -1,6 +1,8 @@
 public import API
+import Basics
 public import Coordinator
-import Deliveries
+public import Deliveries
+import Detection
 public import Ledger
 import NIOHTTP1
 public import Services
@@ -27,7 +29,7 @@ public protocol DeliveryBackend: Sendable {
     func webhooks(failures: Int, consistency: ReadConsistency) async throws(BackendError) -> [WebhookStatus]
     func putWebhook(
         _ name: String, url: String, secret: [UInt8]?, nextSecret: [UInt8]?, isEnabled: Bool,
-        if precondition: Precondition?, author: Author
+        subscription: SubscriptionChange?, if precondition: Precondition?, author: Author
     ) async throws(BackendError) -> WebhookReceipt
     func removeWebhook(_ name: String, if precondition: Precondition?, author: Author)
         async throws(BackendError) -> WebhookReceipt
@@ -64,13 +66,16 @@ extension Responder {
         let secret = fields.secret("secret")
         let nextSecret = fields.secret("next_secret")
         let isEnabled = fields.optionalBoolean("enabled") ?? true
+        let events = fields.choices("events", \DeliveryEvent.name)
+        let filter = fields.isPresent("filter") ? fields.object("filter") { $0.deliveryFilter() } : nil
         try fields.finish()
         let precondition = try request.precondition()
         // Secrets must not be logged, and a URL may contain one.
         note("put the webhook \(name)", request)
         return try .json(
             try await backend.deliveries.putWebhook(
-                name, url: url!, secret: secret, nextSecret: nextSecret, isEnabled: isEnabled, if: precondition,
+                name, url: url!, secret: secret, nextSecret: nextSecret, isEnabled: isEnabled,
+                subscription: SubscriptionChange(events: events, filter: filter), if: precondition,
                 author: request.author))
     }
 
@@ -100,6 +105,29 @@ extension Responder {
 }
 
 extension DocumentFields {
+    fileprivate mutating func deliveryFilter() -> DeliveryFilter {
+        var filter = DeliveryFilter()
+        filter.decisions = choices("decisions", \Decision.name) ?? []
+        filter.kinds = choices("kinds", \EventKind.name) ?? []
+        filter.rules = Set(optionalNames("rules", count: 1...DeliveryFilter.maximumValues, maxLength: 64) ?? [])
+            .sorted()
+        filter.minimumScore = optionalDecimal("min_score", in: 0...1)
+        filter.labels = choices("labels", \Verdict.name) ?? []
+        return filter
+    }
+
+    /// The cases that an optional array names, each once.
+    fileprivate mutating func choices<Choice: CaseIterable>(_ field: String, _ name: (Choice) -> String) -> [Choice]? {
+        guard let given = optionalNames(field, count: 1...DeliveryFilter.maximumValues, maxLength: 64) else {
+            return nil
+        }
+        let known = Choice.allCases.map(name)
+        if let place = given.firstIndex(where: { !known.contains($0) }) {
+            return fault("\(field)[\(place)]", "must be one of \(known.joined(separator: ", "))")
+        }
+        return Choice.allCases.filter { given.contains(name($0)) }
+    }
+
     fileprivate mutating func secret(_ name: String) -> [UInt8]? {
         guard let secret = optionalString(name).map({ Array($0.utf8) }) else { return nil }
         let counts = WebhookSecret.byteCounts
@@ -114,5 +142,28 @@ extension Request {
         if let name = try? name(), Webhook.isValid(name: name) { return name }
         // No webhook can have this name. A client that wants to create one gets the fault.
         throw head.method == .PUT ? .invalid("name", fault) : Problem(.notFound, "a webhook's name \(fault)")
+    }
+}
+
+extension OutgoingAlert {
+    public init(_ event: EventView) {
+        switch event {
+        case .alert(let alert):
+            self.init(
+                position: alert.position, id: "\(alert.transaction.id)", userKey: alert.userKey,
+                document: alert.document)
+        case .label(let change):
+            let id = "\(change.transaction.id)"
+            var json = JSONWriter(capacity: 1024)
+            json.object { json in
+                json.field("id", Self.labelID(of: id, at: change.position))
+                json.field("position", change.position.description)
+                json.writeFields(of: change.label)
+                json.field("previous", nullable: change.previous?.name)
+                json.name("transaction")
+                json.write(change.transaction)
+            }
+            self.init(.label, position: change.position, id: id, userKey: change.userKey, document: json.bytes)
+        }
     }
 }

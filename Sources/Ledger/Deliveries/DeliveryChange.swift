@@ -10,9 +10,10 @@ public enum DeliveryChange: Sendable, Equatable {
     case settled(channel: String, EntryPosition)
     /// A webhook comes into being, or changes. A new one is told of what comes after `from`, and must have a secret;
     /// another one keeps its secret if none is given, and its place. A `secret` ends an earlier `nextSecret`, which exists
-    /// from version 0.2 on.
+    /// from version 0.2 on. `subscription` exists from version 0.3 on.
     case putWebhook(
-        name: String, url: String, secret: [UInt8]?, nextSecret: [UInt8]? = nil, isEnabled: Bool, from: EntryPosition)
+        name: String, url: String, secret: [UInt8]?, nextSecret: [UInt8]? = nil, isEnabled: Bool, from: EntryPosition,
+        subscription: SubscriptionChange? = nil)
     /// With its channel, and what that has given up.
     case removeWebhook(name: String)
 }
@@ -21,19 +22,22 @@ extension DeliveryChange: ListedChange {
     public static let kind = ChangeKind("webhooks", tag: 9, since: .v0_1, plain: 14, conditional: 18, reply: 15)
 
     public func resealed(by resealer: Resealer) -> Self {
-        guard case .putWebhook(let name, let url, let secret, let next, let isEnabled, let from) = self else {
+        guard
+            case .putWebhook(let name, let url, let secret, let next, let isEnabled, let from, let subscription) = self
+        else {
             return self
         }
         return .putWebhook(
             name: name, url: url, secret: secret.map { resealer.secret($0, of: name) },
-            nextSecret: next.map { resealer.secret($0, of: name) }, isEnabled: isEnabled, from: from)
+            nextSecret: next.map { resealer.secret($0, of: name) }, isEnabled: isEnabled, from: from,
+            subscription: subscription)
     }
 
     /// What is wrong with the request itself comes first, and a repeated change may have been made already.
     public func refusal(in state: ControlState, if precondition: Precondition) -> DeliveryChangeOutcome? {
         var trial = state.deliveries
         switch self {
-        case .putWebhook(let name, _, _, _, _, _), .removeWebhook(let name):
+        case .putWebhook(let name, _, _, _, _, _, _), .removeWebhook(let name):
             guard !precondition.holds(for: trial.webhooks[name]?.version) else { return nil }
         case .delivered, .failed, .settled: return nil
         }
@@ -98,7 +102,8 @@ extension DeliveryChange: ByteCodable {
 
     /// About as many as it encodes to.
     public var byteCount: Int {
-        if case .putWebhook(_, let url, _, _, _, _) = self { 1_024 + url.utf8.count } else { 512 }
+        guard case .putWebhook(_, let url, _, _, _, _, let subscription) = self else { return 512 }
+        return 1_024 + url.utf8.count + (subscription?.encoded.count ?? 0)
     }
 
     public func encode(into writer: inout ByteWriter) {
@@ -106,9 +111,9 @@ extension DeliveryChange: ByteCodable {
         case .delivered(let channel, let position): writer.put(Tag.delivered, channel, position)
         case .failed(let channel, let failure): writer.put(Tag.failed, channel, failure)
         case .settled(let channel, let position): writer.put(Tag.settled, channel, position)
-        case .putWebhook(let name, let url, let secret, let nextSecret, let isEnabled, let from):
+        case .putWebhook(let name, let url, let secret, let nextSecret, let isEnabled, let from, let subscription):
             writer.put(Tag.putWebhook, name, url, secret)
-            writer.write(isEnabled: isEnabled, nextSecret: nextSecret)
+            writer.write(isEnabled: isEnabled, nextSecret: nextSecret, subscription: subscription)
             from.encode(into: &writer)
         case .removeWebhook(let name): writer.put(Tag.removeWebhook, name)
         }
@@ -128,10 +133,10 @@ extension DeliveryChange: ByteCodable {
             let name = try reader.readString(where: Webhook.isValid(name:))
             let url = try reader.readString(where: Webhook.isValid(url:))
             let secret = try Bool(from: &reader) ? try reader.readWebhookSecret() : nil
-            let (isEnabled, nextSecret) = try reader.readEnabledAndNextSecret()
+            let (isEnabled, nextSecret, subscription) = try reader.readWebhookOptions(SubscriptionChange.self)
             self = .putWebhook(
                 name: name, url: url, secret: secret, nextSecret: nextSecret, isEnabled: isEnabled,
-                from: try EntryPosition(from: &reader))
+                from: try EntryPosition(from: &reader), subscription: subscription)
         case .removeWebhook: self = .removeWebhook(name: try reader.readString(where: Webhook.isValid(name:)))
         }
     }

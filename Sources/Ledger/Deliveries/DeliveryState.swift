@@ -30,8 +30,11 @@ public struct DeliveryState: Sendable, Equatable {
                 channel.failures.removeAll { $0.position == position }
                 return channel.failures.count < before ? .changed : .refused(.unknownDelivery)
             }
-        case .putWebhook(let name, let url, let secret, let nextSecret, let isEnabled, let from):
-            return put(name, url, secret, nextSecret, isEnabled, from, author, time)
+        case .putWebhook(let name, let url, let secret, let nextSecret, let isEnabled, let from, let wanted):
+            var subscription = webhooks[name]?.subscription ?? Subscription(wanted?.events ?? [.alert])
+            if let events = wanted?.events { subscription.setEvents(events, from: from) }
+            if let filter = wanted?.filter { subscription.filter = filter }
+            return put(name, url, secret, nextSecret, isEnabled, subscription, from, author, time)
         case .removeWebhook(let name):
             guard webhooks.removeValue(forKey: name) != nil else { return .refused(.unknownWebhook) }
             channels[Webhook.channel(of: name)] = nil
@@ -74,12 +77,12 @@ public struct DeliveryState: Sendable, Equatable {
 
     private mutating func put(
         _ name: String, _ url: String, _ secret: [UInt8]?, _ nextSecret: [UInt8]?, _ isEnabled: Bool,
-        _ from: EntryPosition, _ author: String, _ time: Int64
+        _ subscription: Subscription, _ from: EntryPosition, _ author: String, _ time: Int64
     ) -> DeliveryChangeOutcome {
         let before = webhooks[name]
         let nextSecret = nextSecret ?? (secret == nil ? before?.nextSecret : nil)
         if let before, before.url == url, before.isEnabled == isEnabled, secret == nil || secret == before.secret,
-            nextSecret == before.nextSecret
+            nextSecret == before.nextSecret, subscription == before.subscription
         {
             return .unchanged
         }
@@ -92,7 +95,7 @@ public struct DeliveryState: Sendable, Equatable {
         }
         webhooks[name] = Webhook(
             name: name, url: url, secret: secret, nextSecret: nextSecret, isEnabled: isEnabled,
-            createdBy: before?.createdBy ?? author,
+            subscription: subscription, createdBy: before?.createdBy ?? author,
             createdAtMicroseconds: before?.createdAtMicroseconds ?? time, changedBy: author,
             changedAtMicroseconds: time)
         return .changed

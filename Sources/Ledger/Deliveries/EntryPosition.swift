@@ -19,6 +19,12 @@ public struct EntryPosition: Hashable, Comparable, Sendable {
     /// Behind everything of this entry and of those before it.
     public static func end(of index: LogIndex) -> EntryPosition { EntryPosition(index: index, ordinal: .max) }
 
+    /// The position just before this one; `start` for `start`.
+    public var previous: EntryPosition {
+        if ordinal > 0 { return EntryPosition(index: index, ordinal: ordinal - 1) }
+        return index == .zero ? .start : .end(of: LogIndex(index.rawValue - 1))
+    }
+
     public static func < (left: EntryPosition, right: EntryPosition) -> Bool {
         (left.index, left.ordinal) < (right.index, right.ordinal)
     }

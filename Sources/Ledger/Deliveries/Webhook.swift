@@ -1,7 +1,7 @@
 public import Basics
 public import Security
 
-/// A receiver outside the cluster that is told of alerts.
+/// A receiver outside the cluster that gets alerts or labels.
 public struct Webhook: Sendable, Equatable {
     /// 1...`maximumNameBytes` of a-z, 0-9, `-` and `_`.
     public let name: String
@@ -13,6 +13,7 @@ public struct Webhook: Sendable, Equatable {
     public internal(set) var nextSecret: [UInt8]?
     /// Nothing is delivered while it is not, and nothing is lost: deliveries go on from where they were.
     public let isEnabled: Bool
+    public let subscription: Subscription
     public let createdBy: String
     public let createdAtMicroseconds: Int64
     public let changedBy: String
@@ -62,7 +63,8 @@ extension Webhook: ByteCodable {
 
     public func encode(into writer: inout ByteWriter) {
         writer.put(name, url, secret)
-        writer.write(isEnabled: isEnabled, nextSecret: nextSecret)
+        writer.write(
+            isEnabled: isEnabled, nextSecret: nextSecret, subscription: subscription == .standard ? nil : subscription)
         writer.put(createdBy, createdAtMicroseconds, changedBy, changedAtMicroseconds)
     }
 
@@ -70,9 +72,10 @@ extension Webhook: ByteCodable {
         name = try reader.readString(where: Self.isValid(name:))
         url = try reader.readString(where: Self.isValid(url:))
         secret = try reader.readWebhookSecret()
-        let (isEnabled, nextSecret) = try reader.readEnabledAndNextSecret()
+        let (isEnabled, nextSecret, subscription) = try reader.readWebhookOptions(Subscription.self)
         self.isEnabled = isEnabled
         self.nextSecret = nextSecret
+        self.subscription = subscription ?? .standard
         createdBy = try reader.readString(where: Command.isValid(author:))
         createdAtMicroseconds = try reader.read()
         changedBy = try reader.readString(where: Command.isValid(author:))
@@ -81,18 +84,26 @@ extension Webhook: ByteCodable {
 }
 
 extension ByteWriter {
-    /// Bit 0 of a byte is `isEnabled`, and bit 1 announces a next secret. Without one this is the format of version 0.1.
-    mutating func write(isEnabled: Bool, nextSecret: [UInt8]?) {
-        write(UInt8(isEnabled ? 1 : 0) | UInt8(nextSecret == nil ? 0 : 2))
+    /// Bit 0 of a byte is `isEnabled`, bit 1 announces a next secret and bit 2 a subscription. Without these two it is the
+    /// format of version 0.1.
+    mutating func write(isEnabled: Bool, nextSecret: [UInt8]?, subscription: (some ByteCodable)?) {
+        var flags: UInt8 = isEnabled ? 1 : 0
+        if nextSecret != nil { flags |= 2 }
+        if subscription != nil { flags |= 4 }
+        write(flags)
         if let nextSecret { writeBlock(nextSecret) }
+        subscription?.encode(into: &self)
     }
 }
 
 extension ByteReader {
-    mutating func readEnabledAndNextSecret() throws(MalformedBytes) -> (Bool, [UInt8]?) {
+    mutating func readWebhookOptions<Wanted: ByteCodable>(_: Wanted.Type) throws(MalformedBytes) -> (
+        isEnabled: Bool, nextSecret: [UInt8]?, subscription: Wanted?
+    ) {
         let flags = try read(UInt8.self)
-        guard flags < 4 else { throw MalformedBytes(offset: offset, reason: "a webhook with the flags \(flags)") }
-        return (flags & 1 != 0, flags & 2 != 0 ? try readWebhookSecret() : nil)
+        guard flags < 8 else { throw MalformedBytes(offset: offset, reason: "a webhook with the flags \(flags)") }
+        let nextSecret = flags & 2 != 0 ? try readWebhookSecret() : nil
+        return (flags & 1 != 0, nextSecret, flags & 4 != 0 ? try Wanted(from: &self) : nil)
     }
 
     mutating func readWebhookSecret() throws(MalformedBytes) -> [UInt8] {

@@ -372,8 +372,8 @@ extension LedgerStore {
         }
     }
 
-    /// Waits until the database may hold alerts of entries behind this one; false: not until the deadline, or never
-    /// again.
+    /// Waits until the database may hold alerts or labels of entries behind this one; false: not until the deadline, or
+    /// never again.
     public func alertsArrived(after index: LogIndex, deadline: ContinuousClock.Instant) async -> Bool {
         // Somebody always waits for the next alert, and nobody for the entries before it.
         (try? await wait(for: index.next, deadline: deadline) { $0.alerts > index }) != nil
@@ -443,7 +443,8 @@ extension FilteredQuery {
 }
 
 extension StoredAlert {
-    fileprivate static let firstColumn = 24
+    /// The first after the applied index and `transactionColumns`.
+    static let firstColumn = 24
 
     fileprivate static func all(_ result: PostgresResult, limit: Int) throws(PostgresError) -> [StoredAlert] {
         var alerts: [StoredAlert] = []

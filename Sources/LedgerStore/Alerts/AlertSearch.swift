@@ -1,6 +1,6 @@
 import Detection
 import FoundationEssentials
-import Ledger
+public import Ledger
 import Postgres
 import Raft
 
@@ -65,7 +65,7 @@ struct SearchableAlert {
     }
 
     /// The codes, each once and in the same order for equal ones.
-    private static func rules(in reasons: [UInt8]) -> [String] {
+    fileprivate static func rules(in reasons: [UInt8]) -> [String] {
         let reasons = try? JSONDecoder().decode([Reason].self, from: Data(reasons))
         return Set(reasons?.map(\.code) ?? []).sorted()
     }
@@ -149,4 +149,8 @@ extension PostgresConnection {
         throw LedgerStoreError.alertSearchIncomplete(
             BackgroundProgress(step: BackgroundStep.alertSearch.name, done: done, total: total))
     }
+}
+
+extension ScoredDecision {
+    public var reasonCodes: [String] { SearchableAlert.rules(in: reasons) }
 }

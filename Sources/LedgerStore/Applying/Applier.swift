@@ -397,7 +397,7 @@ final class Applier {
             progress.statistics.databaseTransactions += 1
             progress.statistics.entries += batch.entries.count
             progress.statistics.rows += added
-            if batch.alerts > 0 { progress.alerts = reached.index }
+            if batch.alerts + batch.labels > 0 { progress.alerts = reached.index }
         }
         rowsCounter.increment(by: added)
         batchCounter.increment()

@@ -164,7 +164,7 @@ extension ApplyBatch {
             try insertReferences(way, connection)
         }
         try upsertKeys(connection)
-        if labels > 0 { try insertLabels(connection) }
+        if labels > 0 { try insertLabels(schema: position.schema, connection) }
         if outcomes > 0 { try insertOutcomes(connection) }
         if auditBlocks > 0 { try insertAuditBlocks(connection) }
         if changes > 0 {

@@ -1,16 +1,19 @@
+import Basics
 import Detection
 import Ledger
 import Postgres
 import Raft
 
 extension ApplyBatch {
-    func insertLabels(_ connection: PostgresConnection) throws(PostgresError) {
+    func insertLabels(schema: Int, _ connection: PostgresConnection) throws(PostgresError) {
+        let mark = schema >= ClusterVersion.v0_3.version(of: .schema) ? ImportPosition.mark : 0
         try copy(.labels, connection) { entry, encoder in
             for (position, label) in entry.labels.enumerated() {
                 encoder.beginRow(fields: 7)
                 encoder.appendUUID(label.id.rawValue)
                 encoder.append(bits: entry.index.rawValue)
-                encoder.append(ImportPosition.ofLabel(position, after: entry.imported?.labels[position].after ?? 0))
+                let imported = entry.imported.map { ImportPosition.ofLabel(position, after: $0.labels[position].after) }
+                encoder.append(imported.map { $0 | mark } ?? Int32(position))
                 encoder.append(label.verdict.name)
                 encoder.append(label.previous?.name)
                 encoder.append(label.source)

@@ -12,7 +12,7 @@ import Security
 import ServiceLifecycle
 import Services
 
-/// Delivers alerts: to live streams at every node, and to webhooks and topics while this node leads.
+/// Delivers alerts and labels: to live streams at every node, and to webhooks and topics while this node leads.
 final class NodeDeliveries: Service, NodePart {
     private static let refreshPause = Duration.seconds(1)
     private static let flushMilliseconds = 1_000
@@ -20,11 +20,11 @@ final class NodeDeliveries: Service, NodePart {
     let core: NodeCore
     let stream: AlertStream
     let sender: WebhookSender
-    private let source: LedgerAlerts
+    let source: LedgerAlerts
     private let deliverer: AlertDeliverer
     private let settings: NodeConfiguration.Deliveries
     private let publisher: StreamPublisher?
-    private let topicChannel: AlertTopicChannel?
+    private let topicChannels: [AlertTopicChannel]
     private let forwarder: TopicForwarder?
 
     init(_ core: NodeCore) throws(KafkaError) {
@@ -35,13 +35,16 @@ final class NodeDeliveries: Service, NodePart {
         stream = AlertStream(source: source, logger: logger)
         sender = WebhookSender(options: settings.webhooks)
         deliverer = AlertDeliverer(source: source, cursors: LedgerCursors(coordinator: coordinator), logger: logger)
-        guard let kafka, kafka.alertsTopic != nil || kafka.deadLetterTopic != nil || kafka.auditTopic != nil else {
-            (publisher, topicChannel, forwarder) = (nil, nil, nil)
+        guard let kafka, !kafka.outgoingTopics.isEmpty else {
+            (publisher, topicChannels, forwarder) = (nil, [], nil)
             return
         }
         let publisher = try StreamPublisher(kafka, logger: logger)
         self.publisher = publisher
-        topicChannel = kafka.alertsTopic.map { AlertTopicChannel(publisher: publisher, topic: $0) }
+        topicChannels = [(DeliveryEvent.alert, kafka.alertsTopic), (.label, kafka.labelsTopic)].compactMap {
+            event, topic in
+            topic.map { AlertTopicChannel(publisher: publisher, topic: $0, event: event) }
+        }
         forwarder = TopicForwarder(coordinator: coordinator, publisher: publisher, kafka: kafka, logger: logger)
     }
 
@@ -111,7 +114,7 @@ final class NodeDeliveries: Service, NodePart {
     }
 
     private func channels(of targets: [WebhookTarget]) -> [any AlertChannel] {
-        var channels: [any AlertChannel] = topicChannel.map { [$0] } ?? []
+        var channels: [any AlertChannel] = topicChannels
         for target in targets where target.isEnabled {
             do throws(WebhookError) {
                 let endpoint = try WebhookEndpoint(target, policy: settings.webhooks.policy)
@@ -132,25 +135,57 @@ extension WebhookEndpoint {
         hasher.combine(target.url)
         hasher.combine(target.secret)
         hasher.combine(target.nextSecret)
-        // The revision is a hash of URL and secrets. It is comparable within one process only.
+        hasher.combine(target.subscription)
+        // The revision is a hash of the settings. It is comparable within one process only.
         try self.init(
             name: target.name, url: try WebhookURL(target.url, policy: policy), secret: target.secret ?? [],
             nextSecret: target.nextSecret, revision: UInt64(bitPattern: Int64(hasher.finalize())))
     }
 }
 
-/// The alerts in this node's PostgreSQL, for channels and live streams.
+/// The alerts and labels in this node's PostgreSQL, for channels and live streams.
 struct LedgerAlerts: AlertSource, NodePart {
     private static let deadlineMilliseconds = 5_000
     private static let patience = Duration.seconds(5)
 
     let core: NodeCore
-    let news = AlertNews()
+    var news = AlertNews()
+    var selection = EventSelection.all([.alert])
+
+    func selecting(_ selection: EventSelection) -> any AlertSource {
+        LedgerAlerts(core: core, news: news, selection: selection)
+    }
 
     func alerts(after position: EntryPosition, limit: Int) async throws -> OutgoingAlerts {
-        let page = try await coordinator.deliveries.alerts(
-            after: position, limit: limit, deadlineMilliseconds: Self.deadlineMilliseconds)
-        return (page.alerts.map(OutgoingAlert.init), through: page.through)
+        let wanted = try await subscription()
+        let page = try await coordinator.deliveries.events(
+            of: wanted, after: position, limit: limit, deadlineMilliseconds: Self.deadlineMilliseconds)
+        // The cursor must not pass an event that the webhook has just asked for.
+        guard try await subscription() == wanted else { return try await alerts(after: position, limit: limit) }
+        var outgoing = page.events.filter { $0.passes(wanted.filter) }.map { OutgoingAlert($0) }
+        if let last = page.events.last?.position, last != outgoing.last?.position {
+            outgoing.append(OutgoingAlert(nil, position: last, id: "", userKey: 0, document: []))
+        }
+        return (outgoing, through: page.through)
+    }
+
+    private func subscription() async throws -> Subscription {
+        switch selection {
+        case .all(let events): Subscription(events)
+        case .webhook(let name):
+            try await coordinator.deliveries.state().webhooks[name]?.subscription ?? Subscription([])
+        }
+    }
+
+    /// The event at a position. `isDeleted`: this node has applied its entry, and retention or an erasure has deleted it.
+    func event(at position: EntryPosition) async throws(BackendError) -> (event: OutgoingAlert?, isDeleted: Bool) {
+        try coordinator.checkReads()
+        try coordinator.checkTables()
+        let page = try await coordinator.deliveries.events(
+            of: Subscription(DeliveryEvent.allCases), after: position.previous, limit: 1,
+            deadlineMilliseconds: Self.deadlineMilliseconds)
+        guard let event = page.events.first, event.position == position else { return (nil, page.through >= position) }
+        return (OutgoingAlert(event), false)
     }
 
     func newest() async throws -> EntryPosition { .end(of: store.progress.applied) }
@@ -171,14 +206,6 @@ struct LedgerAlerts: AlertSource, NodePart {
                 try? await Task.sleep(for: .milliseconds(20))
             }
         }
-    }
-}
-
-extension OutgoingAlert {
-    init(_ alert: AlertView) {
-        self.init(
-            position: alert.position, id: "\(alert.transaction.id)", userKey: alert.userKey,
-            document: alert.document)
     }
 }
 
@@ -215,14 +242,14 @@ struct LedgerCursors: DeliveryCursors {
     }
 }
 
-/// The channel to the alert topic. It waits for brokers without a limit and never gives up an alert.
+/// The channel to the topic of alerts or of labels. It waits for brokers without a limit and gives up nothing.
 struct AlertTopicChannel: AlertChannel {
-    static let channelName = "kafka:alerts"
-
     let publisher: StreamPublisher
     let topic: String
+    let event: DeliveryEvent
 
-    var name: String { Self.channelName }
+    var name: String { event == .alert ? "kafka:alerts" : "kafka:labels" }
+    var selection: EventSelection { .all([event]) }
     var revision: UInt64 { 0 }
 
     var options: ChannelOptions {
@@ -234,7 +261,7 @@ struct AlertTopicChannel: AlertChannel {
 
     func deliver(_ alert: OutgoingAlert, attempt: Int) async -> AttemptOutcome {
         let record = OutgoingRecord.alert(
-            id: alert.id, position: alert.position, userKey: alert.userKey, json: alert.document, topic: topic)
+            id: alert.deliveryID, position: alert.position, userKey: alert.userKey, json: alert.document, topic: topic)
         do throws(KafkaError) {
             try await publisher.publish([record])
             return .delivered

@@ -3,8 +3,6 @@ import Coordinator
 import Deliveries
 import Gateway
 import Ledger
-import LedgerStore
-import Raft
 import Services
 
 /// Tests and replays, which the node that gets the request performs.
@@ -37,20 +35,15 @@ extension NodeBackend {
         var given: [GivenUpDelivery] = []
         var deleted = 0
         for failure in wanted {
-            guard let id = failure.id else { continue }
-            // This node's PostgreSQL may lag.
-            let isApplied = store.appliedIndex >= failure.position.index
-            guard let (alert, _) = try await alertService.alert(id, consistency: .local) else {
-                // Retention or an erasure has deleted it.
-                if isApplied {
-                    try await coordinator.deliveries.note([.settled(channel: channel.name, failure.position)])
-                }
-                deleted += isApplied ? 1 : 0
-                continue
+            let (alert, isDeleted) = try await sending.source.event(at: failure.position)
+            if isDeleted {
+                try await coordinator.deliveries.note([.settled(channel: channel.name, failure.position)])
+                deleted += 1
             }
+            guard let alert else { continue }
             given.append(
                 GivenUpDelivery(
-                    channel: channel.name, alert: OutgoingAlert(alert), attempts: Int(failure.attempts),
+                    channel: channel.name, alert: alert, attempts: Int(failure.attempts),
                     reason: failure.reason))
         }
         do {

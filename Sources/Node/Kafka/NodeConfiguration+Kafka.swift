@@ -22,6 +22,7 @@ extension NodeConfiguration {
             configuration.group += "-shard-\(configuration.shard)"
         }
         configuration.alertsTopic = try section.optionalString("alerts_topic")
+        configuration.labelsTopic = try section.optionalString("labels_topic")
         configuration.deadLetterTopic = try section.optionalString("dead_letter_topic")
         configuration.auditTopic = try section.optionalString("audit_topic")
         configuration.whenUnavailable = try section.choice("when_unavailable") ?? configuration.whenUnavailable
@@ -107,7 +108,7 @@ extension NodeConfiguration {
             "deadLetterTopic": "dead_letter_topic", "security.tls.authorityFile": "tls.authority",
             "security.tls.certificateFile": "tls.certificate", "security.tls.keyFile": "tls.private_key",
             "security.login.userName": "login.user", "security.login.password": "login.password_file",
-            "security.login.mechanism": "login.mechanism", "auditTopic": "audit_topic",
+            "security.login.mechanism": "login.mechanism", "auditTopic": "audit_topic", "labelsTopic": "labels_topic",
         ]
         if let name = names[field] { return name }
         for (own, name) in [("extraProperties.", "properties."), ("secretProperties.", "secret_property_files.")]

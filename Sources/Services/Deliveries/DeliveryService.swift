@@ -1,6 +1,7 @@
 public import API
 import Basics
 public import Coordinator
+import Detection
 public import Ledger
 import LedgerStore
 
@@ -13,13 +14,18 @@ public struct WebhookTarget: Sendable, Equatable {
     /// Signs too, while the secret is being changed.
     public let nextSecret: [UInt8]?
     public let isEnabled: Bool
+    public let subscription: Subscription
 
-    public init(name: String, url: String, secret: [UInt8]?, nextSecret: [UInt8]? = nil, isEnabled: Bool) {
+    public init(
+        name: String, url: String, secret: [UInt8]?, nextSecret: [UInt8]? = nil, isEnabled: Bool,
+        subscription: Subscription = .standard
+    ) {
         self.name = name
         self.url = url
         self.secret = secret
         self.nextSecret = nextSecret
         self.isEnabled = isEnabled
+        self.subscription = subscription
     }
 }
 
@@ -51,7 +57,7 @@ public struct DeliveryService: LedgerService {
         return (alerts, through: max(position, last), hasMore: stored.hasMore)
     }
 
-    /// Waits until this node's PostgreSQL may hold alerts after `position`. Returns false at the deadline.
+    /// Waits until this node's PostgreSQL may hold alerts or labels after `position`. Returns false at the deadline.
     public func alertsArrived(after position: EntryPosition, deadline: ContinuousClock.Instant) async -> Bool {
         if await store.alertsArrived(after: position.index, deadline: deadline) { return true }
         // Callers repeat the call at once, so this pause keeps them from spinning.
@@ -88,7 +94,8 @@ public struct DeliveryService: LedgerService {
                 name: webhook.name, url: webhook.url, enabled: webhook.isEnabled, createdBy: webhook.createdBy,
                 createdAt: RFC3339.text(webhook.createdAtMicroseconds), changedBy: webhook.changedBy,
                 changedAt: RFC3339.text(webhook.changedAtMicroseconds), version: webhook.version,
-                hasNextSecret: webhook.nextSecret != nil,
+                hasNextSecret: webhook.nextSecret != nil, events: webhook.subscription.events.map(\.name),
+                filter: WebhookFilter(webhook.subscription.filter),
                 deliveries: DeliveryChannel(webhook.channel, state.channels[webhook.channel], failures: failures))
         }
     }
@@ -100,7 +107,7 @@ public struct DeliveryService: LedgerService {
                 name: webhook.name, url: webhook.url,
                 secret: try? WebhookSecret.open(webhook.secret, of: webhook.name, sealer),
                 nextSecret: webhook.nextSecret.flatMap { try? WebhookSecret.open($0, of: webhook.name, sealer) },
-                isEnabled: webhook.isEnabled)
+                isEnabled: webhook.isEnabled, subscription: webhook.subscription)
         }
     }
 
@@ -118,14 +125,20 @@ public struct DeliveryService: LedgerService {
     /// the URL may be called. Throws `conflict` (`preconditionFailed`) if the webhook does not meet the precondition.
     public func putWebhook(
         _ name: String, url: String, secret: [UInt8]?, nextSecret: [UInt8]? = nil, isEnabled: Bool,
-        if precondition: Precondition? = nil, author: Author
+        subscription: SubscriptionChange? = nil, if precondition: Precondition? = nil, author: Author
     ) async throws(BackendError) -> WebhookReceipt {
         if nextSecret != nil { try await coordinator.require(.v0_2, for: "second secrets of webhooks") }
+        if subscription != nil {
+            try await coordinator.require(.v0_3, for: "events and filters of webhooks")
+            // A kind that is added must start after everything that was acknowledged.
+            try await coordinator.folded(.linearizable, deadline: coordinator.requestDeadline)
+        }
         return try await change(
             .putWebhook(
                 name: name, url: url, secret: secret.map { WebhookSecret.seal($0, of: name, sealer) },
                 nextSecret: nextSecret.map { WebhookSecret.seal($0, of: name, sealer) }, isEnabled: isEnabled,
-                from: .end(of: coordinator.foldedIndex)), of: name, if: precondition, author: author)
+                from: .end(of: coordinator.foldedIndex), subscription: subscription), of: name, if: precondition,
+            author: author)
     }
 
     public func removeWebhook(
@@ -147,6 +160,18 @@ public struct DeliveryService: LedgerService {
             }
         }
         return WebhookReceipt(name: webhook, changed: made.outcome.effect == .changed, logIndex: made.index)
+    }
+}
+
+extension WebhookFilter {
+    fileprivate init(_ filter: DeliveryFilter) {
+        func given(_ names: [String]) -> [String]? { names.isEmpty ? nil : names }
+        self.init()
+        decisions = given(filter.decisions.map(\.name))
+        kinds = given(filter.kinds.map(\.name))
+        rules = given(filter.rules)
+        labels = given(filter.labels.map(\.name))
+        minScore = filter.minimumScore
     }
 }
 

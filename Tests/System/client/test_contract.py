@@ -34,6 +34,7 @@ METHODS = {
     "payments.list": ("GET /transactions", "200", "transactions"),
     "labels.add": ("POST /transactions/{id}/label", "200", ""),
     "labels.add_many": ("POST /labels", "200", "results"),
+    "labels.stream": ("GET /alerts/stream", "200", ""),
     "outcomes.add": ("POST /transactions/{id}/outcome", "200", ""),
     "outcomes.add_many": ("POST /outcomes", "200", "results"),
     "counters.status": ("GET /counters", "200", "counters"),
@@ -72,7 +73,10 @@ def load() -> Schema:
 
     paths = {path: resolve(item) for path, item in whole["paths"].items() if path.startswith(PATHS)}
     routes = {f"{method.upper()} {path}": route for path, item in paths.items() for method, route in item.items()}
-    schemas = {name: whole["components"]["schemas"][name] for name in ("NewTransaction", "Label", "Outcome", "Problem")}
+    schemas = {
+        name: whole["components"]["schemas"][name]
+        for name in ("NewTransaction", "Label", "LabelEvent", "Outcome", "Problem")
+    }
     return {"routes": routes, "schemas": resolve(schemas)}
 
 
@@ -178,6 +182,7 @@ class Contract(MockTest):
             # The query's last_event_id is for clients that cannot set the header.
             known = {f"{one['in']} {one['name']}" for one in spec["routes"][route].get("parameters", [])}
             found += [f"{route}: only one side has {one}" for one in names ^ (known - {"query last_event_id"})]
+        found += compare_fields(redoubt.LabelEvent, spec["schemas"]["LabelEvent"])
         problem = spec["schemas"]["Problem"]["properties"]
         found += compare("Problem.errors", tuple[redoubt.FieldError, ...], problem["errors"])
         return found + [f"Problem.{name} is gone" for name in {"type", "detail", "request_id"} - set(problem)]
@@ -189,7 +194,7 @@ class Contract(MockTest):
         if forms := content["schema"].get("oneOf"):
             content = {"schema": forms[name == "payments.dry_run"]}
         script: list[Reply] = [events("id: 1.0\n\n")]
-        if name != "alerts.stream":
+        if not name.endswith(".stream"):
             document = example_of(content["schema"])
             script = [answer(document, int(status)), answer(document | {"next_cursor": None})]
         resource, _, short = name.partition(".")
@@ -198,7 +203,7 @@ class Contract(MockTest):
         returned = hints.pop("return")
         result = method(**{key: argument_for(key, hint) for key, hint in hints.items()})
         found: list[str] = []
-        if name == "alerts.stream":
+        if short == "stream":
             self.nodes.script = [Reply(b"HTTP/1.1 401 X\r\n\r\n", "close")]
             self.assertRaises(redoubt.AuthenticationError, next, result)
         else:

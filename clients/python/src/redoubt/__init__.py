@@ -1,7 +1,7 @@
 """The client for Redoubt, the fraud-detection store. Begin with `Client` or `AsyncClient`."""
 
 from ._client import AsyncClient, Client
-from ._stream import AlertStream, AsyncAlertStream
+from ._stream import AlertStream, AsyncAlertStream, AsyncLabelStream, LabelStream
 from ._version import __version__
 from ._webhooks import verify_webhook
 from .errors import (
@@ -32,6 +32,7 @@ from .models import (
     FieldError,
     Kind,
     Label,
+    LabelEvent,
     LabelReceipt,
     LabelResult,
     LabelStatus,
@@ -66,6 +67,7 @@ __all__ = [
     "AlertWithReviews",
     "AsyncAlertStream",
     "AsyncClient",
+    "AsyncLabelStream",
     "AuthenticationError",
     "Channel",
     "Client",
@@ -80,9 +82,11 @@ __all__ = [
     "InvalidRequestError",
     "Kind",
     "Label",
+    "LabelEvent",
     "LabelReceipt",
     "LabelResult",
     "LabelStatus",
+    "LabelStream",
     "LabelValue",
     "NotFoundError",
     "Outcome",

@@ -7,11 +7,13 @@ from collections.abc import Awaitable, Callable, Iterable, Sequence
 from dataclasses import replace
 from datetime import datetime
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any, TypeVar, overload
 
 from ._calls import Cluster, Request, segment
 from ._codec import decode, encode, fields_of
+from ._io import Asyncio, Blocking
 from ._resource import BatchLimit, Mode, Resource, Value, batch_key, in_batches, key_or_new, listing, operation
+from ._stream import AsyncLabelStream, LabelStream
 from .models import (
     Consistency,
     Decision,
@@ -191,6 +193,14 @@ class Labels(Resource[Mode]):
         """Each label counts by itself: check the `status` of each result."""
         key = key_or_new(idempotency_key)
         return await _report_many(self._cluster, "/labels", labels, LabelResult, batch_size, key)
+
+    @overload
+    def stream(self: Labels[Blocking], *, after: str | None = None) -> LabelStream: ...
+    @overload
+    def stream(self: Labels[Asyncio], *, after: str | None = None) -> AsyncLabelStream: ...
+    def stream(self, *, after: str | None = None) -> LabelStream | AsyncLabelStream:
+        """Every verdict and label after that position, or from now on, once and in order."""
+        return (LabelStream if self._cluster.nodes.mode is Blocking else AsyncLabelStream)(self._cluster, after)
 
 
 class Outcomes(Resource[Mode]):

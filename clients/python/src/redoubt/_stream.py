@@ -1,4 +1,4 @@
-"""The live stream of alerts, which goes on at another node when its own fails."""
+"""The live stream of alerts or labels, which goes on at another node when its own fails."""
 
 from __future__ import annotations
 
@@ -7,18 +7,22 @@ import re
 import time
 from collections import deque
 from collections.abc import AsyncIterator, Iterator
+from typing import Any, Generic, TypeVar
 
 from ._calls import Cluster, OpenAnswer, Request, log, pause
 from ._codec import decode
 from ._io import finish
 from ._parsers import Event, EventParser
 from .errors import UnavailableError
-from .models import Alert
+from .models import Alert, LabelEvent
 
 # A node that has nothing else to send sends a comment this often.
 HEARTBEAT_SECONDS = 15.0
 # A connection that has lasted so long has worked, although it brought no alert.
 STEADY_SECONDS = 1.0
+
+Item = TypeVar("Item")
+Self = TypeVar("Self", bound="_Stream[Any]")
 
 
 class _Unusable(ValueError):
@@ -31,7 +35,10 @@ def _order(position: str | None) -> tuple[int, int]:
     return int(parts[1]), int(parts[2])
 
 
-class _Stream:
+class _Stream(Generic[Item]):
+    _name: str
+    _model: type[Item]
+
     def __init__(self, cluster: Cluster, after: str | None) -> None:
         if after is not None:
             _order(after)
@@ -52,13 +59,13 @@ class _Stream:
         while self.position is None and not self._is_closed:
             await self._step()
 
-    async def _next(self) -> Alert | None:
+    async def _next(self) -> Item | None:
         while not self._is_closed:
-            if alert := await self._step():
-                return alert
+            if item := await self._step():
+                return item
         return None
 
-    async def _step(self) -> Alert | None:
+    async def _step(self) -> Item | None:
         if (answer := self._answer) is None:
             await self._connect()
             return None
@@ -75,18 +82,18 @@ class _Stream:
                 self._note(answer, error)
         return None
 
-    def _take(self, event: Event) -> Alert | None:
+    def _take(self, event: Event) -> Item | None:
         if event.name == "error":
             raise _Unusable(f"the node cannot read its alerts: {event.data}")
         if event.name in ("end", "dropped"):
             raise ConnectionError(f"the node has ended the stream: {event.data}")
         if event.id is None or _order(event.id) <= (_order(self.position) if self.position else (-1, 0)):
             return None
-        alert = decode(Alert, json.loads(event.data)) if event.name == "alert" else None
+        item = decode(self._model, json.loads(event.data)) if event.name == self._name else None
         self.position = event.id
-        if alert:
+        if item:
             self._failures = 0
-        return alert
+        return item
 
     def _note(self, answer: OpenAnswer, error: Exception) -> None:
         log.info("the alert stream from %s broke after %s: %s", answer.node, self.position, error)
@@ -104,7 +111,9 @@ class _Stream:
     async def _connect(self) -> None:
         if self._failures:
             await self._cluster.nodes.pool().io.sleep(pause(self._failures))
-        request = Request("GET", "/alerts/stream", headers={"Last-Event-ID": self.position})
+        # A node before version 0.3 refuses the parameter.
+        query = {} if self._name == "alert" else {"events": self._name}
+        request = Request("GET", "/alerts/stream", query, headers={"Last-Event-ID": self.position})
         self._answer = answer = await self._cluster.open(request)
         self._parser, self._opened_at = EventParser(), time.monotonic()
         self._events = deque(self._parser.feed(answer.first_bytes))
@@ -123,26 +132,22 @@ class _Stream:
         self._disconnect()
 
 
-class AlertStream(_Stream, Iterator[Alert]):
-    """Use it with `with`. After an `UnavailableError` it can go on where it was."""
-
-    def __enter__(self) -> AlertStream:
+class _BlockingStream(_Stream[Item], Iterator[Item]):
+    def __enter__(self: Self) -> Self:
         finish(self._begin())
         return self
 
     def __exit__(self, *_: object) -> None:
         self.close()
 
-    def __next__(self) -> Alert:
-        if (alert := finish(self._next())) is None:
+    def __next__(self) -> Item:
+        if (item := finish(self._next())) is None:
             raise StopIteration
-        return alert
+        return item
 
 
-class AsyncAlertStream(_Stream, AsyncIterator[Alert]):
-    """Use it with `async with`. After an `UnavailableError` or a cancelled wait it can go on where it was."""
-
-    async def __aenter__(self) -> AsyncAlertStream:
+class _AsyncStream(_Stream[Item], AsyncIterator[Item]):
+    async def __aenter__(self: Self) -> Self:
         try:
             await self._begin()
         except BaseException:
@@ -153,7 +158,31 @@ class AsyncAlertStream(_Stream, AsyncIterator[Alert]):
     async def __aexit__(self, *_: object) -> None:
         self.close()
 
-    async def __anext__(self) -> Alert:
-        if (alert := await self._next()) is None:
+    async def __anext__(self) -> Item:
+        if (item := await self._next()) is None:
             raise StopAsyncIteration
-        return alert
+        return item
+
+
+class AlertStream(_BlockingStream[Alert]):
+    """Use it with `with`. After an `UnavailableError` it can go on where it was."""
+
+    _name, _model = "alert", Alert
+
+
+class AsyncAlertStream(_AsyncStream[Alert]):
+    """Use it with `async with`. After an `UnavailableError` or a cancelled wait it can go on where it was."""
+
+    _name, _model = "alert", Alert
+
+
+class LabelStream(_BlockingStream[LabelEvent]):
+    """As `AlertStream`."""
+
+    _name, _model = "label", LabelEvent
+
+
+class AsyncLabelStream(_AsyncStream[LabelEvent]):
+    """As `AsyncAlertStream`."""
+
+    _name, _model = "label", LabelEvent

@@ -338,11 +338,26 @@ class ReviewResult:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class WebhookEvent:
-    """A delivery of a webhook: an alert with `id` and `position`, or a test with the name of the `webhook`."""
+class LabelEvent:
+    """A payment's first label or the opposite one, from an analyst's verdict or a report."""
 
-    type: Literal["alert", "test"]
+    id: str
+    position: str
+    label: LabelValue
+    previous: LabelValue | None
+    source: str
+    labelled_at: datetime
+    log_index: int
+    transaction: StoredPayment
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class WebhookEvent:
+    """A delivery of a webhook: an alert or label with `id` and `position`, or a test with the name of the `webhook`."""
+
+    type: Literal["alert", "label", "test"]
     id: str | None = None
     position: str | None = None
     alert: Alert | None = None
+    label: LabelEvent | None = None
     webhook: str | None = None

@@ -1,0 +1,55 @@
+public import Detection
+public import Ledger
+import Postgres
+import Raft
+
+/// A transaction's first label, or one that reverses its verdict.
+public struct StoredLabelChange: Sendable, Equatable {
+    public let position: EntryPosition
+    public let userKey: UInt64
+    public let label: StoredLabel
+    public let previous: Verdict?
+    public let transaction: StoredTransaction
+}
+
+extension LedgerStore {
+    /// The changes among the next `limit` labels after `position`, in the order of the log, and the position up to which
+    /// there are no others. Imported labels are left out, because they are history.
+    public func labelChanges(
+        after position: EntryPosition, limit: Int, deadline: ContinuousClock.Instant
+    ) async throws -> (changes: [StoredLabelChange], through: EntryPosition) {
+        try check(limit, Self.pageLimits)
+        return try await read(atLeast: .zero, deadline: deadline) { connection in
+            let id = "CASE WHEN c.position < $4 AND c.previous IS DISTINCT FROM c.verdict THEN c.transaction_id END"
+            let result = try connection.query(
+                """
+                SELECT l.applied_index, \(Self.transactionColumns), c.verdict, c.source, c.labelled_at, c.log_index,
+                    c.position, c.previous, t.user_key
+                FROM ledger l LEFT JOIN LATERAL (
+                    SELECT * FROM labels WHERE (log_index, position) > ($1, $2) ORDER BY log_index, position LIMIT $3
+                ) c ON true LEFT JOIN \(Self.transaction(withID: id)) ON true \(Self.attachments)
+                ORDER BY c.log_index, c.position
+                """,
+                [
+                    .bits(position.index.rawValue), .int4(Int32(clamping: position.ordinal)), .int8(Int64(limit)),
+                    .int4(ImportPosition.mark),
+                ])
+            let (applied, column) = (try result.index(0, 0), StoredAlert.firstColumn)
+            var changes: [StoredLabelChange] = []
+            var through = EntryPosition.end(of: applied)
+            for row in 0..<result.rowCount where !result.isNull(row, column) {
+                let label = try StoredLabel(result, row, column)
+                let ordinal = try result.int4(row, column + 4)
+                let place = EntryPosition(index: label.logIndex, ordinal: UInt32(bitPattern: ordinal))
+                if row == limit - 1 { through = ordinal < ImportPosition.mark ? place : .end(of: place.index) }
+                if result.isNull(row, 1) { continue }
+                changes.append(
+                    StoredLabelChange(
+                        position: place, userKey: try result.bits(row, column + 6), label: label,
+                        previous: try result.optional(row, column + 5, result.verdict),
+                        transaction: try StoredTransaction(result, row)))
+            }
+            return ((changes, through), applied)
+        }
+    }
+}
