@@ -96,13 +96,25 @@ async function attemptOnce(url, options, signal, milliseconds) {
     const response = await fetch(url, { ...options, signal: AbortSignal.any(signals) })
     const isJSON = /\bjson\b/.test(response.headers.get('Content-Type') ?? '')
     const text = await response.text()
-    const data = isJSON && text ? JSON.parse(text) : text
+    const data = isJSON && text ? parse(text) : text
     if (!response.ok) return new Problem(response.status, isJSON ? data : {}, response.headers.get('Retry-After'))
     return { status: response.status, data, etag: response.headers.get('ETag') }
   } catch {
     signal?.throwIfAborted()
     return new Problem(0)
   }
+}
+
+/** A number among a payment's own fields may be an id of 20 digits: it becomes { rawJSON } if it would change. */
+export function parse(text) {
+  if (!text.includes('"fields":') || !JSON.rawJSON) return JSON.parse(text)
+  const exact = new Map()
+  return JSON.parse(text, function (key, value, { source }) {
+    if (typeof value === 'number' && String(value) !== source) {
+      exact.set(this, { ...exact.get(this), [key]: JSON.rawJSON(source) })
+    }
+    return key === 'fields' && exact.has(value) ? { ...value, ...exact.get(value) } : value
+  })
 }
 
 export const get = async (path, query, signal) => (await call('GET', path, { query, signal })).data

@@ -5,11 +5,11 @@ import * as cluster from './cluster.js'
 import { count, h, name } from './dom.js'
 import { bind, showKeys } from './keys.js'
 import * as lists from './lists.js'
-import { notify } from './messages.js'
+import { ask, notify } from './messages.js'
 import * as models from './models.js'
 import * as overview from './overview.js'
 import * as payment from './payment.js'
-import { kinds } from './payments.js'
+import { isPaymentID, kinds } from './payments.js'
 import * as profile from './profile.js'
 import * as queue from './queue.js'
 import * as rules from './rules.js'
@@ -77,19 +77,25 @@ async function route() {
   }
 }
 
-/** The page of a payment, customer, merchant, device or address; null if there is none. */
+async function paymentWith(field, text) {
+  const { transactions } = await get('/transactions', { [field]: text, limit: 1 }).catch(problem => {
+    // It can be no name of this kind.
+    if (problem.status !== 422) throw problem
+    return { transactions: [] }
+  })
+  return transactions[0]
+}
+
+/** [page, title] of the payment, and of the customer, merchant, device or address, that the text names. */
 async function find(text) {
-  if (/^txn_\w{26}$/i.test(text)) return path`payments/${text}`
+  if (isPaymentID(text)) return [[path`payments/${text}`, 'Payment']]
+  const named = await paymentWith('reference', text)
+  const found = named ? [[`payments/${named.transaction_id}`, 'Payment']] : []
   const isAddress = /^\d+(\.\d+){3}$|:.*:/.test(text)
   for (const kind of [...(isAddress ? ['addresses'] : []), 'customers', 'merchants', 'merchant-names', 'devices']) {
-    const { transactions } = await get('/transactions', { [kinds[kind].field]: text, limit: 1 }).catch(problem => {
-      // It can be no name of this kind.
-      if (problem.status !== 422) throw problem
-      return { transactions: [] }
-    })
-    if (transactions.length) return path`${kind}/${text}`
+    if (await paymentWith(kinds[kind].field, text)) return [...found, [path`${kind}/${text}`, kinds[kind].title]]
   }
-  return null
+  return found
 }
 
 document.querySelector('#search').onsubmit = async event => {
@@ -98,11 +104,13 @@ document.querySelector('#search').onsubmit = async event => {
   const text = input.value.trim()
   if (!text) return
   try {
-    const place = await find(text)
-    if (place) {
-      location.hash = `#/${place}`
-      input.value = ''
-    } else notify(['Nothing is known of ', name(text), '.'], { isError: true })
+    const found = await find(text)
+    if (!found.length) return notify(['Nothing is known of ', name(text), '.'], { isError: true })
+    // Shops number both their orders and their customers.
+    const place = found.length > 1 ? await ask(['Which ', name(text), '?'], '', found) : found[0][0]
+    if (!place) return
+    location.hash = `#/${place}`
+    input.value = ''
   } catch (problem) {
     notify(problem.message, { isError: true })
   }

@@ -1,8 +1,8 @@
 // Rules on the stored payments: which decisions would change.
 
 import { call, get, path } from './api.js'
-import { amount, count, h, name, number, percent, table } from './dom.js'
-import { decisions } from './payments.js'
+import { count, h, name, number, percent, table } from './dom.js'
+import { decisions, described } from './payments.js'
 
 /** Runs the rules, shows the progress in `box`, and then the result. One node runs it and knows it. */
 export async function backtest(rules, box, signal) {
@@ -74,7 +74,7 @@ function changes(examples) {
   const row = ({ transaction_id, stored, candidate, fired }) => {
     const link = h('a', { href: `#/payments/${transaction_id}` }, transaction_id)
     get(path`/transactions/${transaction_id}`)
-      .then(payment => link.replaceChildren(amount(payment), ' at ', name(payment.merchant)))
+      .then(payment => link.replaceChildren(...described(payment)))
       .catch(() => {})
     return [link, `${decisions[stored]} → ${decisions[candidate]}`, name(fired.join(', '))]
   }

@@ -1,6 +1,7 @@
 // Pictures as wide as the page, and a customer's payments over time, by amount.
 
-import { amount, count, date, h, svg, time } from './dom.js'
+import { count, date, h, svg, time } from './dom.js'
+import { hasMoney, headline } from './payments.js'
 
 /** Draws a picture again whenever its width changes. */
 export function figure(draw, caption) {
@@ -30,6 +31,7 @@ const edge = { left: 52, right: 12, top: 10, bottom: 22 }
 
 const shapes = {
   approve: (x, y) => svg('circle', { cx: x, cy: y, r: 3.5 }),
+  challenge: (x, y) => svg('path', { d: `M${x} ${y - 5.5}l5.5 5.5l-5.5 5.5l-5.5 -5.5z` }),
   review: (x, y) => svg('path', { d: `M${x} ${y - 5.5}l5.5 9.5h-11z` }),
   block: (x, y) => svg('rect', { x: x - 4.5, y: y - 4.5, width: 9, height: 9 }),
 }
@@ -81,11 +83,12 @@ function draw(width, payments, current, currency) {
   const marks = payments.map((payment, i) => {
     const left = x(times[i])
     const top = payment.currency === currency ? y(value(payment)) : edge.top
+    const hint = [time(payment.occurred_at).textContent, headline(payment), payment.merchant]
     const isCurrent = payment.transaction_id === current
     return svg(
       'g',
       { class: `mark ${payment.decision}` },
-      svg('title', null, `${time(payment.occurred_at).textContent}, ${amount(payment)}, ${payment.merchant}`),
+      svg('title', null, hint.filter(Boolean).join(', ')),
       isCurrent && svg('line', { class: 'current', x1: left, x2: left, y1: edge.top, y2: height - edge.bottom }),
       isCurrent && svg('circle', { class: 'current', cx: left, cy: top, r: 9 }),
       shapes[payment.decision](left, top),
@@ -102,13 +105,15 @@ function draw(width, payments, current, currency) {
 }
 
 /** `current`: the id of the payment that is marked. The axis has the customer's usual currency. */
-export function timeline(all, current) {
-  if (!all.length) return null
+export function timeline(events, current) {
+  const all = events.filter(hasMoney)
+  if (!all.length) return ''
   const [[currency, payments]] = [...Map.groupBy(all, payment => payment.currency)].sort(
     ([, a], [, b]) => b.length - a.length,
   )
   const caption = [
     legend('approve', shapes.approve, 'approved'),
+    all.some(payment => payment.decision === 'challenge') && legend('challenge', shapes.challenge, 'challenged'),
     legend('review', shapes.review, 'review'),
     legend('block', shapes.block, 'blocked'),
     legend('', cross, 'known fraud'),

@@ -3,10 +3,10 @@
 import { get, path } from './api.js'
 import { timeline } from './chart.js'
 import { count, date, facts, h, loaded, number } from './dom.js'
-import { isSuspicious, link, merchantOf, payments, paymentTable, summary } from './payments.js'
+import { customerOf, isSuspicious, link, merchantOf, nounFor, payments, paymentTable, summary } from './payments.js'
 import { changes, isDecided, perform } from './reviews.js'
 
-export const customerFacts = profile =>
+const customerFacts = profile =>
   facts(
     ['Payments', number(profile.payments)],
     ['Known frauds', profile.known_frauds ? h('strong', { class: 'bad' }, number(profile.known_frauds)) : '0'],
@@ -20,7 +20,7 @@ export const customerFacts = profile =>
     ['Currencies', profile.currencies.join(', ') || null],
   )
 
-export const merchantFacts = profile =>
+const merchantFacts = profile =>
   facts(
     ['Payments', number(profile.payments)],
     profile.labelled > 0 && [
@@ -37,13 +37,28 @@ export const merchantFacts = profile =>
     ['Last payment', profile.last_payment_at && date(profile.last_payment_at)],
   )
 
+/** `kind`: "users" or "merchants". Events other than payments leave no record. */
+export const record = (kind, id, signal) =>
+  loaded(
+    signal,
+    () =>
+      get(path`/${kind}/${id}/profile`, {}, signal).catch(problem => {
+        if (problem.status !== 404) throw problem
+      }),
+    profile =>
+      profile ? (kind === 'users' ? customerFacts : merchantFacts)(profile) : h('p', null, 'No record of payments.'),
+  )
+
+export const guestNote = () => h('p', null, 'A guest has no record: each event without a customer stands alone.')
+
 export function customer(alert, signal) {
   const payment = alert.transaction
+  if (!payment.user_id) return [h('h3', null, 'Guest'), guestNote()]
   return h(
     'section',
     { id: 'customer', 'aria-labelledby': 'customer-title' },
     h('h3', { id: 'customer-title' }, 'Customer ', link('customers', payment.user_id)),
-    loaded(signal, () => get(path`/users/${payment.user_id}/profile`, {}, signal), customerFacts),
+    record('users', payment.user_id, signal),
     loaded(
       signal,
       () => paymentsAround(payment, signal),
@@ -110,7 +125,7 @@ export function otherAlerts(customer, signal, alert) {
   changes.addEventListener(
     'change',
     ({ detail }) => {
-      if (detail.transaction.user_id !== customer || detail.isWaiting) return
+      if (customerOf(detail.transaction) !== customer || detail.isWaiting) return
       clearTimeout(timer)
       timer = setTimeout(() => refresh().catch(() => {}), 200)
     },
@@ -128,7 +143,7 @@ export function merchant(payment, signal) {
     'section',
     { 'aria-labelledby': 'merchant-title' },
     h('h3', { id: 'merchant-title' }, 'Merchant ', merchantOf(payment)),
-    loaded(signal, () => get(path`/merchants/${id}/profile`, {}, signal), merchantFacts),
+    record('merchants', id, signal),
     others(kind, id, payment, signal),
   )
 }
@@ -154,7 +169,7 @@ const others = (kind, id, payment, signal) =>
         h(
           'p',
           null,
-          `${next_cursor ? 'The newest 100' : count(list.length, 'other payment')}: ${summary(list)}. `,
+          `${next_cursor ? 'The newest 100' : count(list.length, `other ${nounFor(list)}`)}: ${summary(list)}. `,
           link(kind, id, 'Show all'),
         ),
         paymentTable('Other payments', first, { without: 'merchant' }),

@@ -57,6 +57,12 @@ const units = [
   [3600, 'h'],
   [60, 'min'],
 ]
+/** In the largest unit that needs no rounding. */
+export function duration(seconds) {
+  const [length, unit] = units.find(([length]) => seconds % length === 0) ?? [1, 's']
+  return `${seconds / length} ${unit}`
+}
+
 /** How long ago, in one unit. */
 export function age(value) {
   const seconds = (Date.now() - Date.parse(value)) / 1000
@@ -133,10 +139,13 @@ const kinds = {
       'Attempts',
       'Before',
       'After',
+      'Capacity',
+      'Cells',
       'Confirmed',
       'Dismissed',
       'Drift',
       'Entries',
+      'Evicted',
     ],
     ['Frauds', 'Hits', 'Lag', 'Notes', 'Offset', 'Payments', 'Precision', 'Recall', 'Score', 'Term'],
   ].flat(),

@@ -20,6 +20,7 @@ export const orders = {
 const filters = {
   decision: {
     title: 'Decision',
+    // The other decisions raise no alert.
     choices: { review: decisions.review, block: decisions.block },
     test: (alert, value) => alert.transaction.decision === value,
   },
@@ -190,7 +191,7 @@ export function filterBar(query, apply) {
       }
       offer(
         suggestions.merchants,
-        alerts.map(alert => alert.transaction.merchant),
+        alerts.map(alert => alert.transaction.merchant).filter(Boolean),
       )
       offer(
         suggestions.rules,

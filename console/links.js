@@ -3,10 +3,11 @@
 import { get, path } from './api.js'
 import { cross, figure, legend } from './chart.js'
 import { count, h, loaded, name, number, svg, table } from './dom.js'
-import { kinds, link } from './payments.js'
+import { customerName, kinds, link } from './payments.js'
 
 /** By kind in the API: its page. */
 const pages = { user: 'customers', device: 'devices', address: 'addresses' }
+const nameOf = node => (node.kind === 'user' ? customerName(node.id) : node.id)
 const shapes = {
   user: (x, y) => svg('circle', { cx: x, cy: y, r: 4.5 }),
   device: (x, y) => svg('rect', { x: x - 4, y: y - 4, width: 8, height: 8 }),
@@ -69,7 +70,8 @@ function draw(width, { nodes, links }) {
   const letters = Math.floor((step - 24) / 6.4)
   const node = ([i, [x, y]]) => {
     const { kind, id, payments, alerts, known_frauds } = nodes[i]
-    const text = id.length > letters ? `${id.slice(0, letters - 1)}…` : id
+    const whole = nameOf(nodes[i])
+    const text = whole.length > letters ? `${whole.slice(0, letters - 1)}…` : whole
     return svg(
       'a',
       { href: `#/${path`${pages[kind]}/${id}`}`, tabindex: -1, class: `mark ${look(nodes[i])}` },
@@ -100,10 +102,10 @@ function list({ nodes, links }) {
     [
       svg('svg', { width: 14, height: 14, class: `mark ${look(node)}`, 'aria-hidden': 'true' }, mark(node, 7, 7)),
       ' ',
-      link(pages[node.kind], node.id),
+      link(pages[node.kind], node.id, nameOf(node)),
       node.shared_by_many && h('small', null, ' used by many'),
     ],
-    near[i].slice(0, 3).map((other, i) => [i ? ', ' : '', name(other.id)]),
+    near[i].slice(0, 3).map((other, i) => [i ? ', ' : '', name(nameOf(other))]),
     number(node.payments),
     number(node.alerts),
     node.known_frauds ? h('strong', { class: 'bad' }, number(node.known_frauds)) : '0',

@@ -6,9 +6,26 @@ import { ask, change, notify } from './messages.js'
 import { link } from './payments.js'
 import { isSupervisor } from './session.js'
 
-const kinds = ['user', 'merchant', 'device', 'country', 'currency']
+/** What the entries of each kind are. */
+const kinds = {
+  user: 'ids of customers',
+  merchant: 'ids or names of merchants',
+  device: 'ids of devices',
+  country: 'codes such as DE',
+  currency: 'codes such as EUR',
+  ip: 'addresses or ranges such as 192.0.2.0/24',
+  id: 'values of a field, case-sensitive',
+  text: 'values of a field, case-insensitive',
+  email: 'e-mail addresses',
+  domain: 'domains such as example.org',
+  prefix: 'beginnings such as 411111',
+}
+/** A search finds only the entry itself, while rules match these too. */
+const wider = { ip: 'a range', domain: 'a parent domain', prefix: 'a shorter prefix' }
+const caveat = kind => wider[kind] && ` Rules may still match it by ${wider[kind]}.`
 /** The page of an entry, by the kind of its list. */
-const pages = { user: 'customers', merchant: 'merchants', device: 'devices' }
+const pages = { user: 'customers', merchant: 'merchants', device: 'devices', ip: 'addresses' }
+const pageOf = (kind, value) => !(kind === 'ip' && value.includes('/')) && pages[kind]
 /** How many entries are shown at once. */
 const pageLength = 100
 
@@ -17,8 +34,8 @@ const pageLength = 100
  */
 async function allLists(signal) {
   const [{ lists }, { rules }] = await Promise.all([get('/lists', {}, signal), get('/rules', {}, signal)])
-  const [, section = ''] = /^lists:.*\n((?:(?:[ \t#].*)?\n)*)/m.exec(rules) ?? []
-  const named = [...section.matchAll(/^[ \t]+([a-z][a-z0-9_]*): *(\w+)/gm)]
+  const [, section = ''] = /^lists:(.*\n(?:(?:[ \t#].*)?\n)*)/m.exec(rules) ?? []
+  const named = [...section.replace(/#.*/g, '').matchAll(/[\s{,]([a-z][a-z0-9_]*): *(\w+)/gm)]
     .filter(([, name]) => !lists.some(list => list.name === name))
     .map(([, name, kind]) => ({ name, kind, description: '', entries: 0, isNew: true }))
   return [...lists, ...named].sort((a, b) => (a.name < b.name ? -1 : 1))
@@ -58,7 +75,7 @@ function showLists(main, signal) {
       h(
         'select',
         { name: 'kind' },
-        kinds.map(kind => h('option', null, kind)),
+        Object.entries(kinds).map(([value, text]) => h('option', { value }, `${value}: ${text}`)),
       ),
     ),
     h('label', null, 'Description', h('input', { name: 'description', maxlength: 512 })),
@@ -163,7 +180,9 @@ function find(list, render) {
           const { lists } = await get('/lists', { contains: value, kind: list.kind })
           const found = lists.find(other => other.name === list.name)
           result.replaceChildren(
-            found ? entryTable(list, [found.entry], render) : h('p', null, name(value), ' is not on this list.'),
+            found
+              ? entryTable(list, [found.entry], render)
+              : h('p', null, name(value), ' is not on this list.', caveat(list.kind)),
           )
         } catch (problem) {
           notify(problem.message, { isError: true })
@@ -192,7 +211,7 @@ const entryTable = (list, entries, render) =>
     'Entries',
     ['Entry', 'Reason', 'Until', 'Added', 'By', isSupervisor() && ''],
     entries.map(entry => [
-      pages[list.kind] ? link(pages[list.kind], entry.value) : name(entry.value),
+      pageOf(list.kind, entry.value) ? link(pages[list.kind], entry.value) : name(entry.value),
       entry.reason && name(entry.reason),
       entry.until ? time(entry.until) : '',
       time(entry.added_at),
@@ -265,7 +284,7 @@ function addForm(list, render) {
     rows: 3,
     required: true,
     'aria-label': 'Entries',
-    placeholder: 'One a line',
+    placeholder: `One a line: ${kinds[list.kind] ?? list.kind}`,
   })
   return h(
     'form',
@@ -283,7 +302,7 @@ function addForm(list, render) {
   )
 }
 
-/** The lists that a customer, merchant or device is on, and a way to add it to another one. */
+/** The lists that a customer, merchant, device or address is on, and a way to add it to another one. */
 export function listsWith(kind, value, signal) {
   const box = h('div')
   const render = () =>
@@ -292,7 +311,9 @@ export function listsWith(kind, value, signal) {
         signal,
         () => Promise.all([get('/lists', { contains: value, kind }, signal), isSupervisor() && allLists(signal)]),
         ([{ lists }, all]) => [
-          lists.length ? h('ul', { class: 'entries' }, lists.map(entryOf)) : h('p', null, 'On no list.'),
+          lists.length
+            ? h('ul', { class: 'entries' }, lists.map(entryOf))
+            : h('p', null, 'On no list.', caveat(kind)),
           all && addTo(all.filter(list => list.kind === kind && !lists.some(other => other.name === list.name))),
         ],
       ),

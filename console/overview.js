@@ -2,7 +2,7 @@
 
 import { get } from './api.js'
 import { bars, grouped } from './bars.js'
-import { facts, h, loaded, name, number, percent, sheet, table } from './dom.js'
+import { duration, facts, h, loaded, name, number, percent, sheet, table } from './dom.js'
 import { results } from './models.js'
 import { days, precision, statistics } from './statistics.js'
 
@@ -89,8 +89,8 @@ function head([{ waiting, analysts }, { last_day }]) {
 }
 
 function activity(all, [, , seconds, count, unit]) {
-  const { start, step, approve, review, block } = grouped(all, seconds, count)
-  const payments = approve.map((value, i) => value + review[i] + block[i])
+  const { start, step, approve, review, block, challenge = [] } = grouped(all, seconds, count)
+  const payments = approve.map((value, i) => value + review[i] + block[i] + (challenge[i] ?? 0))
   return [
     h('h2', null, `Payments per ${unit}`),
     bars(`Payments per ${unit}`, { start, step, series: [['payments', 'payments', payments]] }),
@@ -111,17 +111,14 @@ function activity(all, [, , seconds, count, unit]) {
       h('span', { class: 'key block' }),
       ' blocked',
     ),
+    challenge.some(Boolean) && [
+      h('h2', null, `Challenges per ${unit}`),
+      bars(`Challenges per ${unit}`, { start, step, series: [['challenge', 'challenged', challenge]] }),
+    ],
   ]
 }
 
-const units = [
-  [1440, 'd'],
-  [60, 'h'],
-]
-const duration = minutes => {
-  const [length, unit] = units.find(([length]) => minutes >= length) ?? [1, 'min']
-  return `${minutes / length} ${unit}`
-}
+const minutes = value => duration(60 * value)
 
 function ages(waiting) {
   const most = Math.max(...waiting.map(age => age.alerts), 1)
@@ -132,9 +129,9 @@ function ages(waiting) {
       const next = waiting[i + 1]?.from_minutes
       const text = from_minutes
         ? next
-          ? `${duration(from_minutes)} to ${duration(next)}`
-          : `over ${duration(from_minutes)}`
-        : `under ${duration(next)}`
+          ? `${minutes(from_minutes)} to ${minutes(next)}`
+          : `over ${minutes(from_minutes)}`
+        : `under ${minutes(next)}`
       return [
         from_minutes ? h('a', { href: `#/queue?older_than_minutes=${from_minutes}&sort=oldest` }, text) : text,
         h('meter', { min: 0, max: most, value: alerts, 'aria-hidden': 'true' }),

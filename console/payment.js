@@ -2,11 +2,24 @@
 
 import { call, get, path } from './api.js'
 import { customer, merchant, shared } from './context.js'
-import { ago, amount, count, facts, h, name, number, percent, replace, time } from './dom.js'
+import { ago, count, facts, h, name, number, percent, replace, time } from './dom.js'
 import { bind } from './keys.js'
 import { sharing } from './links.js'
 import { notify } from './messages.js'
-import { decision, isRule, label, link, merchantOf, score } from './payments.js'
+import {
+  customerLink,
+  customerOf,
+  decision,
+  headline,
+  isAlert,
+  isRule,
+  kindOf,
+  label,
+  link,
+  merchantName,
+  merchantOf,
+  score,
+} from './payments.js'
 import { changes, claimNext, copyStanding, isDecided, isMine, perform, reopen } from './reviews.js'
 import { statistics } from './statistics.js'
 
@@ -15,14 +28,14 @@ export async function show(main, { id, signal }) {
   main.append(waiting)
   const alert = await load(id, signal)
   waiting.remove()
-  document.title = `${amount(alert.transaction)} · Redoubt`
+  document.title = `${headline(alert.transaction)} · Redoubt`
   const act = action => perform(action, [alert])
   const next = async () => {
     const { id } = (await claimNext()) ?? {}
     if (id) location.hash = `#/payments/${id}`
   }
   main.append(
-    h('h1', { class: 'unseen' }, 'Payment'),
+    h('h1', { class: 'unseen' }, kindOf(alert.transaction)),
     h(
       'p',
       { class: 'buttons' },
@@ -46,10 +59,11 @@ export async function show(main, { id, signal }) {
   )
 }
 
-/** An approved payment has no alert, and neither has an imported one. */
-async function load(id, signal) {
-  const transaction = await get(path`/transactions/${id}`, {}, signal)
-  if (transaction.decision === 'approve') return { id, transaction }
+/** An approved or challenged payment has no alert, and neither has an imported one. */
+async function load(idOrReference, signal) {
+  const transaction = await get(path`/transactions/${idOrReference}`, {}, signal)
+  const id = transaction.transaction_id
+  if (!isAlert(transaction)) return { id, transaction }
   return await get(path`/alerts/${id}`, {}, signal).catch(problem => {
     if (problem.status !== 404) throw problem
     return { id, transaction }
@@ -61,6 +75,7 @@ export function view(alert, signal, act) {
   const payment = alert.transaction
   const head = h('div', { class: 'head' })
   const reviews = h('div')
+  const data = h('div', null, details(payment), ownFields(payment))
   const refresh = () => {
     replace(head, ...heading(alert, act))
     reviews.replaceChildren(...(alert.reviews?.length ? [h('h3', null, 'Reviews'), reviewList(alert.reviews)] : []))
@@ -68,7 +83,9 @@ export function view(alert, signal, act) {
   const reload = async () => {
     const now = await get(path`/alerts/${alert.id}`, {}, signal)
     copyStanding(now, alert)
-    alert.transaction.label = now.transaction.label
+    // The label and the outcome may come later than the alert.
+    if (now.transaction.outcome !== payment.outcome) data.firstChild.replaceWith(details(now.transaction))
+    alert.transaction = now.transaction
     refresh()
   }
   refresh()
@@ -87,14 +104,14 @@ export function view(alert, signal, act) {
   }
   return h(
     'article',
-    { id: 'payment', 'data-id': alert.id, 'aria-label': `Payment of ${amount(payment)}` },
+    { id: 'payment', 'data-id': alert.id, 'aria-label': headline(payment) },
     head,
-    h('div', null, reasons(payment), reviews, details(payment), sharing(payment.user_id, signal)),
+    h('div', null, reasons(payment), reviews, data, sharing(customerOf(payment), signal)),
     h(
       'div',
       null,
       customer(alert, signal),
-      merchant(payment, signal),
+      merchantName(payment) && merchant(payment, signal),
       payment.device_id && shared('devices', payment.device_id, payment, signal),
       payment.ip && shared('addresses', payment.ip, payment, signal),
     ),
@@ -122,17 +139,17 @@ function heading(alert, act) {
     h(
       'h2',
       null,
-      location.hash === own ? amount(payment) : h('a', { href: own }, amount(payment)),
-      ' at ',
-      merchantOf(payment),
+      location.hash === own ? headline(payment) : h('a', { href: own }, headline(payment)),
+      merchantName(payment) && [' at ', merchantOf(payment)],
     ),
     h(
       'p',
       { class: 'standing' },
       decision(payment),
       score(payment) === 'rule' ? ' by a rule' : [' score ', h('b', null, score(payment))],
-      ' · customer ',
-      link('customers', payment.user_id),
+      payment.outcome === 'declined' && [' · ', h('b', null, 'declined')],
+      payment.user_id ? ' · customer ' : ' · ',
+      customerLink(customerOf(payment)),
       alert.state ? [' · ', h('span', { id: 'state' }, state), ` · raised ${ago(alert.created_at)}`] : ' · no alert',
       ' ',
       label(payment),
@@ -150,7 +167,7 @@ function heading(alert, act) {
   ]
 }
 
-/** For approved payments: what was missed teaches the engine. */
+/** For payments without an alert: what was missed teaches the engine. */
 function labelButtons(payment) {
   const button = (value, text) =>
     h(
@@ -244,14 +261,28 @@ const reviewList = reviews =>
       ),
   )
 
+const ownFields = ({ fields }) =>
+  fields &&
+  h(
+    'section',
+    { 'aria-labelledby': 'fields' },
+    h('h3', { id: 'fields' }, 'Fields'),
+    facts(...Object.entries(fields).map(([key, value]) => [key, name(value.rawJSON ?? String(value))])),
+  )
+
+const countries = new Intl.DisplayNames('en', { type: 'region' })
+
 const details = payment =>
   h(
     'section',
     { 'aria-labelledby': 'details' },
-    h('h3', { id: 'details' }, 'Payment'),
+    h('h3', { id: 'details' }, kindOf(payment)),
     facts(
       ['Time', time(payment.occurred_at)],
-      ['Location', name(payment.location)],
+      ['Reference', payment.reference && name(payment.reference)],
+      ['Outcome', payment.outcome, payment.outcome_code && [', code ', name(payment.outcome_code)]],
+      ['Location', payment.location ? name(payment.location) : null],
+      ['Country', payment.country && `${countries.of(payment.country)} (${payment.country})`],
       ['Channel', payment.channel?.replace('_', ' ')],
       ['Device', payment.device_id && link('devices', payment.device_id)],
       ['Address', payment.ip && link('addresses', payment.ip)],

@@ -10,35 +10,82 @@ export const kinds = {
   // Payments without a merchant_id.
   'merchant-names': { title: 'Merchant', field: 'merchant', list: 'merchant' },
   devices: { title: 'Device', field: 'device_id', list: 'device' },
-  addresses: { title: 'Address', field: 'ip' },
+  addresses: { title: 'Address', field: 'ip', list: 'ip' },
 }
 
 export const link = (kind, id, text = id) => h('a', { href: `#/${kind}/${encodeURIComponent(id)}` }, name(text))
 
+export const merchantName = payment => payment.merchant || payment.merchant_id || ''
+
+/** Empty if there is none. */
 export const merchantOf = payment =>
   payment.merchant_id
-    ? link('merchants', payment.merchant_id, payment.merchant)
-    : link('merchant-names', payment.merchant)
+    ? link('merchants', payment.merchant_id, merchantName(payment))
+    : payment.merchant && link('merchant-names', payment.merchant)
 
-export const decisions = { approve: 'approved', review: 'review', block: 'blocked' }
+export const isPaymentID = text => /^txn_[0-7][0-9a-hjkmnp-tv-z]{25}$/i.test(text)
+
+/** Each guest is a customer with the id of its one payment. */
+export const customerOf = payment => payment.user_id || payment.transaction_id
+export const customerName = id => (isPaymentID(id) ? `guest ${id.slice(-6)}` : id)
+export const customerLink = id => link('customers', id, customerName(id))
+
+const events = {
+  payment: 'Payment',
+  refund: 'Refund',
+  incoming: 'Incoming',
+  payout: 'Payout',
+  login: 'Login',
+  signup: 'Sign-up',
+  account_change: 'Account change',
+}
+/** A node of version 0.2 names no kind. */
+export const kindOf = ({ kind = 'payment' }) => events[kind] ?? kind
+export const isPayment = ({ kind = 'payment' }) => kind === 'payment'
+export const nounFor = list => (list.every(isPayment) ? 'payment' : 'event')
+export const hasMoney = payment => payment.currency !== 'XXX' || Number(payment.amount) !== 0
+
+/** "20.00 EUR", "Refund 20.00 EUR" or "Login". */
+export function headline(payment) {
+  if (!hasMoney(payment)) return kindOf(payment)
+  return isPayment(payment) ? amount(payment) : `${kindOf(payment)} ${amount(payment)}`
+}
+
+export const described = payment => [
+  headline(payment),
+  ...(merchantName(payment) ? [' at ', name(merchantName(payment))] : []),
+]
+
+export const decisions = { approve: 'approved', challenge: 'challenged', review: 'review', block: 'blocked' }
 export const decision = payment => h('span', { class: `tag ${payment.decision}` }, decisions[payment.decision])
 
-/** Other reasons come from the model, or from the engine itself. */
-export const isRule = code => !code.startsWith('model_') && code !== 'no_model' && code !== 'no_rule_fired'
+export const isAlert = payment => payment.decision === 'review' || payment.decision === 'block'
 
-/** A rule may block a payment whatever its score is; the number would say the opposite. */
+const enginesReasons = ['no_model', 'no_rule_fired', 'no_exact_count']
+/** Other reasons come from the model, or from the engine itself. */
+export const isRule = code => !code.startsWith('model_') && !enginesReasons.includes(code)
+
+/** A rule may block or challenge a payment whatever its score is; the number would say the opposite. */
 export const score = payment =>
-  payment.decision === 'block' && payment.score < 0.5 && isRule(payment.reasons[0]?.code ?? 'no_model')
+  ['block', 'challenge'].includes(payment.decision) &&
+  payment.score < 0.5 &&
+  isRule(payment.reasons[0]?.code ?? 'no_model')
     ? 'rule'
     : payment.score.toFixed(2)
 
 export const label = payment => payment.label && h('span', { class: `tag ${payment.label.label}` }, payment.label.label)
 
 export const isSuspicious = payment =>
-  payment.label?.label === 'fraud' || (payment.label === undefined && payment.decision !== 'approve')
+  payment.label?.label === 'fraud' || (payment.label === undefined && isAlert(payment))
 
 export const payments = (kind, id, more, signal) =>
   get('/transactions', { [kinds[kind].field]: id, limit: 100, ...more }, signal)
+
+const amountCell = payment => [
+  hasMoney(payment) && amount(payment),
+  !isPayment(payment) && h('div', { class: 'quiet' }, kindOf(payment)),
+  payment.outcome === 'declined' && h('div', { class: 'quiet' }, 'declined'),
+]
 
 /** All such tables have the same columns, so they align. `without`: "customer" or "merchant" if all have the same. */
 export function paymentTable(title, list, { without, current } = {}) {
@@ -57,9 +104,9 @@ export function paymentTable(title, list, { without, current } = {}) {
         'tr',
         { 'aria-current': payment.transaction_id === current ? 'true' : null },
         h('td', null, h('a', { href: `#/payments/${payment.transaction_id}` }, time(payment.occurred_at))),
-        h('td', { class: 'number' }, amount(payment)),
+        h('td', { class: 'number' }, amountCell(payment)),
         without !== 'merchant' && h('td', null, merchantOf(payment)),
-        without !== 'customer' && h('td', null, link('customers', payment.user_id)),
+        without !== 'customer' && h('td', null, customerLink(customerOf(payment))),
         h('td', { class: 'number' }, score(payment)),
         h('td', null, decision(payment), ' ', label(payment)),
       ),
@@ -76,17 +123,18 @@ export function paymentTable(title, list, { without, current } = {}) {
 export function customersOf(list) {
   const customers = new Map()
   for (const payment of list) {
-    const entry = customers.get(payment.user_id) ?? [payment.user_id, 0, 0]
+    const id = customerOf(payment)
+    const entry = customers.get(id) ?? [id, 0, 0]
     entry[1] += 1
     entry[2] += isSuspicious(payment) ? 1 : 0
-    customers.set(payment.user_id, entry)
+    customers.set(id, entry)
   }
   return [...customers.values()].sort((a, b) => b[2] - a[2] || b[1] - a[1])
 }
 
 const outcome = list => {
   const frauds = list.filter(payment => payment.label?.label === 'fraud').length
-  const alerts = list.filter(payment => payment.decision !== 'approve').length
+  const alerts = list.filter(isAlert).length
   return `${count(alerts, 'alert')}, ${count(frauds, 'known fraud')}`
 }
 /** `isOfOne`: they have the same customer. */

@@ -1,18 +1,33 @@
 // A customer, merchant, device or address: its record, its payments and who shares it.
 
-import { get, path } from './api.js'
+import { path } from './api.js'
 import { timeline } from './chart.js'
-import { customerFacts, merchantFacts, otherAlerts } from './context.js'
+import { guestNote, otherAlerts, record } from './context.js'
 import { count, h, loaded, name, number, sheet, table } from './dom.js'
 import { links } from './links.js'
 import { listsWith } from './lists.js'
 import { notify } from './messages.js'
-import { customersOf, kinds, link, payments, paymentTable, summary } from './payments.js'
+import {
+  customerLink,
+  customersOf,
+  decisions,
+  isPaymentID,
+  kinds,
+  nounFor,
+  payments,
+  paymentTable,
+  summary,
+} from './payments.js'
 
-export function show(main, { page, id, signal }) {
+export async function show(main, { page, id, query, signal }) {
   const isCustomer = page === 'customers'
   const isMerchant = page.startsWith('merchant')
-  const { title, list } = kinds[page]
+  const isGuest = isCustomer && isPaymentID(id) && !(await payments(page, id, {}, signal)).transactions[0]?.user_id
+  // A guest is on no list.
+  const { title, list } = isGuest ? { title: 'Guest' } : kinds[page]
+  const decision = Object.hasOwn(decisions, query.get('decision')) ? query.get('decision') : ''
+  const tab = ([key, text]) =>
+    h('a', { href: path`#/${page}/${id}?decision=${key}`, 'aria-current': key === decision ? 'page' : null }, text)
   document.title = `${title} ${id} · Redoubt`
   const customers = h('div')
   const listsWithName = h('div')
@@ -31,16 +46,13 @@ export function show(main, { page, id, signal }) {
           (isCustomer || isMerchant) &&
             sheet(
               'Record',
-              loaded(
-                signal,
-                () => get(path`/${isCustomer ? 'users' : 'merchants'}/${id}/profile`, {}, signal),
-                isCustomer ? customerFacts : merchantFacts,
-              ),
+              isGuest ? guestNote() : record(isCustomer ? 'users' : 'merchants', id, signal),
               isCustomer && otherAlerts(id, signal),
             ),
           sheet(
             'Payments',
-            loaded(signal, () => payments(page, id, {}, signal), paymentsOf),
+            h('nav', { class: 'tabs', 'aria-label': 'Decision' }, [['', 'all'], ...Object.entries(decisions)].map(tab)),
+            loaded(signal, () => payments(page, id, { decision }, signal), paymentsOf),
           ),
         ),
         h(
@@ -59,8 +71,8 @@ export function show(main, { page, id, signal }) {
     const box = h('div')
     const show = () => {
       if (isMerchant) customers.replaceChildren(customersIn(transactions))
-      if (page === 'merchants') {
-        const { merchant } = transactions[0]
+      const merchant = transactions.find(payment => payment.merchant)?.merchant
+      if (page === 'merchants' && merchant) {
         heading.replaceChildren(`${title} `, name(merchant), ' ', h('small', null, name(id)))
         if (!listsWithName.hasChildNodes()) {
           listsWithName.append(sheet('Lists with its name', listsWith(list, merchant, signal)))
@@ -71,7 +83,7 @@ export function show(main, { page, id, signal }) {
           'p',
           null,
           next_cursor ? 'The newest ' : '',
-          count(transactions.length, 'payment'),
+          count(transactions.length, nounFor(transactions)),
           `: ${summary(transactions, isCustomer)}.`,
         ),
         isCustomer ? timeline(transactions) : '',
@@ -88,7 +100,7 @@ export function show(main, { page, id, signal }) {
         onclick: async () => {
           more.disabled = true
           try {
-            const next = await payments(page, id, { cursor: next_cursor }, signal)
+            const next = await payments(page, id, { decision, cursor: next_cursor }, signal)
             transactions.push(...next.transactions)
             next_cursor = next.next_cursor
             show()
@@ -110,7 +122,7 @@ function customersIn(transactions) {
   const rows = customers
     .slice(0, 20)
     .map(([id, all, suspicious]) => [
-      link('customers', id),
+      customerLink(id),
       number(all),
       suspicious ? h('strong', { class: 'bad' }, number(suspicious)) : '0',
     ])

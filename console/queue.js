@@ -1,11 +1,11 @@
 // The alerts that wait for a verdict, live.
 
-import { get } from './api.js'
+import { get, parse } from './api.js'
 import { age, amount, count, h, name, number, replace } from './dom.js'
 import { chosen, filterBar, matches, orders, ownViews } from './filters.js'
 import { bind } from './keys.js'
 import { view } from './payment.js'
-import { score } from './payments.js'
+import { customerName, customerOf, hasMoney, isPayment, kindOf, merchantName, score } from './payments.js'
 import { changes, claimNext, copyStanding, isDecided, isMine, perform, reopen, update } from './reviews.js'
 import { session } from './session.js'
 
@@ -118,8 +118,13 @@ export function show(main, { query, signal }) {
     li.replaceChildren(
       h('span', { class: 'tick', title: 'Select (x)' }),
       h('span', { class: 'score', title: 'Score: how suspicious the payment is, from 0 to 1' }, score(payment)),
-      h('span', { class: 'merchant' }, name(payment.merchant)),
-      h('span', { class: 'amount' }, amount(payment)),
+      h(
+        'span',
+        { class: 'merchant' },
+        !isPayment(payment) && [kindOf(payment), merchantName(payment) && ' at '],
+        name(merchantName(payment)),
+      ),
+      h('span', { class: 'amount' }, hasMoney(payment) && amount(payment)),
       h('span', { class: 'age', title: alert.created_at }, age(alert.created_at)),
       h(
         'span',
@@ -127,7 +132,7 @@ export function show(main, { query, signal }) {
         payment.decision === 'block' && h('b', null, 'Blocked: '),
         payment.reasons[0]?.text,
       ),
-      h('span', { class: 'customer' }, name(payment.user_id)),
+      h('span', { class: 'customer' }, name(customerName(customerOf(payment)))),
       h(
         'span',
         { class: 'assignee' },
@@ -357,7 +362,7 @@ export function show(main, { query, signal }) {
       if (stream.readyState === EventSource.CLOSED) setTimeout(listen, 2000)
     }
     stream.addEventListener('alert', ({ data }) => {
-      const alert = JSON.parse(data)
+      const alert = parse(data)
       if (alerts.has(alert.id) || !isHere(alert) || !matches(alert, query)) return
       // It may belong after those that are loaded.
       const end = alerts.get(order.at(-1))

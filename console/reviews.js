@@ -1,8 +1,9 @@
 // What analysts do with alerts. Others see a change at once, so each review names the revision that was seen.
 
 import { call, get, path } from './api.js'
-import { amount, count, h, name } from './dom.js'
+import { count, h, name } from './dom.js'
 import { ask, notify } from './messages.js'
+import { described } from './payments.js'
 import { session } from './session.js'
 
 /** Sends "change" with the alert as its detail. */
@@ -78,10 +79,7 @@ export async function reopen() {
   takeBack(await verdict)
 }
 
-const what = alerts =>
-  alerts.length > 1
-    ? count(alerts.length, 'alert')
-    : [amount(alerts[0].transaction), ' at ', name(alerts[0].transaction.merchant)]
+const what = alerts => (alerts.length > 1 ? count(alerts.length, 'alert') : described(alerts[0].transaction))
 
 function review(alerts, action, options) {
   const done = make(alerts, action, options)

@@ -2,6 +2,7 @@
 
 import { call, get } from './api.js'
 import { backtest } from './backtest.js'
+import { counters } from './counters.js'
 import { differences } from './diff.js'
 import { count, h, loaded, name, number, percent, sheet, table, time } from './dom.js'
 import { ask, notify, waitsForApproval } from './messages.js'
@@ -208,6 +209,7 @@ function content({ data: active, etag }, versions, signal, render) {
         'div',
         null,
         h('section', { class: 'sheet' }, h('div', { class: 'editor' }, lines, text), result),
+        sheet('Counters', counters(signal)),
         sheet('Results', ruleResults(active.hits ?? [], signal)),
       ),
       h(

@@ -7,6 +7,7 @@
 #embed FILE(../../console/chart.js)
 #embed FILE(../../console/cluster.js)
 #embed FILE(../../console/context.js)
+#embed FILE(../../console/counters.js)
 #embed FILE(../../console/diff.js)
 #embed FILE(../../console/dom.js)
 #embed FILE(../../console/filters.js)

@@ -1,0 +1,32 @@
+// The counters of the active rules: how full they are, and whether they lack events.
+
+import { get } from './api.js'
+import { duration, h, loaded, name, number, table, time } from './dom.js'
+
+export const counters = signal => loaded(signal, () => get('/counters', {}, signal), content, 10)
+
+function state({ filling, exact, missing_through }) {
+  if (filling) return 'reading past payments'
+  if (exact) return 'complete'
+  return h('strong', { class: 'bad' }, 'may lack events', missing_through && [' up to ', time(missing_through)])
+}
+
+const content = ({ counters }) =>
+  counters.length
+    ? [
+        table(
+          'Counters',
+          ['Counter', 'Window', 'State', 'Cells', 'Capacity', 'Evicted'],
+          counters.map(counter => [
+            [name(counter.name), counter.built_in && h('small', null, ' built in')],
+            duration(counter.window_seconds),
+            state(counter),
+            number(counter.cells),
+            number(counter.capacity),
+            number(counter.evicted),
+          ]),
+        ),
+        counters.some(counter => counter.evicted) &&
+          h('p', { class: 'quiet' }, 'A full counter evicts cells and may then count too little. Raise its capacity.'),
+      ]
+    : h('p', null, 'The active rules have no counters.')
