@@ -214,8 +214,10 @@ extension JSONWriter {
     fileprivate mutating func write(_ decision: ScoredDecision?, about transaction: Transaction) {
         write(decision)
         if let reasons = decision?.reasons {
-            // Without a model one of the reasons is "no_model".
-            let isAlone = reasons.firstRange(of: Array(#""code":"no_model""#.utf8)) != nil
+            // Without a model one of the reasons is "no_model". Those of a duplicate have PostgreSQL's spaces.
+            let isAlone = [#""code":"no_model""#, #""code": "no_model""#].contains {
+                reasons.firstRange(of: Array($0.utf8)) != nil
+            }
             field("engine", isAlone ? "rules" : "hybrid")
         }
         field("country", nullable: transaction[.country])
