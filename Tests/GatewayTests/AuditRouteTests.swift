@@ -49,14 +49,14 @@ extension MemoryBackend {
 struct AuditRouteTests {
     private static func key(_ user: String) -> UInt64 { MemoryAudit.blindIndex.index(user, in: .user) }
 
-    @Test("Every route does, but payments, those without a token, and the listed ones without personal data")
+    @Test("Every route does, but payments, outcomes, those without a token, and the listed impersonal ones")
     func everyRoute() async throws {
         #expect(Set(Gateway.impersonalRoutes).subtracting(Gateway.routes).isEmpty)
         try await TestGateway.run { gateway in
             for route in Gateway.routes {
                 let parts = route.split(separator: " ").map(String.init)
                 let isOpen = ["/health", "/metrics", "/openapi", "/console"].contains { parts[1].hasPrefix($0) }
-                let isPayment = route == "POST /transactions" || route == "POST /transactions/batch"
+                let isPayment = RoleTests.ingest.contains(route)
                 let isImpersonal = parts[0] == "GET" && isOpen || Gateway.impersonalRoutes.contains(route)
                 let response = try await gateway.request(parts[0], parts[1].replacing(/\{\w+\}/, with: "1"))
                 let records = await gateway.backend.newRecords()

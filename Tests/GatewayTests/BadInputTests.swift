@@ -42,8 +42,8 @@ struct BadInputTests {
     func missingAndUnknownFields() async throws {
         let response = try await refused(#"{"user":"u","amount":"1"}"#, 422)
         let faults = try response.faults("invalid-fields")
-        #expect(faults.keys.sorted() == ["currency", "location", "merchant", "user", "user_id"])
-        #expect(faults["user"] == "is not a field of a transaction")
+        #expect(faults.keys.sorted() == ["currency", "merchant", "user"])
+        #expect(faults["user"] == #"is not a field of a transaction; put your own data into "fields""#)
         #expect(faults["currency"] == "is required")
     }
 
@@ -144,13 +144,13 @@ struct BadInputTests {
         try await TestGateway.run { gateway in
             let lines = [
                 TestGateway.document(), "", TestGateway.document(["amount": "1.234", "currency": #""EUR""#]),
-                TestGateway.document(["user_id": "null"]),
+                TestGateway.document(["merchant": "null"]),
             ]
             let response = try await gateway.postBatch(lines.joined(separator: "\r\n"))
             #expect(response.status == 422)
             #expect(
                 try response.faults("invalid-fields") == [
-                    "3:amount": "must have at most 2 decimals in EUR", "4:user_id": "is required and must not be null",
+                    "3:amount": "must have at most 2 decimals in EUR", "4:merchant": "is required and must not be null",
                 ])
             #expect(gateway.backend.submissions.isEmpty)
         }
@@ -176,7 +176,7 @@ struct BadInputTests {
             #expect(try response.faults("invalid-fields").count == 100)
             let detail = try response.problem("invalid-fields")["detail"] as? String
             #expect(
-                detail == "nothing of the batch was taken: it has 250 faults, of which the first 100 are listed")
+                detail == "nothing of the batch was taken: it has 150 faults, of which the first 100 are listed")
         }
     }
 

@@ -13,13 +13,17 @@ struct RoleTests {
         "GET /health/live", "GET /health/ready", "GET /health/leader", "GET /metrics", "GET /openapi.yaml",
     ]
     private static let anyRole: Set = ["GET /console/session"]
-    private static let ingest: Set = ["POST /transactions", "POST /transactions/batch"]
+    static let ingest: Set = [
+        "POST /transactions", "POST /transactions/batch", "POST /transactions/{id}/outcome", "POST /outcomes",
+    ]
+    /// These routes of analysts are open to the application too.
+    private static let labels: Set = ["POST /transactions/{id}/label", "POST /labels"]
     private static let viewer: Set = [
         "GET /transactions", "GET /transactions/{id}", "GET /merchants/{id}/profile", "GET /activity",
         "GET /alerts", "GET /alerts/budget", "GET /alerts/counts", "GET /alerts/statistics", "GET /alerts/{id}",
         "GET /rules", "GET /rules/history", "POST /rules/validate", "GET /rules/backtest", "GET /rules/backtest/{id}",
         "GET /lists", "GET /models", "GET /models/compare", "GET /models/{id}",
-        "GET /models/{id}/artifact", "GET /cluster",
+        "GET /models/{id}/artifact", "GET /cluster", "GET /counters",
     ]
     private static let analyst: Set = [
         "POST /transactions/{id}/label", "POST /labels", "GET /users/{id}/profile", "GET /links",
@@ -57,7 +61,7 @@ struct RoleTests {
     private static func isAllowed(_ role: AccessRole, _ route: String) -> Bool {
         let own: Set<String> =
             switch role {
-            case .ingest: ingest
+            case .ingest: ingest.union(labels)
             case .viewer: viewer
             case .analyst: viewer.union(analyst)
             case .supervisor: viewer.union(analyst).union(supervisor)
@@ -128,7 +132,10 @@ struct RoleTests {
         _ route: String, _ fields: [String: String], _ gateway: TestGateway
     ) async throws -> HTTPSResponse {
         let parts = route.split(separator: " ").map(String.init)
-        let request = HTTPSRequest(parts[0], parts[1].replacing(/\{\w+\}/, with: "1"), token: nil, fields: fields)
+        // Anything but an id would be a search by reference, which viewers are refused.
+        let name =
+            route.contains(" /transactions/") || route.contains(" /alerts/") ? "txn_01JD0000000000000000000000" : "1"
+        let request = HTTPSRequest(parts[0], parts[1].replacing(/\{\w+\}/, with: name), token: nil, fields: fields)
         return try await HTTPSClient(authorityPath: gateway.material.certificatePath)
             .request(request, to: HTTPSEndpoint(host: "127.0.0.1", port: gateway.port), timeout: .seconds(30))
     }

@@ -38,6 +38,13 @@ import Testing
         for (_, _, loss) in changes { #expect(losses.contains { $0.contains(loss) }, "\(loss)") }
     }
 
+    @Test func `may answer in another form only to a new parameter`() throws {
+        let today = try Repository.text("Sources/API/openapi.yaml")
+        let changed = today.replacing("x-only-with: query dry_run", with: "x-only-with: header Prefer")
+        let losses = try APIComparison(from: Release.first.text("openapi.yaml"), to: changed).losses
+        #expect(losses.contains("POST /transactions: 200 may lack a field"))
+    }
+
     @Test func `may get more`() throws {
         let released = try Release.first.text("openapi.yaml")
         let more = released.replacing("  /rules/history:", with: "  /rules/new: {}\n  /rules/history:")

@@ -180,6 +180,20 @@ class Calls(MockTest):
         self.do(client.payments.get(ID))
         self.assertEqual([seen.headers["Authorization"] for seen in self.nodes.seen], ["Bearer in", "Bearer op"])
 
+    def test_the_token_of_the_application_sends_outcomes_and_without_another_one_labels(self) -> None:
+        receipt = answer({"transaction_id": ID, "status": "accepted", "log_index": 1})
+        for other in ("op", ""):
+            with mock.patch.dict(os.environ, {"REDOUBT_INGEST_TOKEN": "in", "REDOUBT_TOKEN": other}):
+                client = self.client(receipt, receipt, token=None)
+            self.do(client.outcomes.add(0, "declined"))
+            self.do(client.labels.add(0, "fraud"))
+            tokens = [seen.headers["Authorization"].split()[1] for seen in self.nodes.seen[-2:]]
+            self.assertEqual(tokens, ["in", other or "in"])
+
+    def test_a_dry_run_without_an_answer_has_had_no_effect(self) -> None:
+        with self.assertRaises(redoubt.UnavailableError):
+            self.do(self.client(SILENCE, timeout=0.3).payments.dry_run(payment()))
+
     def test_what_is_wrong_is_refused_before_anything_is_sent(self) -> None:
         wrong: list[dict[str, Any]] = [{"urls": []}, {"urls": self.dead_url().replace("https", "http")}, {"token": ""}]
         for options in [*wrong, {"cacert": self.nodes.certificate + ".missing"}]:

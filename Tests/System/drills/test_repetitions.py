@@ -76,6 +76,10 @@ class Repetitions(ClusterTest):
         self.make("POST /alerts/{id}/review", given, body={"action": "assign", "assignee": "bob"})
         self.make("POST /transactions/{id}/label", payment, body={"label": "legitimate"})
         self.make("POST /labels", body=[{"transaction_id": payment, "label": "fraud"}])
+        self.make("POST /transactions", body=PAYMENT | {"reference": "order-1"})
+        self.make("POST /transactions/{id}/outcome", "order-1", body={"outcome": "declined", "outcome_code": "51"})
+        names = [{"transaction_id": payment}, {"reference": "order-1"}, {"reference": "order-2"}]
+        self.make("POST /outcomes", body=[name | {"outcome": "authorised"} for name in names])
         self.make("PUT /alerts/budget", body={"alerts_per_day": 5})
         self.make("PUT /alerts/budget", body={"thresholds": True})
         self.make("DELETE /rules/backtest/{id}", self.make("POST /rules/backtest", body=RULES % "tried")["id"])
