@@ -10,6 +10,7 @@ public final class ParquetReader {
 
     /// Those of the wanted columns that the file has, in the order of a row's cells.
     public private(set) var names: [String] = []
+    public private(set) var skipped: [String] = []
     private let path: String
     private let descriptor: Int32
     private var columns: [(place: Int, kind: ParquetKind)] = []
@@ -21,7 +22,8 @@ public final class ParquetReader {
     /// The end of the last bytes that were read of a column.
     public private(set) var consumedBytes = 0
 
-    public init(path: String, columns isWanted: (String) -> Bool) throws(TableError) {
+    /// - Parameter optional: wanted columns that are skipped if their type can't be read.
+    public init(path: String, optional: [String] = [], columns isWanted: (String) -> Bool) throws(TableError) {
         self.path = path
         descriptor = open(path, O_RDONLY | O_CLOEXEC)
         guard descriptor >= 0 else {
@@ -38,7 +40,11 @@ public final class ParquetReader {
         for (place, element) in (footer[2]?.elements ?? []).dropFirst().enumerated() {
             guard case .text(let name)? = element[4], element[5] == nil else { throw foreign("nested columns") }
             guard isWanted(name) else { continue }
-            guard let kind = Self.kind(of: element) else { throw foreign("another type in the column \(name)") }
+            guard let kind = Self.kind(of: element) else {
+                guard optional.contains(name) else { throw foreign("another type in the column \(name)") }
+                skipped.append(name)
+                continue
+            }
             names.append(name)
             columns.append((place, kind))
         }

@@ -10,7 +10,12 @@ struct PaymentColumns {
 
     let transaction: Int?
     let time: Time
-    let customer, merchant, amount: Int
+    let customer: Int
+    /// A table of other events may lack them.
+    let merchant, amount: Int?
+    /// For rows without the merchant's id.
+    let merchantName: Int?
+    let kind: Int?
     let isFraud, labelledAt: Int?
     /// The name of `isFraud` is a question, and not a word like label.
     let asksForFraud: Bool
@@ -27,7 +32,7 @@ struct PaymentColumns {
     private(set) var hasTextAfterAmount = false
 
     /// - Parameter isLabelled: there must be a column that marks frauds.
-    init(_ header: [String], isLabelled: Bool) throws(TableError) {
+    init(_ header: [String], isLabelled: Bool, takesEvents: Bool) throws(TableError) {
         let names = header.map(TableReader.columnKey)
         func find(_ candidates: String...) throws(TableError) -> Int? {
             for candidate in candidates {
@@ -56,11 +61,13 @@ struct PaymentColumns {
             time = .date(try needed("timestamp", nil))
         }
         customer = try needed("customer_id", try find("customerid", "userid", "ccnum", "card1", "nameorig", "customer"))
-        merchant = try needed(
-            "terminal_id", try find("terminalid", "merchantid", "merchant", "productcd", "namedest"))
-        hasTerminals = names[merchant] == "terminalid"
-        amount = try needed("amount", try find("amount", "txamount", "amt", "transactionamt"))
-        hasConvertedAmounts = names[amount] == "transactionamt"
+        kind = names.firstIndex(of: "kind")
+        merchant = try find("terminalid", "merchantid", "merchant", "productcd", "namedest")
+        merchantName = takesEvents ? nil : names.firstIndex(of: "merchant")
+        hasTerminals = merchant.map { names[$0] } == "terminalid"
+        amount = try find("amount", "txamount", "amt", "transactionamt")
+        hasConvertedAmounts = amount.map { names[$0] } == "transactionamt"
+        if kind == nil || !takesEvents { _ = try (needed("terminal_id", merchant), needed("amount", amount)) }
         transaction = try find("txid", "transactionid", "transnum")
         isFraud = isLabelled ? try needed("is_fraud", try find("isfraud", "txfraud", "fraud", "class", "label")) : nil
         asksForFraud = isFraud.map { names[$0].hasSuffix("fraud") } ?? false
@@ -74,7 +81,7 @@ struct PaymentColumns {
         ids = [transaction, customer, merchant, device].compactMap { $0 }
         let required = ids.filter { $0 != device } + [timeColumn, amount, isFraud, labelledAt].compactMap { $0 }
         last = (required + [currency, country, location, device, channel].compactMap { $0 }).max() ?? 0
-        hasTextAfterAmount = !required.contains(amount + 1)
+        if let amount { hasTextAfterAmount = !required.contains(amount + 1) }
     }
 
     var timeColumn: Int {
@@ -84,6 +91,6 @@ struct PaymentColumns {
     }
 
     var layout: TableReader.Layout {
-        TableReader.Layout(numbers: [amount], times: [timeColumn, labelledAt].compactMap { $0 })
+        TableReader.Layout(numbers: [amount].compactMap { $0 }, times: [timeColumn, labelledAt].compactMap { $0 })
     }
 }

@@ -9,10 +9,13 @@ public struct PaymentRow {
     /// As it is written.
     public let writtenTime: UnsafeRawBufferPointer
     public let microseconds: Int64
-    /// Not empty, unless the options allow that for the merchant.
-    public let customer, merchant: UnsafeRawBufferPointer
-    /// Not negative.
+    /// Empty for a guest.
+    public let customer: UnsafeRawBufferPointer
+    /// Not empty, unless the options take events.
+    public let merchant: UnsafeRawBufferPointer
+    /// Not negative. Zero if the row has none, which needs options that take events.
     public let amount: DecimalNumber
+    public let hasAmount: Bool
     /// As it is written, or the one that the whole table is in.
     public let currency: String
     /// Empty if unknown, like the following.
@@ -32,8 +35,10 @@ public final class PaymentTable {
         public var currency = "EUR"
         /// The time of step 0 in data that only counts hours, days or seconds. Default: 2018-01-01.
         public var firstMicroseconds: Int64 = 1_514_764_800_000_000
-        /// False: the caller may find the merchant in another column.
-        public var needsMerchant = true
+        /// Rows with one of these words in the column `kind` are skipped.
+        public var skippedKinds: [String] = []
+        /// Rows may lack the merchant, and those with a kind the amount. The caller checks that, and reports guests.
+        public var takesEvents = false
         /// Gets what a user should know about a table that can be read.
         public var notice: @Sendable (String) -> Void = { _ in }
 
@@ -45,6 +50,7 @@ public final class PaymentTable {
     private let columns: PaymentColumns
     private let exponent: (String) -> UInt8?
     private var count = 0
+    private var (guests, skipped) = (0, 0)
     /// The first line after the payments.
     private var note: Int?
 
@@ -54,9 +60,9 @@ public final class PaymentTable {
         path: String, options: Options = Options(), isLabelled: Bool, exponent: @escaping (String) -> UInt8?
     ) throws(TableError) {
         reader = try TableReader(path: path, forms: options.forms) { header throws(TableError) in
-            try PaymentColumns(header, isLabelled: isLabelled).layout
+            try PaymentColumns(header, isLabelled: isLabelled, takesEvents: options.takesEvents).layout
         }
-        columns = try PaymentColumns(reader.header, isLabelled: isLabelled)
+        columns = try PaymentColumns(reader.header, isLabelled: isLabelled, takesEvents: options.takesEvents)
         self.options = options
         self.exponent = exponent
         if case .count(let column, _) = columns.time {
@@ -75,6 +81,8 @@ public final class PaymentTable {
     /// The merchants are numbers of terminals, not names.
     public var hasTerminals: Bool { columns.hasTerminals }
 
+    public var hasKinds: Bool { columns.kind != nil }
+
     /// The table says when each label arrives.
     public var hasLabelTimes: Bool { columns.labelledAt != nil }
 
@@ -83,6 +91,12 @@ public final class PaymentTable {
         while true {
             let result = try reader.next { row throws(TableError) -> Value? in
                 guard try isPayment(row) else { return nil }
+                count += 1
+                if let kind = columns.kind, options.skippedKinds.contains(row.text(kind).lowercased()) {
+                    skipped += 1
+                    if skipped == 1 { options.notice("\(path): line \(row.line) is no payment; such rows are skipped") }
+                    return nil
+                }
                 return try body(try payment(row))
             }
             guard let result else { return nil }
@@ -97,7 +111,9 @@ public final class PaymentTable {
         let isWord = time.first.map { $0 &- 0x30 > 9 } ?? true
         if isWord {
             if row.text(columns.timeColumn) == reader.header[columns.timeColumn] { return false }
-            if row[columns.customer].isEmpty, row[columns.merchant].isEmpty, (try? self.time(row)) == nil {
+            if row[columns.customer].isEmpty, columns.merchant.map({ row[$0].isEmpty }) ?? true,
+                (try? self.time(row)) == nil
+            {
                 note = note ?? row.line
                 return false
             }
@@ -121,15 +137,26 @@ public final class PaymentTable {
                 "\(reader.header[column]) '\(row.text(column))' is an id that a spreadsheet has shortened; "
                     + "format the column as text there, and save the file again")
         }
+        func optional(_ column: Int?) -> UnsafeRawBufferPointer {
+            column.map { row.trimmed($0) } ?? UnsafeRawBufferPointer(start: nil, count: 0)
+        }
         let customer = row.trimmed(columns.customer)
-        let merchant = row.trimmed(columns.merchant)
-        guard !customer.isEmpty, !merchant.isEmpty || !options.needsMerchant else {
-            throw TableError("customer_id or terminal_id is empty")
+        var merchant = optional(columns.merchant)
+        if merchant.isEmpty { merchant = optional(columns.merchantName) }
+        guard !merchant.isEmpty || options.takesEvents else { throw TableError("terminal_id is empty") }
+        if customer.isEmpty, !options.takesEvents {
+            guests += 1
+            if guests == 1 { options.notice("\(path): line \(row.line) has no customer; such rows are guests") }
         }
         let time = try time(row)
-        let (amount, currency) = try amount(row)
+        var money: (amount: DecimalNumber, currency: String)?
+        if let column = columns.amount, !(row[column].isEmpty && options.takesEvents && hasKinds) {
+            money = try amount(row, column)
+        }
         var isFraud = false
-        if let column = columns.isFraud {
+        // An export has neither a label nor its time for a payment that nobody has labelled.
+        if let column = columns.isFraud, !(row[column].isEmpty && hasLabelTimes && optional(columns.labelledAt).isEmpty)
+        {
             guard let flag = row.flag(column, isAnswer: columns.asksForFraud) else {
                 throw TableError("\(reader.header[column]) is '\(row.text(column))', not 0 or 1")
             }
@@ -137,24 +164,23 @@ public final class PaymentTable {
         }
         var labelledAt: Int64?
         if let column = columns.labelledAt, !row[column].isEmpty { labelledAt = try reader.time(row, column) }
-        func optional(_ column: Int?) -> UnsafeRawBufferPointer {
-            column.map { row.trimmed($0) } ?? UnsafeRawBufferPointer(start: nil, count: 0)
-        }
-        count += 1
         return PaymentRow(
             line: row.line, transaction: columns.transaction.map { row.text($0) } ?? String(count),
             writtenTime: row.trimmed(columns.timeColumn), microseconds: time, customer: customer, merchant: merchant,
-            amount: amount, currency: currency, country: optional(columns.country),
+            amount: money?.amount ?? DecimalNumber(), hasAmount: money != nil,
+            currency: money?.currency ?? options.currency, country: optional(columns.country),
             location: optional(columns.location), device: optional(columns.device), channel: optional(columns.channel),
             isFraud: isFraud, labelledAtMicroseconds: labelledAt, cells: row)
     }
 
     /// Whether 12,50 without quotes has become two cells. The row is too long then, but its last cell may be empty.
     private func isSplit(_ row: TableRow) -> Bool {
-        guard row.count > reader.header.count, columns.hasTextAfterAmount else { return false }
+        guard row.count > reader.header.count, columns.hasTextAfterAmount, let amount = columns.amount else {
+            return false
+        }
         func isWhole(_ cell: UnsafeRawBufferPointer) -> Bool { !cell.isEmpty && cell.allSatisfy { $0 &- 0x30 < 10 } }
-        let decimals = row[columns.amount + 1]
-        return decimals.count <= 2 && isWhole(decimals) && isWhole(row[columns.amount])
+        let decimals = row[amount + 1]
+        return decimals.count <= 2 && isWhole(decimals) && isWhole(row[amount])
     }
 
     private func time(_ row: TableRow) throws(TableError) -> Int64 {
@@ -169,12 +195,12 @@ public final class PaymentTable {
     }
 
     /// The amount, and its currency by the column for it, by the amount's own sign, or by the options.
-    private func amount(_ row: TableRow) throws(TableError) -> (DecimalNumber, String) {
+    private func amount(_ row: TableRow, _ column: Int) throws(TableError) -> (DecimalNumber, String) {
         let stated = columns.currency.map { row.text($0) } ?? ""
         var currency = stated.isEmpty ? options.currency : stated
-        let amount = try reader.amount(row, columns.amount, places: exponent(currency).map { Int($0) })
+        let amount = try reader.amount(row, column, places: exponent(currency).map { Int($0) })
         func refusal(_ reason: String) -> TableError {
-            TableError("\(reader.header[columns.amount]) '\(row.text(columns.amount))' \(reason)")
+            TableError("\(reader.header[column]) '\(row.text(column))' \(reason)")
         }
         guard !amount.isNegative else { throw refusal("is negative") }
         if !amount.unit.isEmpty {

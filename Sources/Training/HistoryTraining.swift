@@ -36,7 +36,7 @@ public struct TrainingSamples: Sendable {
         if contexts[visit.event.userKey] == nil { contexts[visit.event.userKey] = visit.history }
         visit.observation.features.withUnsafeValues { table.append(row: $0) }
         tokens.append(visit.observation.token)
-        users.append(visit.event.userKey)
+        users.append(visit.event.customerKey(number: count))
         times.append(visit.event.occurredAtMicroseconds)
         let context = RuleContext(event: visit.event, features: visit.observation.features, lists: lists)
         points.append(Float(rules.evaluate(context, phase: .beforeModel).points))
@@ -235,4 +235,9 @@ public struct HistoryTraining: Sendable {
             label: { label, number in samples.label(firstNumber + number, label.verdict) })
         samples.presumeGenuine(before: last - Int64(options.presumedAfterDays) * CalendarDay.microseconds)
     }
+}
+
+extension PaymentEvent {
+    /// The key of its customer. Each guest gets one of its own, made from the payment's number.
+    func customerKey(number: Int) -> UInt64 { userKey == 0 ? UInt64(number + 1) &* 0x9E37_79B9_7F4A_7C15 : userKey }
 }

@@ -13,7 +13,16 @@ import Testing
         return try body(path)
     }
 
-    private func values(_ text: String) throws -> [String] { try withFile(Array(text.utf8), ListFile.values) }
+    private func values(_ text: String, kind: String = "user") throws -> [String] {
+        try withFile(Array(text.utf8)) { try ListFile.values($0, kind: kind) }
+    }
+
+    @Test(arguments: [("user", "u-1"), ("email", "a@example.org"), ("ip", "192.0.2.0/24"), ("prefix", "041")])
+    func `with a list give the column of the list's kind`(kind: String, value: String) throws {
+        #expect(
+            try values("user_id,E-Mail,IP address,BIN\nu-1,a@example.org,192.0.2.0/24,041\n", kind: kind) == [value])
+        #expect(try values("\(kind)\n\(value)\n", kind: kind) == [value])
+    }
 
     @Test(arguments: [
         "u-1\nu-2\nu-3", "\u{FEFF}u-1\r\nu-2 \r\n\r\n\tu-3\r\n", "u-1\ru-2\ru-3\r", "\"u-1\"\n\"u-2\"\n\"u-3\"\n",
@@ -26,7 +35,8 @@ import Testing
     @Test func `with a list keep commas in names`() throws {
         #expect(try values("Acme, Inc.\n\"Value, \"\"Inc.\"\"\"\n") == ["Acme, Inc.", "Value, \"Inc.\""])
         #expect(try values("Value, Inc.\nAcme\n") == ["Value, Inc.", "Acme"])
-        #expect(try withFile([0x4D, 0xFC, 0x6C, 0x6C, 0x65, 0x72], ListFile.values) == ["Müller"])
+        #expect(
+            try withFile([0x4D, 0xFC, 0x6C, 0x6C, 0x65, 0x72]) { try ListFile.values($0, kind: nil) } == ["Müller"])
     }
 
     @Test(arguments: [

@@ -108,7 +108,7 @@ struct PaymentTableTests {
             ("1,2026-12-01T10:00:00Z,a,b,12,50\n", "line 2: 6 fields where the header has 5"),
             ("1,2026-12-01T10:00:00Z,a,b\n", "line 2: 4 fields where the header has 5"),
             ("1,2026-12-01T10:00:00Z,2.70319E+15,b,12\n", "line 2: customer_id '2.70319E+15' is an id that"),
-            ("1,2026-12-01T10:00:00Z,,b,12\n", "line 2: customer_id"),
+            ("1,2026-12-01T10:00:00Z,a,,12\n", "line 2: terminal_id is empty"),
             ("1,2026-02-30T10:00:00Z,a,b,12\n", "line 2: timestamp '2026-02-30T10:00:00Z'"),
             ("1,2026-12-01T10:00:00Z,a,b,-5\n", "line 2: amount '-5' is negative"),
             ("1,2026-12-01T10:00:00Z,a,b,$5\n", "--currency"),

@@ -39,6 +39,21 @@ struct PaymentFileTests {
         #expect(keys[1] == keys[0] && keys[2] == keys[0] && keys[3] != keys[0])
     }
 
+    @Test("An export gives its payments, also those of guests and those without a label or a merchant's id")
+    func export() throws {
+        let payments = try read(
+            """
+            occurred_at,user_id,amount,merchant,merchant_id,label,labelled_at,country,kind
+            2018-04-01,,5,shop,,,,408,payment
+            2018-04-02,ada,,,,,,,login
+            2018-04-03,ada,6,shop,m1,,,,refund
+            2018-04-04,ada,7,shop,m1,fraud,2018-04-09,CA,payment
+            """)
+        #expect(payments.map { $0.event.userKey == 0 } == [true, false])
+        #expect(payments.map(\.event.country.description) == ["KP", "CA"])
+        #expect(payments.map { $0.labelledAtMicroseconds != nil } == [false, true])
+    }
+
     @Test("A label may be a word")
     func words() throws {
         let rows = ["True", "false", "yes", "NO", "1", "0", "1.0", "fraud", "legitimate"].map {
@@ -87,7 +102,7 @@ struct PaymentFileTests {
             ("0,2018-04-01T00:00:31Z,1,2,-5,0,0", "amount '-5'"),
             ("0,2018-04-01T25:00:31Z,1,2,5,0,0", "timestamp"),
             ("0,2018-04-01T00:00:31Z,1,2,5,2,0", "is_fraud is '2'"),
-            ("0,2018-04-01T00:00:31Z,,2,5,0,0", "customer_id"),
+            ("0,2018-04-01T00:00:31Z,1,,5,0,0", "terminal_id"),
             ("0,2018-04-01T00:00:31Z,1,2,5", "5 fields where the header has 7"),
         ])
     func malformed(row: String, message: String) {

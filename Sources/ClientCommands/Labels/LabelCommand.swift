@@ -10,11 +10,13 @@ package struct LabelCommand: AsyncParsableCommand {
             scores. A later label corrects an earlier one.
 
               redoubt label txn_01M81SQC8H8X8K5QQMCF2Z6QTR fraud --source chargeback
+              redoubt label order-1001 legitimate
               redoubt label --file labels.ndjson
 
             A file has a JSON object a line: {"transaction_id":"txn_…","label":"fraud","source":"chargeback", \
             "labelled_at":"2026-11-22T13:45:00Z"}; the last two may be left out. It may also be a table with these \
-            columns, as spreadsheets save it. Each line counts by itself.
+            columns, as spreadsheets save it. A line may have "reference" instead of "transaction_id". Each line \
+            counts by itself.
 
             Exit code: 0 when all labels are accepted, 1 when some or all are not, 2 when the outcome is not known.
             """)
@@ -26,7 +28,7 @@ package struct LabelCommand: AsyncParsableCommand {
 
     @OptionGroup package var administration: AdministrationOptions
 
-    @Argument(help: ArgumentHelp("The transaction's id.", valueName: "transaction"))
+    @Argument(help: ArgumentHelp("The transaction's id, or its reference.", valueName: "transaction"))
     package var transaction: String?
 
     @Argument(help: ArgumentHelp("fraud or legitimate.", valueName: "label"))
@@ -115,7 +117,7 @@ extension LabelResults: CommandResult {
         var lines = faults.prefix(Self.shownLines).map { result in
             let place = "line \(result.line): "
             let reasons = result.errors?.map { ($0.field.map { "\($0) " } ?? "") + $0.detail }.joined(separator: "; ")
-            return place + (reasons ?? "there is no transaction \(result.transactionID ?? "of that id")")
+            return place + (reasons ?? "there is no transaction \(result.transactionID ?? "with that reference")")
         }
         if faults.count > Self.shownLines { lines.append("… and \(faults.count - Self.shownLines) more") }
         lines.append(

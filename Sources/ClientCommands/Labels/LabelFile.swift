@@ -52,7 +52,9 @@ package struct LabelFile {
     }
 
     private struct Columns {
-        let transaction, label: Int
+        /// There is at least one of these two.
+        let transaction, reference: Int?
+        let label: Int
         /// The label's column is named like is_fraud.
         let asksForFraud: Bool
         let source, labelledAt: Int?
@@ -60,12 +62,12 @@ package struct LabelFile {
         init(_ header: [String]) throws(TableError) {
             let names = header.map(TableReader.columnKey)
             func find(_ known: String...) -> Int? { names.firstIndex { known.contains($0) } }
-            guard let transaction = find("transactionid", "transaction", "txid"),
-                let label = find("label", "isfraud", "fraud")
-            else {
-                throw TableError("neither JSON lines nor a table with the columns transaction_id and label")
+            (transaction, reference) = (find("transactionid", "transaction", "txid"), find("reference"))
+            guard [transaction, reference] != [nil, nil], let label = find("label", "isfraud", "fraud") else {
+                throw TableError(
+                    "neither JSON lines nor a table with the columns transaction_id (or reference) and label")
             }
-            (self.transaction, self.label) = (transaction, label)
+            self.label = label
             asksForFraud = names[label].hasSuffix("fraud")
             source = find("source")
             labelledAt = find("labelledat", "labeledat")
@@ -78,7 +80,12 @@ package struct LabelFile {
             }
             var json = JSONWriter()
             json.object { json in
-                json.field("transaction_id", row.text(transaction))
+                let id = transaction.map(row.text) ?? ""
+                if id.isEmpty, let reference {
+                    json.field("reference", row.text(reference))
+                } else {
+                    json.field("transaction_id", id)
+                }
                 json.field(
                     "label",
                     row.flag(label, isAnswer: asksForFraud).map { $0 ? "fraud" : "legitimate" } ?? row.text(label))

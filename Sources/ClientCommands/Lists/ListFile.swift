@@ -11,12 +11,20 @@ package enum ListFile {
     ]
     private static let names =
         clearNames + ["value", "entry", "id", "user", "customer", "merchant", "device", "country", "currency"]
+    /// These count only for a list of their kind, and go before the others there.
+    private static let namesByKind = [
+        "ip": ["ip", "ipaddress", "iprange", "cidr", "network"], "email": ["email", "emailaddress"],
+        "domain": ["domain", "emaildomain"], "prefix": ["prefix", "bin", "iin"],
+        "id": ["card", "fingerprint", "iban"], "text": ["text"],
+    ]
 
     /// - Parameter path: "-" is standard input.
-    package static func values(_ path: String) throws -> [String] {
+    /// - Parameter kind: that of the list.
+    package static func values(_ path: String, kind: String?) throws -> [String] {
+        let own = kind.flatMap { namesByKind[$0] } ?? []
         let file = try InputFile.rereadable(path, maxBytes: maxBytes)
         let bytes = try InputFile.bytes(file, maxBytes: maxBytes)
-        let values = try InputFile.isPacked(bytes) ? column(of: file) : values(in: bytes, of: file)
+        let values = try InputFile.isPacked(bytes) ? column(of: file, own) : values(in: bytes, of: file, own)
         // A list that is emptied by a failed export would block nobody.
         guard !values.isEmpty else { throw CommandFailure("\(path) has no values.") }
         if let value = values.first(where: { TableRow.isShortened($0.utf8) }) {
@@ -27,27 +35,28 @@ package enum ListFile {
         return values
     }
 
-    private static func values(in bytes: [UInt8], of path: String) throws -> [String] {
+    private static func values(in bytes: [UInt8], of path: String, _ own: [String]) throws -> [String] {
         let text = try InputFile.text(path, bytes, as: TypedText.string)
         let lines = text.split(separator: "\n").map(trimmed).filter { !$0.isEmpty }
-        if let first = lines.first, isHeader(first, names) { return try column(of: path) }
+        if let first = lines.first, isHeader(first, names, own) { return try column(of: path, own) }
         if let header = lines.first(where: { isHeader($0, clearNames) }) {
             throw CommandFailure("\(path): \"\(header)\" looks like a header. Delete the lines above it.")
         }
         guard !hasColumns(lines) else {
             throw CommandFailure(
-                "\(path) has several columns and no header: write a name such as user_id above the one with the values."
+                "\(path) has several columns and no header: write a name such as \(own.first ?? "user_id") above "
+                    + "the one with the values."
             )
         }
         return lines.map(unquoted)
     }
 
-    private static func column(of path: String) throws -> [String] {
+    private static func column(of path: String, _ own: [String]) throws -> [String] {
         let reader = try TableReader(path: path) { header throws(TableError) in
-            _ = try column(in: header)
+            _ = try column(in: header, own)
             return TableReader.Layout()
         }
-        let position = try column(in: reader.header)
+        let position = try column(in: reader.header, own)
         var values: [String] = []
         while let value = try reader.next({ row throws(TableError) in row.text(position) }) {
             if !value.isEmpty { values.append(value) }
@@ -56,20 +65,21 @@ package enum ListFile {
         return values
     }
 
-    private static func column(in header: [String]) throws(TableError) -> Int {
+    private static func column(in header: [String], _ own: [String]) throws(TableError) -> Int {
+        let names = header.map(TableReader.columnKey).contains(where: own.contains) ? own : names
         let found = header.indices.filter { names.contains(TableReader.columnKey(header[$0])) }
         guard found.count == 1 else {
             throw TableError(
                 found.isEmpty
-                    ? "no column is called user_id, merchant_id, device_id, country, currency or value"
+                    ? "no column is called \(own.first ?? "user_id, merchant_id, device_id, country, currency") or value"
                     : "\(found.map { header[$0] }.joined(separator: " and ")) may both be the values; keep one column")
         }
         return found[0]
     }
 
-    private static func isHeader(_ line: String, _ names: [String]) -> Bool {
+    private static func isHeader(_ line: String, _ names: [String], _ own: [String] = []) -> Bool {
         // "Value, Inc." is a merchant.
-        let known = line.contains(", ") ? clearNames : names
+        let known = (line.contains(", ") ? clearNames : names) + own
         return line.split { ",;\t|".contains($0) }.contains { known.contains(TableReader.columnKey(String($0))) }
     }
 

@@ -1,8 +1,11 @@
 package import API
 package import ArgumentParser
 import Basics
+import Detection
 import Foundation
 import Tables
+
+private let kinds = ListKind.allCases.map(\.name).joined(separator: ", ")
 
 struct ListsCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -23,7 +26,7 @@ package struct ListsShowCommand: AdministrationCommand {
     @Option(name: .long, help: ArgumentHelp("Only lists that have it.", valueName: "value"))
     package var contains: String?
 
-    @Option(name: .long, help: "Only lists of this kind: user, merchant, device, country or currency.")
+    @Option(name: .long, help: ArgumentHelp("Only lists of this kind: \(kinds)."))
     package var kind: String?
 
     package init() {}
@@ -73,13 +76,18 @@ package struct ListEntriesOptions: ParsableArguments {
 
     package init() {}
 
-    func entries() throws -> [String] {
-        values + (try file.map(ListFile.values) ?? [])
+    func entries(kind: String?) throws -> [String] {
+        values + (try file.map { try ListFile.values($0, kind: kind) } ?? [])
     }
 
     /// At least one.
-    func changedEntries() throws -> [String] {
-        let entries = try entries()
+    func changedEntries(in cluster: ClusterClient) async throws -> [String] {
+        var kind: String?
+        if file != nil {
+            let all: ListCollection = try await cluster.send(.lists(containing: nil, kind: nil))
+            kind = all.lists.first { $0.name == name }?.kind
+        }
+        let entries = try entries(kind: kind)
         guard !entries.isEmpty else { throw ValidationError("Name at least one value, or give --file.") }
         return entries
     }
@@ -131,6 +139,7 @@ package struct ListsPutCommand: AdministrationCommand {
         abstract: "Create a list, or replace all of it.",
         discussion: """
               redoubt lists put blocked_devices --kind device --description "stolen in May" d-17 d-18
+              redoubt lists put proxies --kind ip 192.0.2.7 198.51.100.0/24
 
             Entries that are in the list already keep their reason and end unless new ones are given.
 
@@ -142,7 +151,7 @@ package struct ListsPutCommand: AdministrationCommand {
     @OptionGroup package var details: EntryDetailsOptions
 
     @Option(
-        name: .long, help: ArgumentHelp("What the values are: user, merchant, device, country or currency."))
+        name: .long, help: ArgumentHelp("What the values are: \(kinds)."))
     package var kind: String
 
     @Option(name: .long, help: "What the list is for.")
@@ -152,7 +161,8 @@ package struct ListsPutCommand: AdministrationCommand {
 
     package func answer(from cluster: ClusterClient) async throws -> ChangeResult {
         let request = try AdministrationRequest.putList(
-            list.name, kind: kind, description: description, entries: try list.entries(), reason: details.reason,
+            list.name, kind: kind, description: description, entries: try list.entries(kind: kind),
+            reason: details.reason,
             until: details.until)
         return ChangeResult(list: list.name, change: try await cluster.send(request), until: details.until)
     }
@@ -176,7 +186,8 @@ package struct ListsAddCommand: AdministrationCommand {
 
     package func answer(from cluster: ClusterClient) async throws -> ChangeResult {
         let request = try AdministrationRequest.addToList(
-            list.name, entries: try list.changedEntries(), reason: details.reason, until: details.until)
+            list.name, entries: try await list.changedEntries(in: cluster), reason: details.reason, until: details.until
+        )
         return ChangeResult(list: list.name, change: try await cluster.send(request), until: details.until)
     }
 }
@@ -189,7 +200,8 @@ struct ListsRemoveCommand: AdministrationCommand {
     @OptionGroup var list: ListEntriesOptions
 
     func answer(from cluster: ClusterClient) async throws -> ChangeResult {
-        let request = try AdministrationRequest.removeFromList(list.name, entries: try list.changedEntries())
+        let request = try AdministrationRequest.removeFromList(
+            list.name, entries: try await list.changedEntries(in: cluster))
         return ChangeResult(list: list.name, change: try await cluster.send(request))
     }
 }

@@ -88,7 +88,6 @@ package struct RulesBacktestCommand: AsyncParsableCommand {
 }
 
 extension BacktestStatus: CommandResult {
-    private static let decisions = ["approve", "review", "block"]
     private static let shownExamples = 10
 
     package var text: String {
@@ -108,6 +107,10 @@ extension BacktestStatus: CommandResult {
     }
 
     private static func tables(_ report: Report) -> [String] {
+        let hasChallenges = report.overlap.contains { stored, now in
+            now.contains { $0.value > 0 && [stored, $0.key].contains("challenge") }
+        }
+        let decisions = ["approve", "challenge", "review", "block"].filter { hasChallenges || $0 != "challenge" }
         let names = decisions.map { $0.uppercased() }
         func cells(_ payments: [String: UInt64]?) -> [String] { decisions.map { "\(payments?[$0] ?? 0)" } }
         let overlap = TextTable.text(

@@ -36,7 +36,7 @@ struct ExportCommand: AsyncParsableCommand {
     @Option(name: .long, help: ArgumentHelp("Payments before this day or time.", valueName: "time"))
     var to: String?
 
-    @Option(name: .long, help: ArgumentHelp("approve, review or block.", valueName: "decision"))
+    @Option(name: .long, help: ArgumentHelp("approve, challenge, review or block.", valueName: "decision"))
     var decision: String?
 
     @Option(name: .long, help: ArgumentHelp("fraud, legitimate or unlabelled.", valueName: "label"))
@@ -106,18 +106,23 @@ struct ExportCommand: AsyncParsableCommand {
 
     /// Writes one page while a node makes the next. Returns the number of payments.
     private func export(from cluster: ClusterClient, _ write: ([UInt8]) throws -> Void) async throws -> Int {
-        var parquet = kind == .parquet ? ParquetWriter(ExportColumn.all.map { ($0.name, $0.kind) }) : nil
+        var parquet: ParquetWriter?
         var progress = ProgressLine(isQuiet: output == nil && isatty(STDOUT_FILENO) == 1)
         defer { progress.finish() }
-        var (payments, isFirst) = (0, true)
+        var payments = 0
         var asked: Task<HTTPSResponse, any Error>? = page(after: nil, cluster)
         while let response = try await asked?.value {
             asked = response.headers.first(name: ExportField.nextCursor).map { page(after: $0, cluster) }
             payments += response.headers.first(name: ExportField.payments).flatMap { Int($0) } ?? 0
             var bytes = response.body.withUnsafeReadableBytes { [UInt8]($0) }
-            if parquet != nil, isFirst { bytes = Array(bytes.drop { $0 != 0x0A }.dropFirst()) }
+            if kind == .parquet, parquet == nil {
+                // A node of an earlier version lacks the last columns.
+                let header = bytes.prefix { $0 != 0x0A }
+                let columns = ExportColumn.all.prefix(header.split(separator: UInt8(ascii: ",")).count)
+                parquet = ParquetWriter(columns.map { ($0.name, $0.kind) })
+                bytes = Array(bytes.dropFirst(header.count + 1))
+            }
             try write(try parquet?.add(csv: bytes) ?? bytes)
-            isFirst = false
             progress.show(fraction: nil, "\(payments) payments")
         }
         if let end = parquet?.finish() { try write(end) }

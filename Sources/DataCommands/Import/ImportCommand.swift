@@ -1,5 +1,6 @@
 import API
 import ArgumentParser
+import Basics
 import ClientCommands
 import Foundation
 import Ledger
@@ -15,7 +16,8 @@ struct ImportCommand: AsyncParsableCommand {
             it is imported. After an interruption, run it again: nothing counts twice. It takes the role operator.
 
             Files are CSV as `replay` reads it, JSON lines as the API takes them, or what `export` writes. A row may \
-            have its label, with labelled_at.
+            have its label, with labelled_at. It may also have reference, kind, outcome, outcome_code, and own fields: as \
+            JSON in a column fields, or in columns named fields.NAME.
 
               redoubt import 2024.csv.gz 2025.csv.gz --labels chargebacks.csv
               redoubt import --database postgresql://host/shop --query 'SELECT … ORDER BY occurred_at, id'
@@ -33,7 +35,8 @@ struct ImportCommand: AsyncParsableCommand {
 
     @Option(
         name: .long,
-        help: ArgumentHelp("A file with transaction_id, label and labelled_at. Repeat it for more.", valueName: "file"))
+        help: ArgumentHelp(
+            "A file with transaction_id or reference, label and labelled_at. Repeat it for more.", valueName: "file"))
     var labels: [String] = []
 
     @Option(name: .long, help: ArgumentHelp("The PostgreSQL that the queries ask.", valueName: "connection"))
@@ -42,7 +45,9 @@ struct ImportCommand: AsyncParsableCommand {
     @Option(name: .long, help: ArgumentHelp("Selects payments, with the API's names of fields.", valueName: "sql"))
     var query: String?
 
-    @Option(name: .long, help: ArgumentHelp("Selects transaction_id, label and labelled_at.", valueName: "sql"))
+    @Option(
+        name: .long, help: ArgumentHelp("Selects transaction_id or reference, label and labelled_at.", valueName: "sql")
+    )
     var labelsQuery: String?
 
     @Option(
@@ -91,13 +96,17 @@ struct ImportCommand: AsyncParsableCommand {
     func run() async throws {
         let client = dryRun ? nil : try cluster.client()
         if let client { try await Self.checkRetention(client) }
+        let options = ImportMerge.Options(
+            currency: tables.currency, labelDelayMicroseconds: labelDelay.map { Int64($0 * 86_400_000_000) },
+            takesLabelsOfRows: !noLabels, takesEvents: try await Self.takesEvents(client))
         let began = ContinuousClock.now
         var separate = try separateLabels()
         let sizes = try files.map(Self.size)
         var total: Int?
         let isRereadable = !sizes.contains(nil)
-        if isRereadable { total = try checkRows(&separate, bytes: sizes.reduce(0) { $0 + ($1 ?? 0) }) }
-        let merge = merge(separate, isRereadable ? .write : .checkAndWrite)
+        if isRereadable { total = try checkRows(&separate, options, bytes: sizes.reduce(0) { $0 + ($1 ?? 0) }) }
+        let merge = merge(separate, options, isRereadable ? .write : .checkAndWrite)
+        defer { if !isRereadable { for warning in merge.screen.warnings { StandardError.line(warning) } } }
         guard let client else {
             while let next = try merge.next(lines: batch) {
                 try FileHandle.standardOutput.write(contentsOf: Data(next.body))
@@ -105,7 +114,7 @@ struct ImportCommand: AsyncParsableCommand {
             return
         }
         var result = await send(merge, to: client, total: total)
-        if result.failure == nil { result.unknownLabels += merge.separate.byID.values.reduce(0) { $0 + $1.count } }
+        if result.failure == nil { result.unknownLabels += merge.separate.byName.values.reduce(0) { $0 + $1.count } }
         (result.labelsNotKnown, result.frauds) = (merge.labelsNotKnown, merge.frauds)
         result.seconds = (ContinuousClock.now - began).seconds.rounded(places: 3)
         try output.print(result)
@@ -126,6 +135,16 @@ struct ImportCommand: AsyncParsableCommand {
             """)
     }
 
+    private static func takesEvents(_ client: ClusterClient?) async throws -> Bool {
+        guard let client else { return true }
+        do {
+            let status: ClusterStatus = try await client.send(.get("/cluster"))
+            return status.clusterVersion != ClusterVersion.v0_2.description
+        } catch AdministrationFailure.refused(_, 403, _, _) {
+            return true
+        }
+    }
+
     /// Nil for a pipe, which can be read only once.
     private static func size(of path: String) throws -> Int? {
         guard path != "-" else { return nil }
@@ -140,12 +159,14 @@ struct ImportCommand: AsyncParsableCommand {
         var separate = SeparateLabels()
         for path in labels { try separate.read(try LabelSource(path: path)) }
         if let labelsQuery, let database {
-            try separate.read(try QuerySource(labelsQuery, option: "--labels-query", database: database))
+            try separate.read(try QuerySource(labelsQuery, isLabel: true, database: database))
         }
         return separate
     }
 
-    private func merge(_ separate: SeparateLabels, _ work: ImportMerge.Work) -> ImportMerge {
+    private func merge(_ separate: SeparateLabels, _ options: ImportMerge.Options, _ work: ImportMerge.Work)
+        -> ImportMerge
+    {
         var table = tables.payments
         if work == .write { table.notice = { _ in } }
         var openers: [() throws -> any ImportSource] = []
@@ -154,22 +175,19 @@ struct ImportCommand: AsyncParsableCommand {
             case .csv:
                 openers.append { [table] in try TableSource(path: path, options: table, makesIDs: work != .check) }
             case .ndjson: openers.append { try LineSource(path: path) }
-            case .parquet: openers.append { try ParquetSource(path: path) }
+            case .parquet: openers.append { [table] in try ParquetSource(path: path, notice: table.notice) }
             }
         }
-        if let query, let database { openers.append { try QuerySource(query, option: "--query", database: database) } }
-        let options = ImportMerge.Options(
-            currency: tables.currency, labelDelayMicroseconds: labelDelay.map { Int64($0 * 86_400_000_000) },
-            takesLabelsOfRows: !noLabels)
+        if let query, let database { openers.append { try QuerySource(query, isLabel: false, database: database) } }
         return ImportMerge(openers, separate, options, work)
     }
 
     /// Reads everything once, and finds the labels that belong to none of these payments. Returns the number of lines.
-    private func checkRows(_ separate: inout SeparateLabels, bytes: Int) throws -> Int {
-        let merge = merge(separate, .check)
-        var progress = ProgressLine()
-        defer { progress.finish() }
+    private func checkRows(_ separate: inout SeparateLabels, _ options: ImportMerge.Options, bytes: Int) throws -> Int {
+        let merge = merge(separate, options, .check)
         do {
+            var progress = ProgressLine()
+            defer { progress.finish() }
             while try merge.next(lines: batch) != nil {
                 let fraction = bytes > 0 ? Double(merge.consumedBytes) / Double(bytes) : nil
                 progress.show(fraction: fraction, "checking: \(merge.lines) rows")
@@ -177,7 +195,8 @@ struct ImportCommand: AsyncParsableCommand {
         } catch {
             throw CommandFailure("\(error)\nNothing was imported.")
         }
-        separate.release(merge.separate.byID.keys)
+        for warning in merge.screen.warnings { StandardError.line(warning) }
+        separate.release(merge.separate.byName.keys)
         return merge.lines + separate.ofEarlierPayments.count
     }
 

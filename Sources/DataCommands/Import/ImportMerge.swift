@@ -14,27 +14,30 @@ struct ImportBatch: Sendable {
     var place: String?
 }
 
-/// Labels that come apart from their payments, by the source's ids of these.
+/// Labels that come apart from their payments, by the source's ids or the references of these.
 struct SeparateLabels {
-    var byID: [String: [KnownLabel]] = [:]
-    /// Of payments that are not in this import and have ids of the cluster's form.
+    var byName: [KnownLabel.Name: [KnownLabel]] = [:]
+    /// Of payments that are not in this import and have references, or ids of the cluster's form.
     var ofEarlierPayments: [KnownLabel] = []
 
     mutating func read(_ source: any ImportSource) throws {
         try source.located {
             while let row = try source.next() {
-                guard let id = row.id, let verdict = row.verdict, let time = row.labelledAt else {
-                    throw TableError("a label needs transaction_id, label and labelled_at")
+                let name = row.id.map(KnownLabel.Name.id) ?? row[.reference].map(KnownLabel.Name.reference)
+                guard let name, let verdict = row.verdict, let time = row.labelledAt else {
+                    throw TableError("a label needs transaction_id or reference, label and labelled_at")
                 }
-                byID[id, default: []].append(try KnownLabel(row, id: id, verdict: verdict, time: time))
+                if row.id == nil, let reason = row.fault(of: .reference) { throw TableError("reference \(reason)") }
+                byName[name, default: []].append(try KnownLabel(row, of: name, verdict: verdict, time: time))
             }
         }
     }
 
-    /// - Parameter ids: those that no payment of this import has.
-    mutating func release(_ ids: some Sequence<String>) {
-        for id in ids.sorted() where TransactionID(id) != nil {
-            ofEarlierPayments += byID.removeValue(forKey: id) ?? []
+    /// - Parameter names: those that no payment of this import has.
+    mutating func release(_ names: some Sequence<KnownLabel.Name>) {
+        for name in names.sorted() {
+            if case .id(let id) = name, TransactionID(id) == nil { continue }
+            ofEarlierPayments += byName.removeValue(forKey: name) ?? []
         }
     }
 }
@@ -58,6 +61,8 @@ final class ImportMerge {
         /// For labels without a time. Nil: there must be none, unless their source has times for others.
         var labelDelayMicroseconds: Int64?
         var takesLabelsOfRows = true
+        /// The cluster has version 0.3 or a later one.
+        var takesEvents = true
     }
 
     /// A check refuses payments that a node would refuse, and an id that two different ones have.
@@ -69,7 +74,7 @@ final class ImportMerge {
     }
 
     /// The most ids that are compared with later ones. They take about 35 MB a million.
-    private static let idsRemembered = 30_000_000
+    static let idsRemembered = 30_000_000
     private static let bytesPerBatch = 4 << 20
 
     private var openers: ArraySlice<() throws -> any ImportSource>
@@ -86,6 +91,11 @@ final class ImportMerge {
     private var waiting = LabelHeap()
     /// Hashes of the contents by hashes of the source's ids.
     private var contents: [Int: Int] = [:]
+    /// Some row of the source has had the customer's field.
+    private var hasCustomers = false
+    /// The references that separate labels have named.
+    private var labelled: Set<String> = []
+    private(set) var screen: ImportScreen
     private(set) var separate: SeparateLabels
     private(set) var lines = 0
     /// Labels that were left out: those with a future time, and frauds without a time.
@@ -98,6 +108,7 @@ final class ImportMerge {
         self.separate = separate
         self.options = options
         self.work = work
+        screen = ImportScreen(takesEvents: options.takesEvents)
         for label in separate.ofEarlierPayments { hold(label) }
     }
 
@@ -135,7 +146,7 @@ final class ImportMerge {
     private func releaseLabels() {
         guard work == .checkAndWrite, !hasEnded else { return }
         hasEnded = true
-        let unmatched = Array(separate.byID.keys)
+        let unmatched = Array(separate.byName.keys)
         separate.release(unmatched)
         for label in separate.ofEarlierPayments { hold(label) }
     }
@@ -144,18 +155,44 @@ final class ImportMerge {
         while held == nil {
             guard let source else {
                 guard let open = openers.popFirst() else { return releaseLabels() }
-                (source, rowsOfSource) = (try open(), 0)
+                (source, rowsOfSource, hasCustomers) = (try open(), 0, false)
                 continue
             }
             try source.located {
-                if let row = try source.next() { return try take(row) }
+                if let row = try source.next() { return try take(row, of: source) }
+                if rowsOfSource > 0 { try requireCustomers() }
                 finishedBytes += source.consumedBytes
                 self.source = nil
             }
         }
     }
 
-    private func take(_ read: ImportRow) throws(TableError) {
+    /// A source that has its customers under another name must not make everybody a guest.
+    private func requireCustomers() throws(TableError) {
+        guard !hasCustomers else { return }
+        throw TableError("user_id is required, and no row up to here has it. For a guest it may be null")
+    }
+
+    /// Takes the separate labels of a payment.
+    ///
+    /// - Parameter reference: as the source has it. The row may have lost it.
+    private func labels(of row: ImportRow, id: String, reference: String?) throws(TableError) -> [KnownLabel] {
+        if let reference, row[.reference] == nil, labelled.contains(reference) {
+            throw TableError("a label names the reference '\(reference)', which an earlier row has too")
+        }
+        guard !separate.byName.isEmpty else { return [] }
+        var labels = row.id.flatMap { separate.byName.removeValue(forKey: .id($0)) } ?? []
+        let withID = labels.count
+        if let reference, let named = separate.byName.removeValue(forKey: .reference(reference)) {
+            labelled.insert(reference)
+            labels += named
+        }
+        // A reference stays the name, because the cluster may have its payment under another id.
+        for place in labels.indices where place < withID || row[.reference] == nil { labels[place].name = .id(id) }
+        return labels
+    }
+
+    private func take(_ read: ImportRow, of source: any ImportSource) throws(TableError) {
         guard let time = read.occurredAt else { throw TableError("occurred_at is required") }
         guard time >= last else {
             throw TableError(
@@ -163,16 +200,19 @@ final class ImportMerge {
                     + "their time, and name files oldest first")
         }
         var row = read
-        row[.currency] = row[.currency] ?? options.currency
+        hasCustomers = hasCustomers || row.hasCustomerField
+        if work == .checkAndWrite { try requireCustomers() }
+        try screen.pass(&row, of: source)
+        let hasMoney = row[.amount] != nil || row.kind?.movesMoney == true
+        row[.currency] = hasMoney ? row[.currency] ?? options.currency : nil
         (last, rowsOfSource) = (time, rowsOfSource + 1)
         if work != .write { try check(row, at: time) }
         let id = work == .check ? "" : row.transactionID(at: time, number: rowsOfSource)
-        var labels = separate.byID.isEmpty ? [] : row.id.flatMap { separate.byID.removeValue(forKey: $0) } ?? []
-        for place in labels.indices { labels[place].id = id }
+        var labels = try labels(of: row, id: id, reference: read[.reference])
         // A label whose time is only assumed must not replace one that has a time.
         if let verdict = row.verdict, options.takesLabelsOfRows, row.labelledAt != nil || labels.isEmpty {
             if let known = row.labelledAt ?? options.labelDelayMicroseconds.map({ time + $0 }) {
-                labels.append(try KnownLabel(row, id: id, verdict: verdict, time: known))
+                labels.append(try KnownLabel(row, of: .id(id), verdict: verdict, time: known))
             } else if row.hasLabelTimes {
                 if verdict == .fraud { labelsNotKnown += 1 }
             } else {

@@ -1,6 +1,5 @@
 import ArgumentParser
 import ClientCommands
-import Coordinator
 import Detection
 import Ledger
 import Postgres
@@ -31,35 +30,13 @@ protocol ImportSource: AnyObject {
     var consumedBytes: Int { get }
 }
 
-extension ImportRow {
-    /// Reads a JSON object. Other fields are ignored, such as the decisions in an export.
-    init(json: [UInt8]) throws(TableError) {
-        self.init()
-        let document: StrictDocument
-        do {
-            document = try json.withUnsafeBytes { try StrictDocument.read($0, maxBytes: TableReader.maximumRowBytes) }
-        } catch {
-            throw TableError("\(error)")
-        }
-        for (name, value) in document.members {
-            guard let field = ImportField.named[name] else { continue }
-            switch value {
-            case .string(let text), .number(let text): try set(field, text)
-            case .boolean(let flag) where field == .label: try set(field, String(flag))
-            case .null: try set(field, nil)
-            default: throw TableError("\(name) must be a string or a number, not \(value.name)")
-            }
-        }
-    }
-}
-
 /// A table of payments, with the columns that `replay` reads, and those of an export.
 final class TableSource: ImportSource {
     private let table: PaymentTable
     private let names: [String]
     private let id, merchant, label, labelSource, labelledAt: Int?
     /// The fields that `PaymentTable` does not read.
-    private let others: [(field: PaymentField, column: Int)]
+    private let others: [(field: ImportField, column: Int)]
     private let hasMerchantIDs: Bool
     private let makesIDs: Bool
     private var line = 0
@@ -68,7 +45,7 @@ final class TableSource: ImportSource {
     init(path: String, options: PaymentTable.Options, makesIDs: Bool) throws(TableError) {
         self.makesIDs = makesIDs
         var options = options
-        options.needsMerchant = false
+        options.takesEvents = true
         table = try PaymentTable(path: path, options: options, isLabelled: false) {
             Currency($0.uppercased())?.exponent
         }
@@ -78,10 +55,15 @@ final class TableSource: ImportSource {
         id = find("txid", "transactionid", "transnum")
         merchant = find("merchant")
         hasMerchantIDs = merchant == nil || find("terminalid", "merchantid") != nil
-        others = PaymentField.texts.filter {
-            ![.userID, .merchant, .merchantID, .location, .deviceID, .channel].contains($0)
+        let read: [PaymentField] = [.userID, .merchant, .merchantID, .location, .deviceID, .channel]
+        let fields = PaymentField.texts.filter { !read.contains($0) } + [.country, .fields]
+        var others = fields.compactMap { field in
+            find(TableReader.columnKey(field.name)).map { (field: ImportField.payment(field), column: $0) }
         }
-        .compactMap { field in find(TableReader.columnKey(field.name)).map { (field, $0) } }
+        for (column, name) in table.header.enumerated() {
+            if case .own(let name) = ImportField(name: name) { others.append((.own(name), column)) }
+        }
+        self.others = others
         label = find("isfraud", "txfraud", "fraud", "class", "label")
         labelSource = find("labelsource")
         labelledAt = find("labelledat", "labeledat")
@@ -108,14 +90,19 @@ final class TableSource: ImportSource {
         }
         if makesIDs, !isExport { row.derivedID = ReplaySource.id(of: payment) }
         row.occurredAt = payment.microseconds
-        row[.userID] = cell("userid", or: payment.customer)
-        (row[.amount], row[.currency]) = (payment.amount.text, payment.currency)
+        try row.set(.payment(.userID), cell("userid", or: payment.customer))
+        if payment.hasAmount { (row[.amount], row[.currency]) = (payment.amount.text, payment.currency) }
         row[.merchantID] = hasMerchantIDs ? cell("merchantid", or: payment.merchant) : nil
         row[.merchant] = cell(merchant) ?? (table.hasTerminals ? row[.merchantID].map { "terminal \($0)" } : nil)
-        let town = cell("location", or: payment.location)
-        row[.location] = text(payment.country).map { "\(town ?? "unknown"), \($0)" } ?? town
+        row[.location] = ReplaySource.location(cell("location", or: payment.location), of: payment, in: table)
         (row[.deviceID], row[.channel]) = (cell("deviceid", or: payment.device), text(payment.channel))
-        for (field, column) in others { row[field] = cell(column) }
+        for (field, column) in others {
+            if case .own = field, TableRow.isShortened(cells[column]) {
+                throw TableError(
+                    "\(table.header[column]) '\(cells.text(column))' is a number that a spreadsheet has shortened")
+            }
+            try row.set(field, cell(column))
+        }
         row.hasLabelTimes = labelledAt != nil
         guard let label, !cells[label].isEmpty else { return row }
         guard let isFraud = cells.flag(label, isAnswer: names[label].hasSuffix("fraud")) else {
@@ -147,10 +134,12 @@ final class ParquetSource: ImportSource {
     private let reader: ParquetReader
     private let fields: [ImportField]
 
-    init(path: String) throws(TableError) {
+    init(path: String, notice: (String) -> Void) throws(TableError) {
         self.path = path
-        reader = try ParquetReader(path: path) { ImportField.named[$0] != nil }
-        fields = reader.names.compactMap { ImportField.named[$0] }
+        let optional = (ImportScreen.fields + [.country]).map(\.name)
+        reader = try ParquetReader(path: path, optional: optional) { ImportField(name: $0) != nil }
+        fields = reader.names.compactMap { ImportField(name: $0) }
+        for name in reader.skipped { notice("Warning: \(path): the column \(name) has no strings, and is left out.") }
     }
 
     var place: String { "\(path): row \(reader.row)" }
@@ -183,7 +172,7 @@ final class LabelSource: ImportSource {
             let text = file.lines[consumedBytes...].prefix { $0 != 0x0A }
             consumedBytes += text.count + 1
             line += 1
-            if text.contains(where: { $0 > 0x20 }) { return try ImportRow(json: Array(text)) }
+            if text.contains(where: { $0 > 0x20 }) { return try ImportRow(json: Array(text), isLabel: true) }
         }
         return nil
     }
@@ -191,15 +180,16 @@ final class LabelSource: ImportSource {
 
 /// The rows of a query, fetched through a cursor in a transaction that can only read.
 final class QuerySource: ImportSource {
+    private let isLabel: Bool
     private let option: String
     private let connection: PostgresConnection
     private var rows: PostgresResult?
     private var (position, count) = (0, 0)
     let consumedBytes = 0
 
-    /// - Parameter option: names the query in messages.
-    init(_ query: String, option: String, database: String) throws {
-        self.option = option
+    init(_ query: String, isLabel: Bool, database: String) throws {
+        let option = isLabel ? "--labels-query" : "--query"
+        (self.isLabel, self.option) = (isLabel, option)
         var text = query[...]
         while let last = text.last, last == ";" || last.isWhitespace { text.removeLast() }
         do {
@@ -226,9 +216,10 @@ final class QuerySource: ImportSource {
         }
         guard let rows, position < rows.rowCount else { return nil }
         (position, count) = (position + 1, count + 1)
-        let row = try ImportRow(json: Array(try rows.text(position - 1, 0).utf8))
+        var row = try ImportRow(json: Array(try rows.text(position - 1, 0).utf8), isLabel: isLabel)
         // The number of a row can't stand in for it: rows of equal times may come in another order next time.
-        guard row.id != nil else { throw TableError("transaction_id is required") }
+        if !isLabel { row.id = row.id ?? row[.reference] }
+        guard row.id != nil || isLabel else { throw TableError("transaction_id is required, or reference") }
         return row
     }
 }

@@ -13,7 +13,8 @@ struct ReplayCommand: AsyncParsableCommand {
             Files are CSV, plain, gzip or zip, with the columns tx_id,timestamp,customer_id,terminal_id,amount and, if \
             there are any, currency, country, location, device_id and channel; other columns are ignored. --dry-run \
             shows what would be posted. Every row has a transaction id made from its content. A row is therefore \
-            stored once however often it is sent, and an interrupted replay can simply run again.
+            stored once however often it is sent, and an interrupted replay can simply run again. A row without a \
+            customer is a guest's. Rows whose kind is another event, such as refund, are skipped.
 
             A request that a node does not answer goes to the next node, with the same ids, until --deadline. SIGTERM \
             and SIGINT end the replay after the answers that are due. Exit code: 0 when every row that was sent was \

@@ -1,10 +1,12 @@
 import API
 import Basics
+import Detection
 import Foundation
 import HTTPSClient
 import Ledger
 package import NIOCore
 package import Tables
+import Training
 
 /// The payments of files.
 package final class ReplaySource: ReplayRows {
@@ -21,7 +23,7 @@ package final class ReplaySource: ReplayRows {
     /// Checks that every file is there, and opens none.
     package init(paths: [String], options: PaymentTable.Options, limit: Int?) throws(TableError) {
         self.paths = paths
-        self.options = options
+        self.options = options.forPaymentsOnly
         self.limit = limit ?? .max
         var total = 0
         for path in paths { total += try Self.size(of: path) }
@@ -47,7 +49,7 @@ package final class ReplaySource: ReplayRows {
             }
             let row = try table.next { row throws(TableError) -> (line: Int, json: [UInt8]) in
                 noteSpelling(row, table)
-                return (line: row.line, json: Self.json(row, table))
+                return (line: row.line, json: try Self.json(row, table))
             }
             guard let row else {
                 finishedBytes += try Self.size(of: table.path)
@@ -97,20 +99,30 @@ package final class ReplaySource: ReplayRows {
             milliseconds: row.microseconds / 1_000, content: Array(parts.joined(separator: ",").utf8))
     }
 
+    /// Released versions add the country to the location, and a repetition must have the same content. An export with
+    /// kinds has both as they are stored.
+    static func location(_ town: String?, of row: PaymentRow, in table: PaymentTable) -> String? {
+        if row.country.isEmpty || (table.hasKinds && TransactionID(row.transaction) != nil) { return town }
+        return "\(town ?? "unknown"), \(text(row.country))"
+    }
+
     /// The payment as a line of JSON.
-    private static func json(_ row: PaymentRow, _ table: PaymentTable) -> [UInt8] {
+    private static func json(_ row: PaymentRow, _ table: PaymentTable) throws(TableError) -> [UInt8] {
         let (customer, merchant, amount) = (text(row.customer), text(row.merchant), row.amount.text)
         let time = RFC3339.text(row.microseconds)
-        let town = row.location.isEmpty ? "unknown" : text(row.location)
+        let location = location(row.location.isEmpty ? nil : text(row.location), of: row, in: table) ?? "unknown"
+        let country = row.country.isEmpty ? nil : try CountryTag(cell: text(row.country))
         var json = JSONWriter(capacity: 384)
         json.object { json in
             json.field("transaction_id", id(of: row))
-            json.field("user_id", customer)
+            if !customer.isEmpty { json.field("user_id", customer) }
             json.field("amount", amount)
             json.field("currency", row.currency)
             json.field("merchant", table.hasTerminals ? "terminal \(merchant)" : merchant)
             json.field("merchant_id", merchant)
-            json.field("location", row.country.isEmpty ? town : "\(town), \(text(row.country))")
+            json.field("location", location)
+            // Only where it is needed: a cluster refuses it before version 0.3.
+            if let country, country != Country.ofLocation(location.inNormalForm) { json.field("country", "\(country)") }
             if !row.device.isEmpty { json.field("device_id", text(row.device)) }
             if !row.channel.isEmpty { json.field("channel", text(row.channel)) }
             json.field("occurred_at", time)

@@ -1,6 +1,7 @@
 public import API
 import Basics
 public import Coordinator
+import Detection
 public import Ledger
 
 /// Historical payments and labels.
@@ -18,17 +19,11 @@ public struct ImportService: LedgerService {
     ) async throws(BackendError) -> ImportReceipt {
         try await coordinator.require(.v0_2, for: "imports")
         try await coordinator.check(payments)
-        // An export gives the time of a payment that came without one, and an outcome that came later. The cluster may
-        // still have that payment, so one that conflicts is tried without the time, the outcome, and both.
-        var conflicts: [TransactionID: Int] = [:]
+        var records = payments.map { payment in
+            guard let id = payment.id else { preconditionFailure("an imported payment has an id") }
+            return ProposedRecord(sealing: payment.transaction, id: id, isOccurrenceGiven: true, sealer, blindIndex)
+        }
         func commit() async throws(BackendError) -> (UInt64, ImportOutcome) {
-            let records = payments.map { payment in
-                guard let id = payment.id else { preconditionFailure("an imported payment has an id") }
-                var (transaction, attempt) = (payment.transaction, conflicts[id] ?? 0)
-                if attempt >= 2 { (transaction.outcome, transaction.outcomeCode) = (nil, nil) }
-                return ProposedRecord(
-                    sealing: transaction, id: id, isOccurrenceGiven: attempt.isMultiple(of: 2), sealer, blindIndex)
-            }
             let made = try await coordinator.commit(
                 .import(ProposedImport(records: records, labels: labels)), by: author,
                 deadlineMilliseconds: Self.importMilliseconds
@@ -36,13 +31,25 @@ public struct ImportService: LedgerService {
             return (made.index, made.outcome)
         }
         var (index, outcome) = try await commit()
-        let references = payments.compactMap(\.transaction.reference)
-        for _ in 0..<(payments.contains { $0.transaction.outcome != nil } ? 3 : 1)
-        where !outcome.reused.isEmpty && Set(payments.map(\.id)).count == payments.count
-            && Set(references).count == references.count
-        {
-            for id in outcome.reused { conflicts[id, default: 0] += 1 }
-            (index, outcome) = try await commit()
+        if !outcome.reused.isEmpty, Self.isConsistent(records) {
+            var untried: [Int: ArraySlice<UInt64>] = [:]
+            while !outcome.reused.isEmpty {
+                let reused = Set(outcome.reused)
+                var hasChanged = false
+                for (place, record) in records.enumerated() where reused.contains(record.id) {
+                    if untried[place] == nil {
+                        untried[place] = earlierFingerprints(of: payments[place].transaction, record)[...]
+                    }
+                    guard let fingerprint = untried[place]?.popFirst() else { continue }
+                    // It keeps its id and its reference, so it can't pass for a new payment.
+                    records[place] = ProposedRecord(
+                        id: record.id, fingerprint: fingerprint, userKey: record.userKey,
+                        occurredAtMicroseconds: record.occurredAtMicroseconds, body: record.body)
+                    (records[place].reference, hasChanged) = (record.reference, true)
+                }
+                guard hasChanged else { break }
+                (index, outcome) = try await commit()
+            }
         }
         let reused = Set(outcome.reused)
         let named = payments.filter { reused.contains($0.id!) }.compactMap(\.transaction.reference)
@@ -54,5 +61,35 @@ public struct ImportService: LedgerService {
         receipt.unchangedLabels = labels.count - outcome.labels - outcome.unknownLabels
         receipt.logIndex = index
         return receipt
+    }
+
+    /// Whether records with the same id or reference have the same content.
+    private static func isConsistent(_ records: [ProposedRecord]) -> Bool {
+        var (ids, references) = ([TransactionID: UInt64](), [IdempotencyKey: UInt64]())
+        return records.allSatisfy { record in
+            let own = record.fingerprint
+            return (ids.updateValue(own, forKey: record.id) ?? own) == own
+                && (record.reference.flatMap { references.updateValue(own, forKey: $0) } ?? own) == own
+        }
+    }
+
+    /// The other fingerprints that the cluster may have for this payment. An export gives the time of a payment that came
+    /// without one, and an outcome that came later. The import of version 0.2 ignored newer columns, and added a table's
+    /// country to the location.
+    private func earlierFingerprints(of payment: Transaction, _ record: ProposedRecord) -> [UInt64] {
+        var pending = payment
+        (pending.outcome, pending.outcomeCode) = (nil, nil)
+        var old = pending
+        (old.reference, old.kind, old.fields) = (nil, nil, OwnFields())
+        (old[.merchant], old[.location]) = (old[.merchant] ?? old.merchantID, old[.location] ?? "unknown")
+        var joined = old
+        if let country = old.country { joined.location += ", \(country)" }
+        var seen: Set = [record.fingerprint]
+        return [(payment, false), (pending, true), (pending, false), (old, true), (joined, true)].map { form, hasTime in
+            ProposedRecord(
+                form, id: record.id, body: TransactionBody.encode(form, blindIndex), sealed: [],
+                isOccurrenceGiven: hasTime, blindIndex
+            ).fingerprint
+        }.filter { seen.insert($0).inserted }
     }
 }

@@ -28,6 +28,7 @@ public struct EvaluationWindows: Sendable, Equatable {
         var defraudedOn: [UInt64: CalendarDay] = [:]
         for payment in payments where payment.isFraud && payment.day >= train.first {
             let user = payment.event.userKey
+            guard user != 0 else { continue }
             defraudedOn[user] = min(defraudedOn[user] ?? payment.day, payment.day)
         }
         return payments.indices.filter { position in
@@ -112,7 +113,7 @@ public struct Evaluation: Sendable {
             for engine in Engine.allCases {
                 let rows = judged.map { number in
                     CardPrecision.Payment(
-                        day: payments[number].day.number, card: payments[number].event.userKey,
+                        day: payments[number].day.number, card: payments[number].event.customerKey(number: number),
                         score: scores[engine]?[number] ?? 0, isFraud: payments[number].isFraud)
                 }
                 guard let metrics = EngineMetrics(payments: rows, days: options.windows.test.count) else { continue }

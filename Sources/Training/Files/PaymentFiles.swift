@@ -18,7 +18,7 @@ public struct PaymentFiles {
         exponent: @escaping (CurrencyTag) -> UInt8?
     ) {
         self.labelDelayDays = labelDelayDays
-        self.options = options
+        self.options = options.forPaymentsOnly
         self.exponent = exponent
     }
 
@@ -85,11 +85,9 @@ public struct PaymentFiles {
         else {
             throw TableError("channel '\(text(row.channel))' is not known")
         }
-        guard let country = row.country.isEmpty ? .unknown : CountryTag(text(row.country).uppercased()) else {
-            throw TableError("country '\(text(row.country))' is not like DE")
-        }
+        let country = row.country.isEmpty ? .unknown : try CountryTag(cell: text(row.country))
         let event = PaymentEvent(
-            userKey: Self.key(row.customer), merchantKey: Self.key(row.merchant),
+            userKey: row.customer.isEmpty ? 0 : Self.key(row.customer), merchantKey: Self.key(row.merchant),
             deviceKey: row.device.isEmpty ? 0 : Self.key(row.device),
             amountMinor: amount, currency: currency, minorUnitExponent: exponent, country: country, channel: channel,
             occurredAtMicroseconds: row.microseconds)

@@ -28,6 +28,21 @@ SCORES = ("score", "rules_score", "forest_score", "transformer_score", "probabil
 TIMES = ("occurred_at", "accepted_at", "labelled_at")
 MERCHANTS = ["Corner Books", 'The "Best", Ltd.', "'t Hoekje'", "a\\b;c|d", "Café 東京 🙂", "=1+1"]
 AMOUNTS = [("12.50", "EUR"), ("1250", "JPY"), ("1.250", "KWD"), ("0.00", "USD"), ("999999999999999", "JPY")]
+MONEY = {"amount": "1.250", "currency": "KWD"}
+FIELDS = {"card": "007", "n": 1.5, "new": True, "note": 'a,"b"\n\\é', "none": ""}
+EVENTS: list[dict[str, Any]] = [
+    {**MONEY, "merchant": "m", "location": "Moncton, CA", "country": "CAN", "reference": "r 1/a", "fields": FIELDS},
+    {**MONEY, "user_id": "bob", "merchant": "m", "reference": "r2"},
+    {**MONEY, "user_id": "bob", "kind": "refund", "merchant_id": "m1", "reference": "r3"},
+    {"user_id": "bob", "kind": "login", "country": "IL", "outcome": "declined", "outcome_code": "password"},
+]
+RULES = """
+fields: {card: id}
+counters:
+  cards: {by: user, distinct: fields.card, within: 90m}
+rules:
+  - {id: second_factor, when: kind == login, decision: challenge}
+"""
 
 
 def payment(number: int) -> dict[str, Any]:
@@ -165,11 +180,55 @@ class Export(ImportTest):
         cluster.redoubt("export", "--output", file)
         result = cluster.redoubt("import", file)
         self.assertEqual((result["payments"], result["duplicates"]), (0, 1))
+        self.check_events(cluster)
+        self.check_columns_that_were_ignored(cluster)
         rows = (f"{n},2024-01-02 10:00:{n:02},u{n},7,12.50,{int(n > 0)},2024-01-03 10:00:00" for n in range(60))
         file.write_text("\n".join(["tx_id,timestamp,customer_id,terminal_id,amount,label,labelled_at", *rows]))
         self.assertRegex(cluster.run(PROGRAM, "import", file), "say fraud: 59.\nWarning: more than a quarter")
         cluster.redoubt("retention", "set", "--days", 400)
         self.assertIn("retention is on", cluster.refusal("import", file))
+
+    def check_events(self, cluster: Cluster) -> None:
+        rules = self.folder / "rules.yaml"
+        rules.write_text(RULES)
+        cluster.redoubt("rules", "put", rules)
+        for event in EVENTS:
+            cluster.ask("POST", "/transactions", json.dumps(event))
+        cluster.ask("POST", "/transactions/r2/outcome", '{"outcome": "declined", "outcome_code": "05"}')
+        cluster.redoubt("label", "r 1/a", "fraud")
+        labels = self.folder / "labels.csv"
+        labels.write_text("Reference,label,labelled_at\nr2,fraud,2024-02-01\n")
+        self.assertEqual(cluster.redoubt("label", "--file", labels)["accepted"], 1)
+        labels.write_text("Reference,label,labelled_at\nr3,fraud,2024-02-01\nr9,fraud,2024-02-01\n")
+        result = cluster.redoubt("import", "--labels", labels)
+        self.assertEqual((result["labels"] + result["unchanged_labels"], result["unknown_labels"]), (1, 1))
+        self.assertRegex(cluster.run(PROGRAM, "counters"), r"\ncards +90m +\d+ +\d+ +0 +(exact|filling)")
+        self.assertRegex(cluster.run(PROGRAM, "rules", "backtest"), r"NOW CHALLENGE.*\n.*\nchallenge +0 +1 ")
+
+        def content(row: dict[str, Any]) -> dict[str, Any]:
+            names = {"transaction_id", "occurred_at"}.union(*EVENTS)
+            return {n: Decimal(v) if n == "amount" else v for n, v in row.items() if n in names and v is not None}
+
+        stored = exported(cluster)
+        for ending in ("csv", "ndjson", "parquet"):
+            file = self.folder / f"events.{ending}"
+            cluster.redoubt("export", "--output", file)
+            sent = read_lines(cluster.run(PROGRAM, "import", "--dry-run", "--no-labels", file))
+            self.assertEqual(list(map(content, sent)), list(map(content, stored)))
+            result = cluster.redoubt("import", file)
+            self.assertEqual((result["payments"], result["duplicates"], result["unchanged_labels"]), (0, 5, 3))
+        other = write_lines(self.folder / "other.ndjson", [stored[1] | {"transaction_id": 1, "amount": 9}])
+        self.assertIn("reference-reused", cluster.refusal("import", other))
+        self.assertEqual(cluster.redoubt("replay", self.folder / "events.csv")["acknowledged"], 3)
+
+    def check_columns_that_were_ignored(self, cluster: Cluster) -> None:
+        """Version 0.2 stored such rows as if the last three columns had other names."""
+        file = self.folder / "old.csv"
+        rows = ["1,2024-01-02,ada,7,1,IL,o1,refund,declined"] * 2 + ["2,2024-01-02,ada,7,1,,o2,debit,ok"]
+        for names in ("a,b,c", "reference,kind,outcome"):
+            file.write_text("\n".join([f"tx_id,timestamp,customer_id,merchant_id,amount,country,{names}", *rows]))
+            result = cluster.redoubt("import", file)
+        self.assertEqual((result["payments"], result["duplicates"]), (0, 3))
 
     def test_queries_are_imported_into_a_cluster_at_work(self) -> None:
         cluster = self.up()
@@ -179,7 +238,8 @@ class Export(ImportTest):
         before = cluster.ask("GET", "/users/user%201/profile")
         payments = """
             SELECT n AS transaction_id, timestamp '2024-01-01' + n * interval '1 minute' AS occurred_at,
-                'user ' || n % 100 AS user_id, (n % 90 + 0.5)::numeric(10, 4) AS amount, 'shop' AS merchant, n AS other
+                'user ' || n % 100 AS user_id, (n % 90 + 0.5)::numeric(10, 4) AS amount, 'shop' AS merchant, n AS other,
+                n AS reference, n AS "fields.n", jsonb_build_object('new', true) AS fields
             FROM generate_series(1, 2500) n ORDER BY n;"""
         labels = f"""
             SELECT id AS transaction_id, true AS is_fraud, date '2024-02-01' AS labelled_at
@@ -201,6 +261,7 @@ class Export(ImportTest):
         self.assertEqual((result["labels"] + result["unchanged_labels"], result["unknown_labels"]), (2, 1))
         self.assertRegex(shown, rb"\[#*\.*\] \d+% \d+ rows")
 
+        self.assertEqual(cluster.ask("GET", "/transactions/7")["fields"], {"n": 7, "new": True})
         after = cluster.ask("GET", "/users/user%201/profile")
         self.assertEqual((after["payments"], after["last_payment_at"]), (26, before["last_payment_at"]))
         self.assertEqual(cluster.ask("GET", f"/alerts/{alert}")["state"], "confirmed")

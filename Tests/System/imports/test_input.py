@@ -15,7 +15,7 @@ import pyarrow as pa  # type: ignore[import-not-found]
 import pyarrow.parquet as pq  # type: ignore[import-not-found]
 
 from histories import read_lines, write_lines
-from programs import PROGRAM
+from programs import PROGRAM, run
 
 HEADER = "tx_id,timestamp,customer_id,terminal_id,amount"
 FIRST = "1,2024-01-02 10:00:00,ada,7,12.50"
@@ -62,6 +62,43 @@ class Input(unittest.TestCase):
             with self.subTest(row):
                 self.assertIn(f"a.ndjson: {message}", self.refusal(self.file("a.ndjson", good, "", row)))
 
+    def test_columns_give_countries_own_fields_guests_and_other_events(self) -> None:
+        header = HEADER + ",location,country,Kind,reference,fields,fields.bin"
+        first = FIRST + ',Moncton,CA,,r1,"{""n"":1.5}",007'
+        file = self.file("a.csv", header, first, "2,2024-01-03,,,,,408,Login,,,", "3,2024-01-04,,7,1,,,,,,")
+        paid, login, _ = self.lines(file)
+        self.assertEqual((paid["country"], paid["reference"], paid["fields"]), ("CA", "r1", {"n": 1.5, "bin": "007"}))
+        self.assertEqual((login["kind"], login["country"]), ("login", "KP"))
+        self.assertFalse(login.keys() & {"user_id", "amount", "currency", "merchant"})
+        replayed = read_lines(run(PROGRAM, "replay", "--dry-run", file))
+        self.assertEqual([(row.get("user_id"), row.get("country")) for row in replayed], [("ada", "CA"), (None, None)])
+        for cells, message in {
+            "7,1,,TX,,,,": "country 'TX' is no country",
+            ",,,,log_in,,,": "kind 'log_in' must be one of",
+            "7,,,,refund,,,": "amount is required",
+            "7,1,,,,r1,,4": "reference 'r1' is that of an earlier payment",
+            "7,1,,,,,{a},": "fields is not JSON",
+            '7,1,,,,,"{""bin"":1}",4': "fields.bin appears in the document more than once",
+        }.items():
+            with self.subTest(cells):
+                file = self.file("a.csv", header, first, "2,2024-01-03,ada," + cells)
+                self.assertIn(f"a.csv: line 3: {message}", self.refusal(file))
+
+    def test_a_source_without_customers_is_refused(self) -> None:
+        self.assertIn("no column 'customer_id'", self.refusal(self.file("a.csv", HEADER.replace("cust", ""), FIRST)))
+        row = {"occurred_at": "2024-01-02", "customer": "ada", "amount": 1, "merchant": "m"}
+        self.assertIn("user_id is required", self.refusal(write_lines(self.folder / "a.ndjson", [row])))
+        self.assertEqual(len(self.lines(write_lines(self.folder / "a.ndjson", [row, row | {"user_id": None}]))), 2)
+
+    def test_columns_that_mean_something_else_are_left_out_with_a_warning(self) -> None:
+        rows = (f"{n},2024-01-02,ada,7,1,debit,ok,Rent" for n in range(3))
+        file = self.file("a.csv", HEADER + ",kind,outcome,reference", *rows)
+        done = subprocess.run([PROGRAM, "import", "--dry-run", str(file)], capture_output=True, text=True, check=True)
+        self.assertEqual([row.get("reference") for row in read_lines(done.stdout)], ["Rent", None, None])
+        self.assertRegex(done.stderr, r"line 3: reference 'Rent'.*: 2.\n.*line 2: kind 'debit'.*: 3.\n.*outcome 'ok'")
+        labels = self.file("b.csv", "reference,label,labelled_at", "Rent,fraud,2024-02-01")
+        self.assertIn("line 3: a label names the reference 'Rent'", self.refusal(file, "--labels", labels))
+
     def test_labels_of_rows_take_a_delay_or_are_left_out(self) -> None:
         rows = [f"{day},2024-01-0{day} 10:00:00,ada,7,1,{int(day == 1)}" for day in (1, 2, 4)]
         file = self.file("a.csv", HEADER + ",is_fraud", *rows)
@@ -100,7 +137,7 @@ class Input(unittest.TestCase):
 
     def test_parquet_of_other_programs_is_read_or_refused_with_the_reason(self) -> None:
         devices = [f"d{n}" if n % 3 else None for n in range(50)]
-        same = {"occurred_at": "2024-01-01T00:00:00Z", "user_id": "ada", "amount": "1", "merchant": "m"}
+        same = {"occurred_at": "2024-01-01T00:00:00Z", "user_id": "ada", "amount": "1", "merchant": "m", "kind": 4}
         table = pa.Table.from_pylist([same | {"device_id": device} for device in devices])
         file = self.folder / "other.parquet"
         pq.write_table(table, file, compression="none", use_dictionary=False, data_page_version="1.0")
