@@ -208,7 +208,8 @@ let package = Package(
             "BenchCommands",
             [
                 "KafkaCommands", "DataCommands", "ClientCommands", "API", "HTTPSClient", "Kafka", "LedgerStore",
-                "Training", "Generator", "Detection", "Postgres", "Basics", arguments,
+                "Coordinator", "Ledger", "Training", "Generator", "Detection", "Postgres", "Security", "Basics",
+                arguments,
                 .product(name: "NIOCore", package: "swift-nio"),
             ]),
         .module(

@@ -33,6 +33,11 @@ struct BenchDetectCommand: ParsableCommand {
     )
     var model: String?
 
+    @Flag(
+        name: .long,
+        help: "Also measure with 12 own fields and 8 counters, and one counter with 20 keys for each payment.")
+    var counters = false
+
     @OptionGroup var format: OutputFormat
 
     func validate() throws {
@@ -44,6 +49,6 @@ struct BenchDetectCommand: ParsableCommand {
     func run() throws {
         let model = try model.map { try DetectionModel(decoding: Array(Data(contentsOf: URL(fileURLWithPath: $0)))) }
         let bench = DetectionBench(payments: payments, users: users, seed: seed, seconds: seconds, model: model)
-        try format.print(bench.run(report: StandardError.line))
+        try format.print(bench.run(withCounters: counters, report: StandardError.line))
     }
 }

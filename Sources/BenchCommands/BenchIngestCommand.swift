@@ -31,6 +31,12 @@ struct BenchIngestCommand: AsyncParsableCommand {
     @Flag(name: .long, help: "Leave out PostgreSQL's synchronous replication.")
     var noReplication = false
 
+    @Flag(name: .long, help: "Give each transaction 12 own fields.")
+    var fields = false
+
+    @Flag(name: .long, help: "Only print rules with 8 counters for those fields, to be given to `redoubt rules put`.")
+    var printRules = false
+
     func validate() throws {
         try check("--batch-seconds", batchSeconds, in: 0.1...30)
         try check("--single-seconds", singleSeconds, in: 0.1...600)
@@ -38,8 +44,9 @@ struct BenchIngestCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
+        if printRules { return print(SampleFields.rules, terminator: "") }
         let cluster = try throughput.cluster.client()
-        let load = IngestLoad(cluster: try throughput.cluster.ingestClient())
+        let load = IngestLoad(cluster: try throughput.cluster.ingestClient(), hasFields: fields)
         let databases = try throughput.databases()
         // A database that cannot be reached ends the command before anything is posted.
         _ = try await databases.transactions()

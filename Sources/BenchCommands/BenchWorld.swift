@@ -5,7 +5,8 @@ import Training
 
 /// Profiles that a warm-up has filled, and the features of its payments.
 struct BenchWorld {
-    let profiles: Profiles
+    var profiles: Profiles
+    var rules = RuleProgram.standard
     let features: FeatureTable
     private let labels: [UInt8]
 

@@ -17,9 +17,11 @@ struct DetectionBench {
 
     static let batchSize = 256
 
-    func run(report: (String) -> Void) -> DetectionBenchResult {
+    func run(withCounters: Bool, report: (String) -> Void) throws -> DetectionBenchResult {
         report("measuring the memory of profiles")
         let memory = ProfileMemoryBench(entries: 20_000).run()
+        let counterBench = CounterBench(keys: min(20 * payments, 1_000_000))
+        let counters = withCounters ? try counterBench.run() : nil
         report("generating \(2 * payments) payments of \(users) users")
         let events = makeEvents()
         let world = BenchWorld(users: users, warmUp: Array(events.prefix(payments)))
@@ -28,6 +30,7 @@ struct DetectionBench {
         report("measuring")
         let measured = Array(events.suffix(payments))
         let batches = batchRate(world, model, measured)
+        let counted = withCounters ? try rateWithCounters(world, model, events, counterBench) : nil
         let single = singleLatencies(world, model, measured)
         let forest = ForestBench(forest: model.forest, table: world.features).run(seconds: seconds)
         return DetectionBenchResult(
@@ -37,7 +40,22 @@ struct DetectionBench {
             single: single.cached, singleNotCached: single.notCached,
             alertShare: batches.alertShare.rounded(places: 4),
             rulesUs: rulesMicroseconds(world, measured).rounded(places: 3),
-            memory: memory, modelBytes: model.encode().count, forest: forest)
+            memory: memory, modelBytes: model.encode().count, forest: forest,
+            batchTxPerSWithCounters: counted?.rounded(places: 0), counters: counters)
+    }
+
+    private func rateWithCounters(
+        _ world: BenchWorld, _ model: DetectionModel, _ events: [(event: PaymentEvent, isFraud: Bool)],
+        _ bench: CounterBench
+    ) throws -> Double {
+        var (world, events) = (world, events)
+        world.rules = try RuleProgram(yaml: SampleFields.rules)
+        world.profiles.counters.adopt(world.rules)
+        for place in events.indices {
+            events[place].event.texts = try bench.texts(ofUser: Int(events[place].event.userKey % 16_777_213))
+            if place < payments { world.profiles.counters.fold(events[place].event, .approve) }
+        }
+        return batchRate(world, model, Array(events.suffix(payments))).perProcessorSecond
     }
 
     private func makeEvents() -> [(event: PaymentEvent, isFraud: Bool)] {
@@ -59,7 +77,7 @@ struct DetectionBench {
     private func warmDetector(
         _ world: BenchWorld, _ model: DetectionModel, _ events: [(event: PaymentEvent, isFraud: Bool)]
     ) -> Detector {
-        let detector = Detector(model: model, rules: .standard, lists: ValueLists(), cacheCapacity: 2 * users)
+        let detector = Detector(model: model, rules: world.rules, lists: ValueLists(), cacheCapacity: 2 * users)
         var cached: Set<UInt64> = []
         for payment in events where cached.insert(payment.event.userKey).inserted {
             _ = Self.assess(payment.event, world.profiles, detector)
@@ -88,7 +106,8 @@ struct DetectionBench {
             for batch in stride(from: 0, to: events.count, by: Self.batchSize) {
                 for position in batch..<min(batch + Self.batchSize, events.count) {
                     let event = events[position].event
-                    let observation = profiles.observe(event)
+                    var observation = profiles.observe(event)
+                    observation.counts = profiles.counters.take(event)
                     detector.stage(
                         event, observation, history: profiles[user: event.userKey]?.sequence ?? TokenSequence())
                     profiles.fold(event, observation.token)

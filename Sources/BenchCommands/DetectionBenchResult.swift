@@ -17,6 +17,9 @@ struct DetectionBenchResult: CommandResult {
     let memory: ProfileMemoryResult
     let modelBytes: Int
     let forest: ForestBenchResult
+    /// With `--counters`: as `batchTxPerS`, with 12 own fields and 8 counters.
+    var batchTxPerSWithCounters: Double?
+    var counters: [CounterBenchResult]?
 
     var text: String {
         let lines = [
@@ -32,7 +35,9 @@ struct DetectionBenchResult: CommandResult {
             "  a merchant        \(Int(memory.merchantBytes)) bytes, at most \(memory.merchantBytesBound)",
             "  model             \(modelBytes) bytes",
         ]
-        return (lines + forest.lines).joined(separator: "\n")
+        let counted =
+            batchTxPerSWithCounters.map { ["  with 8 counters   \(Int($0)) payments/s of processor time"] } ?? []
+        return (lines + counted + (counters ?? []).map(\.text) + forest.lines).joined(separator: "\n")
     }
 }
 

@@ -29,6 +29,7 @@ struct IngestLoad: Sendable {
     }
 
     let cluster: ClusterClient
+    var hasFields = false
 
     /// Ends when the last request is answered.
     ///
@@ -76,7 +77,10 @@ struct IngestLoad: Sendable {
                 due += period
             }
             body.clear()
-            for _ in 0..<(batchSize ?? 1) { samples.write(into: &body) }
+            for _ in 0..<(batchSize ?? 1) {
+                let user = samples.write(into: &body)
+                if hasFields { SampleFields.add(ofUser: user, to: &body) }
+            }
             // Only the log knows keys, so a request with a key never goes through a topic.
             let key = isDirect ? "bench-\(String(UInt64.random(in: 0...(.max)), radix: 36))" : nil
             switch await lane.exchange(

@@ -28,7 +28,7 @@ struct ProfileMemoryBench {
         for minute in 0..<2 {
             let at = 1_700_000_000_000_000 + Int64(minute) * 60_000_000
             let event = PaymentEvent(
-                userKey: user &* 0x9E37_79B9_7F4A_7C15, merchantKey: merchant &* 0xD6E8_FEB8_6659_FD93,
+                userKey: (user + 1) &* 0x9E37_79B9_7F4A_7C15, merchantKey: merchant &* 0xD6E8_FEB8_6659_FD93,
                 amountMinor: 1000, currency: CurrencyTag("EUR")!, minorUnitExponent: 2, occurredAtMicroseconds: at)
             profiles.fold(event)
         }
@@ -41,7 +41,7 @@ struct ProfileMemoryBench {
     }
 
     /// The resident memory of this process; 0 if it is not known.
-    private static func residentBytes() -> Int {
+    static func residentBytes() -> Int {
         guard let line = try? String(contentsOfFile: "/proc/self/statm", encoding: .utf8) else { return 0 }
         let fields = line.split(separator: " ")
         return fields.count > 1 ? (Int(fields[1]) ?? 0) * Int(sysconf(Int32(_SC_PAGESIZE))) : 0

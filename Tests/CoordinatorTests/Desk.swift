@@ -139,7 +139,7 @@ final class Desk: Consensus, LedgerDatabase {
                     known.payments[label.id] = KnownPayment(
                         userKey: before.userKey, body: before.body, judged: before.judged, verdict: label.verdict)
                 }
-            case .verify, .audit, .change, .reviews, .import, .answer: break
+            case .outcomes, .verify, .audit, .change, .reviews, .import, .answer: break
             }
         }
         return known

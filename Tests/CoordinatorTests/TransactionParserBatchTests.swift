@@ -32,8 +32,8 @@ struct TransactionParserBatchTests {
             try parse(batch)
         } throws: { error in
             guard case .faults(let faults, let total, true) = error as? TransactionBatchError else { return false }
-            return total == 6 && faults.map(\.line) == [3, 3, 3, 3, 3, 4]
-                && faults.map(\.field) == ["user_id", "amount", "currency", "merchant", "location", nil]
+            return total == 5 && faults.map(\.line) == [3, 3, 3, 3, 4]
+                && faults.map(\.field) == ["user_id", "amount", "currency", "merchant", nil]
         }
     }
 
@@ -42,7 +42,7 @@ struct TransactionParserBatchTests {
         #expect {
             try parse(String(repeating: "{}\n", count: 1000))
         } throws: { error in
-            guard case .faults(let faults, 5000, false) = error as? TransactionBatchError else { return false }
+            guard case .faults(let faults, 3000, false) = error as? TransactionBatchError else { return false }
             return faults.count == 100
         }
     }

@@ -81,7 +81,7 @@ struct TransactionParserTests {
         let names = ["occurred_at", "merchant_id", "device_id", "ip", "channel", "transaction_id"]
         let changes = Dictionary(uniqueKeysWithValues: names.map { ($0, "null") })
         #expect(try parse(document(changes)) == parse(document()))
-        #expect(faults(["amount": "null", "user_id": "null"]).keys.sorted() == ["amount", "user_id"])
+        #expect(faults(["amount": "null", "user_id": "null"]).keys.sorted() == ["amount"])
     }
 
     @Test(
@@ -185,11 +185,10 @@ struct TransactionParserTests {
         }
         #expect(
             fields.map(\.field) == [
-                "user_id", "amount", "currency", "merchant", "location", "occurred_at", "device_id", "ip", "channel",
+                "user_id", "amount", "currency", "merchant", "occurred_at", "device_id", "ip", "channel",
                 "transaction_id", "extra", "ip",
             ])
         #expect(fields[1].reason == "must not be negative")
-        #expect(fields[4].reason == "is required")
         #expect(fields.last?.reason == "appears in the document more than once")
     }
 
@@ -286,7 +285,7 @@ struct TransactionParserTests {
         #expect(one.last?.field.count == 33)
         let many = (0..<1000).map { "\"k\($0)\":1" }.joined(separator: ",")
         guard case .fields(let all) = failure("{\(many)}") else { return }
-        #expect(all.count == 5 + 32)
+        #expect(all.count == 3 + 32)
     }
 }
 

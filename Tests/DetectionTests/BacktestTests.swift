@@ -65,7 +65,7 @@ import Testing
         for day in report.days {
             let ofTheDay = late.filter { $0.event.occurredAtMicroseconds / 86_400_000_000 == day.day }
             #expect(day.hits[0] == UInt64(ofTheDay.count))
-            #expect(day.decisions == [day.payments, 0, 0], "a rule in shadow mode decides nothing")
+            #expect(day.decisions == [day.payments, 0, 0, 0], "a rule in shadow mode decides nothing")
         }
     }
 
@@ -74,7 +74,7 @@ import Testing
         let payments = history(1000, by: .standard)
         let report = run(candidate, payments)
         let approved = payments.filter { $0.decision == .approve }
-        #expect(report.overlap[0] == [0, 0, UInt64(approved.count)])
+        #expect(report.overlap[0] == [0, 0, UInt64(approved.count), 0])
         #expect(
             report.examples.filter { $0.then == .approve }.map(\.identifier)
                 == approved.prefix(Backtest.examplesPerChange).map(\.identifier))

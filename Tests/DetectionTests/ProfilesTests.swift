@@ -159,7 +159,7 @@ import Testing
     }
 
     @Test func everyTokenOfAHistoryCountsInItsDigest() {
-        let payments = (0..<100).map { event(amount: Int64($0) * 100, atSeconds: Int64($0) * 5000) }
+        let payments = (0..<100).map { event(amount: Int64($0 + 1) * 100, atSeconds: Int64($0) * 5000) }
         let known = profile(payments)
         #expect(known.sequence.count == 100)
         #expect(known.sequence.length == TokenSequence.maximumLength)

@@ -22,7 +22,7 @@ import Testing
         ("user in list truested", 14, "there is no list \"truested\"; did you mean trusted?"),
         ("user in list elsewhere", 14, "there is no list \"elsewhere\"; declare it under lists:"),
         ("merchant in list trusted", 18, "the list trusted holds user entries, and this is a merchant"),
-        ("amount in list trusted", 1, "a list holds users, merchants, devices, countries or currencies, not an amount"),
+        ("amount in list trusted", 1, "a list holds ids, texts, IP addresses, countries or currencies, not an amount"),
         ("user == 5", 6, "a user is only looked up: user in list NAME"),
         ("user in [5]", 1, "a user is never written into a rule: user in list NAME"),
         ("amount > 5 and", 15, "a number, a name or \"(\" expected, found the end"),
@@ -39,7 +39,7 @@ import Testing
         ),
         ("amount = 5", 8, "\"=\" compares nothing; write =="), ("true !true", 6, "\"!\" is not understood; write not"),
         ("true && true", 6, "\"&\" is not understood; write and"),
-        ("amount > 5%", 11, "\"%\" is not understood; write 0.05 for 5 %"),
+        ("amount > 5%", 11, "\"%\" gives the remainder of a division; write 0.05 for 5 %"),
         ("amount > ü", 10, "\"ü\" is not understood here"), ("amount ≥ 5", 8, "\"≥\" is not understood; write >="),
         ("country == “DE”", 12, "\"“\" is not understood; write \""), ("amount > 'x", 10, "a quote that does not end"),
         ("currency > EUR", 10, "a currency has no order: use ==, != or in"),
@@ -58,7 +58,7 @@ import Testing
         ("abs(1, 2) > 0", 1, "abs takes one value, not 2"), ("min(1) > 0", 1, "min takes 2 values, not 1"),
         ("abs > 0", 5, "\"(\" after abs, which takes one value, expected, found \">\""),
         ("max(1, currency) > 0", 8, "max needs numbers, and this is a currency"),
-        ("known(user)", 7, "a user is always known"), ("(amount > 5", 12, "\")\" expected, found the end"),
+        ("(amount > 5", 12, "\")\" expected, found the end"),
         ("amount in [1, 2", 16, "\",\" or \"]\" expected, found the end"),
         ("amount in 5", 11, "list NAME or [value, …] expected, found the number 5"),
         ("amount not 5", 12, "in expected, found the number 5"),
@@ -104,10 +104,13 @@ import Testing
         ("version: 1", 1, "the section rules: is missing"),
         ("version: 2\nrules: []", 1, "version must be 1 and is \"2\""),
         ("rules: []\nlist: {}", 2, "the rules has no \"list\"; did you mean lists?"),
-        ("rules: []\nzebra: {}", 2, "the rules has no \"zebra\"; expected version, decision, amounts, lists, rules"),
+        (
+            "rules: []\nzebra: {}", 2,
+            "the rules has no \"zebra\"; expected version, decision, amounts, lists, fields, counters, rules"
+        ),
         ("rules:\n  a: b", 2, "rules must be a list, each rule beginning with \"- id:\""),
         ("rules:\n  - a", 2, "a rule must hold id, description, when, points, decision, priority, mode, reason"),
-        ("- a", 1, "the rules must hold version, decision, amounts, lists, rules"),
+        ("- a", 1, "the rules must hold version, decision, amounts, lists, fields, counters, rules"),
         ("rules:\n  - when: true", 2, "a rule without an id"),
         ("rules:\n  - id: a\n    points: 1", 2, "the rule a has no when"),
         ("rules:\n  - id: a\n    when: true", 2, "the rule a has neither points nor a decision"),
@@ -126,7 +129,7 @@ import Testing
         ("rules:\n  - id: a\n    when: true\n    points: nan", 4, "points must be a number from 0 to 1 and is \"nan\""),
         (
             "rules:\n  - id: a\n    when: true\n    decision: reject", 4,
-            "decision must be one of approve, review, block and is \"reject\""
+            "decision must be one of approve, review, block, challenge and is \"reject\""
         ),
         (
             "rules:\n  - id: a\n    when: true\n    points: 1\n    priority: 2000", 5,
@@ -140,7 +143,7 @@ import Testing
         ("rules:\n  - id: a\n    when: [true]\n    points: 1", 3, "when must be a single value"),
         (
             "rules: []\nlists:\n  x: animal", 3,
-            "the kind of list x must be one of user, merchant, device, country, currency and is \"animal\""
+            "the kind of list x must be one of user, merchant, device, country, currency, ip, id, text, email, domain, prefix and is \"animal\""
         ),
         (
             "rules: []\nlists:\n  X: user", 3,
@@ -214,12 +217,12 @@ import Testing
                 #"1: version must be 1 and is "2""#,
                 #"2: the rules has no "decison"; did you mean decision?"#,
                 #"2: review must be a number from 0 to 1 and is "2""#,
-                #"3: the kind of list staff must be one of user, merchant, device, country, currency and is "users""#,
+                #"3: the kind of list staff must be one of user, merchant, device, country, currency, ip, id, text, email, domain, prefix and is "users""#,
                 #"4: a currency of three capital letters or default expected, found "EURO""#,
                 #"8: points must be a number from 0 to 1 and is "7""#,
                 #"9: unknown name "amuont"; did you mean amount?"#,
                 #"11: a rule has no "wehn"; did you mean when?"#,
-                #"12: decision must be one of approve, review, block and is "reject""#,
+                #"12: decision must be one of approve, review, block, challenge and is "reject""#,
                 "13: a rule without an id",
                 "14: the rule one has neither points nor a decision",
                 "14: the id one is taken by the rule in line 6",

@@ -4,7 +4,7 @@ import Testing
 
 /// The page that documents the language says only what is so.
 @Suite struct RulesPageTests {
-    private let page: String
+    private let page, counters: String
 
     init() throws {
         let root = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
@@ -14,13 +14,14 @@ import Testing
         page =
             try places.lazy.compactMap { try? String(contentsOf: $0, encoding: .utf8) }.first
             ?? String(contentsOf: places[0], encoding: .utf8)
+        counters = try String(contentsOf: root.appending(path: "docs/counters.md"), encoding: .utf8)
     }
 
     /// The lines of all blocks between ``` and ``` that begin with that word.
     private func blocks(_ language: String) -> [[Substring]] {
         var blocks: [[Substring]] = []
         var isInside = false
-        for line in page.split(separator: "\n", omittingEmptySubsequences: false) {
+        for line in (page + counters).split(separator: "\n", omittingEmptySubsequences: false) {
             if line.hasPrefix("```") {
                 isInside = line == "```\(language)"
                 if isInside { blocks.append([]) }

@@ -74,7 +74,7 @@ import Testing
         for count in 0..<bytes.count {
             #expect(throws: MalformedBytes.self) { try decoded(Array(bytes.prefix(count))) }
         }
-        for (place, value) in [(0, UInt8(65)), (3, 0x20), (5, 9), (10, 9)] {
+        for (place, value) in [(0, UInt8(65)), (3, 0x20), (5, 99), (10, 9)] {
             var wrong = bytes
             wrong[place] = value
             #expect(throws: MalformedBytes.self) { try decoded(wrong) }

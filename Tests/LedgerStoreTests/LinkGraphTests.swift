@@ -148,7 +148,7 @@ private struct SharedPayments {
     func store(_ log: TestLog) async throws -> LedgerStore {
         let store = try openStore(database, log)
         try await store.applyAll(log)
-        if try schemaVersion(database) == 4 { try await awaitMigration(database) }
+        if try schemaVersion(database) >= 4 { try await awaitMigration(database) }
         return store
     }
 

@@ -182,7 +182,7 @@ func awaitMigration(_ database: String) async throws {
     try await eventually("the end of the migration", within: .seconds(180)) {
         let left = try connection.query(
             """
-            SELECT (SELECT max(version) FROM schema_migrations) = 4
+            SELECT (SELECT max(version) FROM schema_migrations) >= 4
                 AND NOT EXISTS (SELECT 1 FROM background_steps WHERE NOT is_finished)
             """)
         return try left.bool(0, 0)

@@ -79,7 +79,7 @@ import Testing
                 for step in Activity.Step.allCases {
                     let (from, payments) = try #require(follower.activity?.payments(per: step, through: later))
                     let expected = count(counted, per: step, from: newYear, through: later)
-                    #expect(payments.map { [$0.approve, $0.review, $0.block] } == expected)
+                    #expect(payments.map { [$0.approve, $0.review, $0.block, $0.challenge] } == expected)
                     #expect(from == (later / step.microseconds - Int64(expected.count) + 1) * step.microseconds)
                 }
             }

@@ -90,7 +90,7 @@ import Testing
     @Test("The replicated state", arguments: ClusterVersion.allCases)
     func replicatedState(version: ClusterVersion) throws {
         let known: [ClusterVersion: String] = [
-            .v0_1: "c0274ccf53376e2e", .v0_2: "f84dbaa86ee7cbca", .v0_3: "e8d4a55e4235b650",
+            .v0_1: "c0274ccf53376e2e", .v0_2: "f84dbaa86ee7cbca", .v0_3: "f20c71b004489b67",
         ]
         let bytes = try state(version).encode()
         #expect(Int(bytes[0]) == version.version(of: .state))
@@ -186,7 +186,7 @@ import Testing
 
     @Test("Access, audit and privacy, in entries and in the state", arguments: ClusterVersion.allCases.dropFirst())
     func governed(version: ClusterVersion) throws {
-        let known: [ClusterVersion: String] = [.v0_2: "a024cda1cd96d3a1", .v0_3: "a126645184b3cb22"]
+        let known: [ClusterVersion: String] = [.v0_2: "a024cda1cd96d3a1", .v0_3: "a0846c930ffdfd07"]
         let (entries, state) = try governance(version)
         #expect(text(entries) == "15f65dbc3fcbc147")
         #expect(text(state) == known[version])

@@ -21,7 +21,7 @@ import Testing
         transaction.channel = "fax"
         #expect(
             transaction.validate().map(\.description) == [
-                "user_id must not be empty", "merchant must have at most 256 characters, has 257",
+                "merchant must have at most 256 characters, has 257",
                 "location must not contain control characters", "occurred_at must be from the years 1970 to 9999",
                 "merchant_id must have at most 128 characters, has 129",
                 "device_id must not contain control characters",
@@ -74,7 +74,7 @@ import Testing
         ("London, UK", "GB"), ("London, uk", "GB"), ("Cardiff, Wales", "GB"), ("Amsterdam, The Netherlands", "NL"),
         ("Ürümqi, China", "CN"), ("Abidjan, Côte d'Ivoire", "CI"), ("Prishtina, XK", "XK"), ("Singapore", "SG"),
         ("Atlanta, Georgia", "unknown"), ("Tbilisi, GE", "GE"), ("Albuquerque, New Mexico", "unknown"),
-        ("Berlin", "unknown"), ("Berlin, XX", "unknown"), ("Berlin, DEU", "unknown"), ("", "unknown"), (",", "unknown"),
+        ("Berlin", "unknown"), ("Berlin, XX", "unknown"), ("Berlin, DEU", "DE"), ("", "unknown"), (",", "unknown"),
         ("DE, Berlin", "unknown"), ("a,  US", "US"), ("Springfield, ZZ", "unknown"),
     ])
     func theCountryEndsTheLocation(location: String, country: String) {

@@ -228,6 +228,19 @@ tests:
           - { labels: '{alertname="RedoubtCertificateExpiresSoon",use="kafka"}', value: 1 }
           - { labels: '{alertname="RedoubtCertificateUnusable",use="peer"}', value: 1 }
 
+  - name: a counter that stays inexact
+    interval: 1m
+    input_series:
+      - { series: 'redoubt_counters_inexact{node="1"}', values: "1x40" }
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="RedoubtCounterInexact",alertstate="firing"})
+        eval_time: 29m
+        exp_samples: []
+      - expr: count(ALERTS{alertname="RedoubtCounterInexact",alertstate="firing"})
+        eval_time: 33m
+        exp_samples:
+          - { labels: '{}', value: 1 }
+
   - name: an erasure that waits for more than an hour
     interval: 1m
     input_series:

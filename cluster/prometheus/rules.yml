@@ -301,6 +301,13 @@ groups:
         annotations:
           summary: Node {{ $labels.node }} has not finished an erasure within an hour.
           description: It waits for a member, a snapshot, PostgreSQL or the backup. See `redoubt users receipt`.
+      - alert: RedoubtCounterInexact
+        expr: max(redoubt_counters_inexact) > 0
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: A counter of the rules lacks events of its window.
+          description: It is full, or still reads the stored payments. See `redoubt counters`.
       - alert: RedoubtPaused
         expr: max(redoubt_is_paused) == 1
         for: 15m

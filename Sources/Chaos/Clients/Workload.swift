@@ -19,6 +19,16 @@ final class Workload: @unchecked Sendable {
     private static let readerPatienceMicroseconds: Int64 = 100_000
     /// How far lists of payments go back.
     private static let listMicroseconds: Int64 = 3_000_000
+    /// Continues `rules`. The office reads its counts from the reason.
+    private static let counters = """
+          - {id: counts, when: kind == login, points: 0, reason: "{counters.declines} of {counters.tries}"}
+        fields: {card: id}
+        counters:
+          tries: {by: fields.card, where: kind == payment, within: 20d}
+          declines: {by: fields.card, where: outcome == declined, within: 20d}
+          shoppers: {by: merchant, distinct: user, within: 1m, capacity: 2_000}
+
+        """
     /// Approves most payments, which the standard rules would not do with so many in an hour.
     private static let rules = """
         rules:
@@ -67,7 +77,11 @@ final class Workload: @unchecked Sendable {
     func prepare() async throws {
         let client = makeClient(0)
         defer { client.close() }
-        var operations = [ClientOperation.replaceRules(Self.rules, expecting: 0, number: recorder.nextOperation())]
+        var operations = [
+            ClientOperation.replaceRules(
+                Self.rules + (cluster.settings.hasOffice ? Self.counters : ""), expecting: 0,
+                number: recorder.nextOperation())
+        ]
         // One after the other, because the number chooses the list.
         for _ in 0..<Self.lists { operations.append(replaceList(recorder.nextOperation())) }
         for _ in 0..<Self.labelledPayments {

@@ -105,7 +105,7 @@ extension RuleExpressionParser {
             return ExpressionError(token.offset, "unknown name \(token.shown); did you mean \(section).\(name)?")
         }
         let known = RuleVocabulary.names(tables: scope.tables.keys.sorted())
-        if let nearest = RuleNames.nearest(to: name, among: known) {
+        if let nearest = known.first(where: { $0 + "_id" == name }) ?? RuleNames.nearest(to: name, among: known) {
             return ExpressionError(token.offset, "unknown name \(token.shown); did you mean \(nearest)?")
         }
         return ExpressionError(

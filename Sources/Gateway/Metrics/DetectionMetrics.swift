@@ -18,6 +18,8 @@ final class DetectionMetrics: Sendable {
             ("redoubt_labels_total", "Labels that this node was sent, by verdict and outcome."),
             ("redoubt_rules_version", "The version of the rules that is active; 0: those that the program ships."),
             ("redoubt_rule_hits", "How often a rule has fired since this node judges, by rule and mode."),
+            ("redoubt_counter_cells", "The cells of all counters of the active rules."),
+            ("redoubt_counters_inexact", "Counters that may lack events of a window that ends now."),
             ("redoubt_models", "Models that the cluster keeps."),
             ("redoubt_model_state", "1 for what a model is (active, shadow, stored), else 0."),
             ("redoubt_model_scored", "Payments that a model has scored, live or in the shadow."),
@@ -62,6 +64,10 @@ final class DetectionMetrics: Sendable {
             for hits in rules.hits ?? [] {
                 set("redoubt_rule_hits", hits.hits, [("rule", hits.rule), ("mode", hits.shadow ? "shadow" : "live")])
             }
+        }
+        if let counters = try? await backend.counters.counters(consistency: .local).counters {
+            set("redoubt_counter_cells", UInt64(counters.reduce(0) { $0 + $1.cells }))
+            set("redoubt_counters_inexact", UInt64(counters.count { !$0.exact }))
         }
         if let lists = try? await backend.lists.lists(containing: nil, kind: nil, consistency: .local) {
             set("redoubt_lists", UInt64(lists.count))

@@ -33,6 +33,7 @@ class StoredData(ClusterTest):
         payment = {"user_id": user, "amount": 30, "currency": "EUR", "merchant": merchant, "location": "Berlin, DE"}
         time = datetime.now(UTC) - timedelta(days_ago)
         payment |= {"device_id": f"phone of {user}", "occurred_at": time.isoformat(), "transaction_id": id_at(time)}
+        payment["fields"] = {"card": f"card-{user[::-1]}"}
         transaction = self.old.ask("POST", "/transactions", json.dumps(payment))["transaction_id"]
         stored = f"SELECT 1 FROM transactions WHERE txn(id) = '{transaction}'"
         eventually("the payment", lambda: self.old.query(stored))
@@ -75,8 +76,12 @@ class StoredData(ClusterTest):
 
     def test_an_erased_customer_is_nowhere_nor_in_a_restore_of_an_older_backup(self) -> None:
         cluster, keys = self.old, keys_of(self.old)
+        counter = "\nfields: {card: id}\ncounters: {cards: {by: user, distinct: fields.card, within: 9d}}\n"
+        rules = cluster.ask("GET", "/rules")["rules"] + counter
+        self.assertEqual(cluster.request("PUT", "/rules", rules, {"Content-Type": "application/yaml"})[0], 200)
         alert = self.leave_traces("ada.lovelace")
         self.leave_traces("grace.hopper")
+        self.assertIn("transactions", places_with("card-ecalevol.ada", cluster, keys))
         cluster.redoubt("users", "hold", "ada.lovelace", "--reason", "case 17")
         before = self.back_up()
         self.assertEqual(places_with("ada.lovelace", cluster, keys), EVERYWHERE | {"data/snapshots/kept"})
@@ -100,6 +105,7 @@ class StoredData(ClusterTest):
         self.assertTrue(receipt["customer_known"])
         cluster.script("start", 3)
         eventually("a complete receipt", lambda: cluster.redoubt("users", "receipt", receipt["number"])["complete"])
+        self.assertEqual(places_with("card-ecalevol.ada", cluster, keys), set())
         self.assertEqual(places_with("ada.lovelace", cluster, keys), set())
         self.assertEqual(places_with("grace.hopper", cluster, keys), EVERYWHERE - {"data/log"})
         # The first stream keeps alerts in the node's memory, and a second one reads from there.

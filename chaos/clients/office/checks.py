@@ -33,6 +33,12 @@ def _customer(clerk: Clerk, customer: Customer) -> Iterator[str]:
     alerts = _ids(clerk, "/alerts", f"merchant={customer.merchant}")
     if alerts != [one.id for one in customer.payments if one.has_alert and one.id in stored]:
         yield f"a search for the alerts of {customer.name} finds {alerts}"
+    if not customer.is_erased:
+        login = {"kind": "login", "fields": {"card": customer.name}}
+        counts = clerk.ask("POST /transactions", body=login, query="dry_run=true").body["reasons"][0]["text"]
+        # Three live payments, and the last imported one.
+        if counts != "1 of 4":
+            yield f"the counters of {customer.name} say that {counts} payments were declined"
 
 
 def _customers(books: Books, url: str) -> list[str]:

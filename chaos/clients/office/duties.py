@@ -29,7 +29,7 @@ def _payment(customer: Customer, days_ago: int, amount: int, chance: random.Rand
     customer.payments.append(payment)
     names = {"transaction_id": payment.id, "user_id": customer.name, "device_id": customer.device}
     rest = {"amount": amount, "currency": "EUR", "merchant": customer.merchant, "location": "Berlin, DE"}
-    return {**names, **rest, "occurred_at": time.isoformat()}
+    return {**names, **rest, "fields": {"card": customer.name}, "occurred_at": time.isoformat()}
 
 
 def _import_past(clerk: Clerk, customer: Customer, chance: random.Random) -> None:
@@ -55,8 +55,11 @@ def serve_customer(books: Books, chance: random.Random) -> None:
         is_settled = not hold.was_repeated
     _import_past(clerk, customer, chance)
     for amount in (30, 9_000, 40):
-        answer = clerk.ask("POST /transactions", body=_payment(customer, 0, amount, chance))
+        named = {"reference": customer.name} if amount == 30 else {}
+        answer = clerk.ask("POST /transactions", body=_payment(customer, 0, amount, chance) | named)
         customer.payments[-1].may_return = answer.was_repeated
+        if named:
+            clerk.ask("POST /transactions/{id}/outcome", customer.name, body={"outcome": "declined"})
     if customer.is_held:
         refusal = clerk.ask("POST /users/{id}/erasure", customer.name, may=(409,))
         assert refusal.status == 409, f"{customer.name} was erased in spite of a hold"
