@@ -102,7 +102,7 @@ import Testing
     @Test(
         "give the true number",
         arguments: [
-            ("count_1h", "80x; +10m", "81"), ("sum_1h|number", "80x; +10m", "1,620"), ("count_1h", "80x; +62m", "1"),
+            ("count_1h", "80x; +10m", "81"), ("sum_1h", "80x; +10m", "1,620"), ("count_1h", "80x; +62m", "1"),
             ("count_1h", "5x; +7m 40x; late=6m", "6"), ("count_1h", "40x; 50x late=5h", "50"),
             ("count_1h", "40x amount=0; 1x", "41"), ("count_1h", "3x; 5x kind=refund; kind=login", "3"),
             ("count_24h", "+23h 80x; +23h", "81"), ("count_24h", "1x; +1445m", "1"),
@@ -117,7 +117,8 @@ import Testing
     func trueNumbers(expression: String, story: String, value: String) throws {
         let counters =
             "cards: {by: user, distinct: fields.card, within: 1h}, spent: {by: user, sum: amount, within: 1h}"
-        let business = try Business(Self.showing(expression, counters: counters))
+        let shown = expression.hasPrefix("counters.") ? expression : expression + "|number"
+        let business = try Business(Self.showing(shown, counters: counters))
         let reasons = try business.tell(story).reasons
         #expect(reasons.contains("is \(value).") && !reasons.contains("no_exact_count"), "\(reasons)")
         #expect(business.agrees)
