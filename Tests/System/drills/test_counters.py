@@ -49,5 +49,5 @@ class Counters(ClusterTest):
         self.assertEqual(self.decide(cluster, 1202, leader), "challenge")
         stored = cluster.ask("GET", "/transactions/order-4", node=leader)
         self.assertEqual((stored["outcome"], stored["country"]), ("declined", "US"))
-        report = cluster.redoubt("rules", "backtest")["report"]
+        report = cluster.redoubt("rules", "backtest", "--version", "as-they-were")["report"]
         self.assertEqual((report["payments"], report["changed"]), (1203, 0))

@@ -39,6 +39,9 @@ TABLES = {
     "alerts": "log_index, position",
     "alert_reviews": "log_index, position",
     "audit_log": "log_index",
+    "payment_references": "key",
+    "outcomes": "log_index, position",
+    "counter_fills": "log_index",
 }
 
 
@@ -206,7 +209,7 @@ class Cluster:
         """As it was at an earlier entry, without the product's help. For clusters that have only added rows."""
         digest = hashlib.sha256()
         for table, order in TABLES.items():
-            condition = "true" if table == "idempotency_keys" else f"log_index <= {index}"
+            condition = "true" if order == "key" else f"log_index <= {index}"
             rows = f"SELECT * FROM {table} WHERE {condition} ORDER BY {order}"
             digest.update(self.query(f"COPY ({rows}) TO STDOUT (FORMAT binary)"))
         return digest.hexdigest()
