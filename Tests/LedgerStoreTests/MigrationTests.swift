@@ -203,7 +203,7 @@ import struct Security.SHA256Digest
 
     @Test func `moves back with the applied index when the server loses its last commits`() async throws {
         let server = try PostgresInstance(
-            settings: ["wal_buffers = 64MB", "autovacuum = off", "bgwriter_delay = 10s"])
+            settings: ["wal_buffers = 64MB", "autovacuum = off", "bgwriter_lru_maxpages = 0"])
         let database = try server.makeDatabase()
         let log = TestLog()
         var payments = LinkedPayments(seed: 7)
@@ -217,6 +217,9 @@ import struct Security.SHA256Digest
         // From now on nobody writes what is committed.
         let writer = try connection.query("SELECT pid FROM pg_stat_activity WHERE backend_type = 'walwriter'")
         kill(try writer.int4(0, 0), SIGSTOP)
+        // The steps in the background wait for this snapshot. A later one drops an index, which writes the log too.
+        try connection.execute("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1")
+        defer { withExtendedLifetime(connection) {} }
         let flushed = log.last
         log.finishUpgrade()
         log.append(payments.command(300))

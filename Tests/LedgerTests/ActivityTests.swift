@@ -25,7 +25,7 @@ import Testing
         let last = now / step.microseconds
         let steps = Dictionary(grouping: taken) { $0.time / step.microseconds }
         return (max(last - Int64(step.kept) + 1, start / step.microseconds)...last).map { number in
-            guard let payments = steps[number] else { return [0, 0, 0] }
+            guard let payments = steps[number] else { return [0, 0, 0, 0] }
             return Decision.allCases.map { decision in UInt32(payments.count { $0.decision == decision }) }
         }
     }
