@@ -1,36 +1,169 @@
-// Rules on the stored payments: which decisions would change.
+// Rules on the stored payments: the frauds and the good payments that they would stop or let through.
 
 import { call, get, path } from './api.js'
-import { count, h, name, number, percent, table } from './dom.js'
-import { decisions, described } from './payments.js'
+import { amount, count, h, loaded, name, number, percent, table, time } from './dom.js'
+import { customerLink, customerOf, decisions, hasMoney } from './payments.js'
+
+const day = 86_400_000
+/** The first and the last day in UTC; empty for no limit. The next backtest has the same. */
+const period = { from: '', to: '' }
+const midnight = (date, later = 0) => (date ? new Date(Date.parse(date) + later).toISOString() : undefined)
 
 /** Runs the rules, shows the progress in `box`, and then the result. One node runs it and knows it. */
 export async function backtest(rules, box, signal) {
+  const again = async () => {
+    const { id } = document.activeElement
+    await backtest(rules, box, signal)
+    if (document.activeElement === document.body) document.getElementById(id)?.focus()
+  }
+  const show = (...parts) => box.replaceChildren(h('div', { class: 'backtest' }, periods(again), parts))
+  const progress = h('span', null, 'Starting … ')
+  box.replaceChildren(progress)
   try {
-    const { data } = await call('POST', '/rules/backtest', { body: { rules }, signal })
+    const body = { rules, from: midnight(period.from), to: midnight(period.to, day) }
+    const { data } = await call('POST', '/rules/backtest', { body, signal })
     const place = path`/rules/backtest/${data.id}`
     const cancel = () => call('DELETE', place).catch(() => {})
     signal.addEventListener('abort', cancel)
+    box.append(button('Cancel', cancel))
     for (let run = data; ; run = await get(place, {}, signal)) {
       if (run.state !== 'running') {
         signal.removeEventListener('abort', cancel)
-        box.replaceChildren(...(run.report ? report(run.report) : [`${run.state}. ${run.reason ?? ''}`]))
-        return
+        if (!run.report) return show(`${run.state}. ${run.reason ?? ''}`)
+        if (!run.report.payments) return show(h('p', null, 'This period has no payments.'))
+        // A node of version 0.2 counts only decisions.
+        return show(run.report.impact && impact(run.report.impact, place, signal), report(run.report))
       }
-      box.replaceChildren(
-        `${percent(run.progress)} of ${count(run.total, 'payment')} `,
-        h('button', { type: 'button', onclick: cancel }, 'Cancel'),
-      )
+      progress.textContent = `${percent(run.progress)} of ${count(run.total, 'payment')} `
       await new Promise(resolve => setTimeout(resolve, 500))
     }
   } catch (problem) {
-    if (!signal.aborted) box.replaceChildren(h('p', { class: 'problem' }, problem.message))
+    if (!signal.aborted) show(h('p', { class: 'problem' }, problem.message))
   }
+}
+
+const button = (text, onclick, more) => h('button', { type: 'button', onclick, ...more }, text)
+const quiet = (...text) => h('p', { class: 'quiet' }, text)
+
+function periods(run) {
+  const field = (title, key) => {
+    const onchange = event => Object.assign(period, { [key]: event.target.value })
+    return h('label', null, title, h('input', { type: 'date', max: '9998-12-31', value: period[key], onchange }))
+  }
+  const last = days => {
+    const from = days ? new Date(Date.now() - (days - 1) * day).toISOString().slice(0, 10) : ''
+    const choose = () => {
+      Object.assign(period, { from, to: '' })
+      run()
+    }
+    const pressed = String(period.from === from && !period.to)
+    return button(days ? `${days} days` : 'All time', choose, { id: `period-${days}`, 'aria-pressed': pressed })
+  }
+  return h(
+    'div',
+    { class: 'buttons', role: 'group', 'aria-label': 'Period' },
+    [7, 30, 90, 0].map(last),
+    field('From ', 'from'),
+    field('through (UTC) ', 'to'),
+    button('Run again', run, { id: 'period-own' }),
+  )
+}
+
+const labels = { fraud: 'Known frauds', legitimate: 'Known good', unlabelled: 'Unlabelled' }
+const effects = {
+  fired: 'Fires on',
+  stopped: 'Stops',
+  released: 'Lets through',
+  switched: 'Stops in another way',
+  budget_stopped: 'Into review',
+  budget_released: 'Out of review',
+}
+
+function money({ amounts, amount_eur }) {
+  const all = Object.entries(amounts).map(([currency, sum]) => amount({ amount: sum, currency }))
+  return all.length > 1 ? h('span', { title: all.join(', ') }, `about ${number(Math.round(amount_eur))} EUR`) : all[0]
+}
+
+function impact({ groups, days, first_at, last_at, alerts_before, alerts_after }, place, signal) {
+  const of = (...ids) => ids.map(id => groups.find(group => group.id === id))
+  const [stopped, released, approved] = of('stopped', 'released', 'approved')
+  const part = (title, rows, note) => {
+    const shown = rows.filter(row => row.per_day || ['stopped', 'fired'].includes(row.effect))
+    return shown.length > 0 && [h('h3', null, title), figures(title, shown, place, signal), note && quiet(note)]
+  }
+  const rule = id => {
+    const rows = groups.filter(group => group.rule === id)
+    const { change, mode } = rows[0]
+    if (mode !== 'shadow') return part(`${id} (${change})`, rows)
+    const note = rows.length > 1 ? 'As if it were live.' : 'It only gives points. Try it as live to see what they stop.'
+    return part(`${id} (${change}, in shadow)`, rows, note)
+  }
+  return [
+    h(
+      'p',
+      null,
+      'The live rules would stop ',
+      h('strong', null, `${number(stopped.fraud.payments)} of ${count(approved.fraud.payments, 'known fraud')}`),
+      ` that got through, along with ${number(stopped.legitimate.payments)} known good and `,
+      `${count(stopped.unlabelled.payments, 'unlabelled payment')}. `,
+      released.fraud.payments > 0 &&
+        h('strong', null, `They would let ${count(released.fraud.payments, 'stopped fraud')} through. `),
+      h('strong', null, `Alerts a day: ${number(alerts_after / days)}`),
+      ` instead of ${number(alerts_before / days)}.`,
+    ),
+    quiet(time(first_at), ' to ', time(last_at), ', against the decisions of the time. A figure opens its payments.'),
+    part('The whole change', of('stopped', 'released', 'switched'), 'To stop is to block, review or challenge.'),
+    [...new Set(groups.flatMap(group => group.rule ?? []))].map(rule),
+    part(
+      'Only the alert budget',
+      of('budget_stopped', 'budget_released'),
+      'The same rules fire on these payments, but the budget has more or less room.',
+    ),
+  ]
+}
+
+/** A table whose figures show their payments below it. */
+function figures(title, groups, place, signal) {
+  const list = h('div')
+  let open
+  const cell = (group, label) => {
+    if (!group[label].payments) return '0'
+    const about = `${effects[group.effect]}: ${labels[label].toLowerCase()}`
+    const load = () => get(`${place}/payments`, { group: group.id, label }, signal)
+    const toggle = ({ currentTarget }) => {
+      open?.setAttribute('aria-expanded', 'false')
+      open = open === currentTarget ? undefined : currentTarget
+      open?.setAttribute('aria-expanded', 'true')
+      list.replaceChildren(open ? loaded(signal, load, found => listed(about, found)) : '')
+    }
+    const figure = button(number(group[label].payments), toggle, { title: about, 'aria-expanded': 'false' })
+    return [figure, quiet(money(group[label]))]
+  }
+  const row = group => [
+    effects[group.effect],
+    ...Object.keys(labels).map(label => cell(group, label)),
+    number(group.per_day),
+  ]
+  return [table(title, ['Effect', ...Object.values(labels), 'A day'], groups.map(row)), list]
+}
+
+function listed(about, { payments, not_listed }) {
+  const row = one => [
+    h('a', { href: `#/payments/${one.transaction_id}` }, time(one.occurred_at)),
+    one.user_id === '***' ? one.user_id : customerLink(customerOf(one)),
+    hasMoney(one) ? amount(one) : '–',
+    one.label ? h('span', { class: `tag ${one.label}` }, one.label) : '–',
+    [...new Set([decisions[one.stored], decisions[one.candidate]])].join(' → '),
+  ]
+  return [
+    quiet(`${about}, the largest first.`, not_listed > 0 && ` Not listed: ${number(not_listed)} smaller or deleted.`),
+    payments.length > 0 && table(about, ['Time', 'Customer', 'Amount', 'Label', 'Decision'], payments.map(row)),
+  ]
 }
 
 const sum = counts => Object.values(counts ?? {}).reduce((all, value) => all + value, 0)
 
-function report({ payments, changed, overlap, rules, examples }) {
+function report({ payments, changed, overlap, rules }) {
   const all = Object.keys(decisions)
   const before = all.map(decision => sum(overlap[decision]))
   const after = all.map(decision => sum(all.map(stored => overlap[stored]?.[decision] ?? 0)))
@@ -38,6 +171,7 @@ function report({ payments, changed, overlap, rules, examples }) {
   const most = Math.max(...before.slice(1), ...after.slice(1), 1)
   const bar = (value, i) => i > 0 && h('meter', { min: 0, max: most, value, 'aria-hidden': 'true' })
   return [
+    h('h3', null, 'All decisions'),
     h(
       'p',
       null,
@@ -55,7 +189,6 @@ function report({ payments, changed, overlap, rules, examples }) {
         bar(after[i], i),
       ]),
     ),
-    examples.length ? changes(examples) : '',
     h(
       'details',
       null,
@@ -67,25 +200,4 @@ function report({ payments, changed, overlap, rules, examples }) {
       ),
     ),
   ]
-}
-
-/** The payments that would be decided otherwise. */
-function changes(examples) {
-  const row = ({ transaction_id, stored, candidate, fired }) => {
-    const link = h('a', { href: `#/payments/${transaction_id}` }, transaction_id)
-    get(path`/transactions/${transaction_id}`)
-      .then(payment => link.replaceChildren(...described(payment)))
-      .catch(() => {})
-    return [link, `${decisions[stored]} → ${decisions[candidate]}`, name(fired.join(', '))]
-  }
-  const box = h('div')
-  const show = length =>
-    box.replaceChildren(
-      table('Changes', ['Payment', 'Change', 'Rules'], examples.slice(0, length).map(row)),
-      examples.length > length
-        ? h('button', { type: 'button', onclick: () => show(examples.length) }, `Show all ${number(examples.length)}`)
-        : '',
-    )
-  show(10)
-  return box
 }

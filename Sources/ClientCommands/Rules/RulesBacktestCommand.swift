@@ -10,6 +10,9 @@ package struct RulesBacktestCommand: AsyncParsableCommand {
             active rules are tried. --version takes an earlier version, or as-they-were: at each payment the rules \
             that were in effect then, which repeats every decision.
 
+            It counts the known frauds, known good and unlabelled payments that the rules would have stopped (approved \
+            then, not now), released (the reverse) or switched (stopped in another way).
+
               redoubt rules backtest rules.yaml --from 2026-11-01T00:00:00Z
 
             Exit code: 0 when it is finished, 1 when it was refused, failed or was cancelled, 2 when it is not \
@@ -45,12 +48,18 @@ package struct RulesBacktestCommand: AsyncParsableCommand {
     @Option(name: .long, help: ArgumentHelp("End a backtest of this id instead; needs --node.", valueName: "id"))
     package var cancel: String?
 
+    @Option(name: .long, help: ArgumentHelp("Print only the payments of a row, such as stopped.", valueName: "group"))
+    package var payments: String?
+
     package init() {}
 
     package func validate() throws {
         try checkMember(node)
         try check("--timeout", timeout, in: 1...86_400)
         guard file == nil || version == nil else { throw ValidationError("Give a file or --version, not both.") }
+        guard payments == nil || (cancel == nil && !noWait) else {
+            throw ValidationError("--payments needs a finished backtest: leave out --cancel and --no-wait.")
+        }
         guard (show == nil && cancel == nil) || node != nil else {
             throw ValidationError("Each node knows only its own backtests: name the node with --node.")
         }
@@ -59,15 +68,20 @@ package struct RulesBacktestCommand: AsyncParsableCommand {
     package func run() async throws {
         var isGood = true
         let yaml = try file.map(RulesCommand.yaml)
-        try await administration.run { cluster in
+        try await administration.run { cluster -> BacktestResult in
             let endpoint = try await cluster.endpoint(of: node, prefersFollower: true)
             func send(_ request: AdministrationRequest) async throws -> BacktestStatus {
                 try await cluster.send(request, to: endpoint)
             }
-            if let show { return try await send(.backtest(show)) }
-            if let cancel { return try await send(.cancelBacktest(cancel)) }
+            func result(_ status: BacktestStatus) async throws -> BacktestResult {
+                try await BacktestResult(status, group: payments, isForPeople: !administration.format.json) {
+                    try await cluster.send(.backtestPayments(status.id, group: $0), to: endpoint)
+                }
+            }
+            if let show { return try await result(send(.backtest(show))) }
+            if let cancel { return try await result(send(.cancelBacktest(cancel))) }
             var status = try await send(.backtest(yaml: yaml, version: version, from: from, to: to))
-            guard !noWait else { return status }
+            guard !noWait else { return try await result(status) }
             let deadline = ContinuousClock.now + .seconds(timeout)
             var progress = ProgressLine()
             defer { progress.finish() }
@@ -81,7 +95,7 @@ package struct RulesBacktestCommand: AsyncParsableCommand {
                 status = try await send(.backtest(status.id))
             }
             isGood = status.state == .finished
-            return status
+            return try await result(status)
         }
         if !isGood { throw ExitCode(1) }
     }
@@ -103,7 +117,8 @@ extension BacktestStatus: CommandResult {
             report.changed == 0
             ? "All \(report.payments) payments are decided as they were."
             : "\(report.changed) of \(report.payments) payments are decided otherwise."
-        return ([headline] + Self.tables(report) + [changes]).joined(separator: "\n\n")
+        let impact = report.impact?.paragraphs ?? []
+        return ([headline] + Self.tables(report) + [changes] + impact).joined(separator: "\n\n")
     }
 
     private static func tables(_ report: Report) -> [String] {
@@ -129,6 +144,8 @@ extension BacktestStatus: CommandResult {
             report.examples.prefix(shownExamples).map {
                 [$0.transactionID, $0.stored, $0.candidate, $0.fired.joined(separator: " ")]
             })
-        return [overlap, hits] + (report.days.isEmpty ? [] : [days]) + (report.examples.isEmpty ? [] : [examples])
+        // A node of version 0.2 has no other list of payments.
+        let hasExamples = report.impact == nil && !report.examples.isEmpty
+        return [overlap, hits] + (report.days.isEmpty ? [] : [days]) + (hasExamples ? [examples] : [])
     }
 }

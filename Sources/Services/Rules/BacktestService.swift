@@ -45,6 +45,7 @@ public final class BacktestService: LedgerService {
         var status: BacktestStatus
         let interrupter = PostgresInterrupter()
         var isCancelled = false
+        var groups: [BacktestGroup] = []
     }
 
     private struct Content: Sendable {
@@ -98,6 +99,11 @@ public final class BacktestService: LedgerService {
         return try await backtest(id)
     }
 
+    /// None unless the backtest is finished.
+    func groups(of id: String) -> [BacktestGroup] {
+        content.withLock { content in content.runs.first { $0.status.id == id }?.groups ?? [] }
+    }
+
     private var all: [BacktestStatus] { content.withLock { $0.runs.reversed().map(\.status) } }
 
     /// - Parameter rules: nil for those that were active at the time.
@@ -144,8 +150,10 @@ public final class BacktestService: LedgerService {
         let outcome = Result { try report(request, rules) }
         update { run in
             switch outcome {
-            case .success(let report):
+            case .success(let (report, effects)):
                 run.status.report = BacktestStatus.Report(report)
+                run.status.report?.impact = BacktestImpact(effects)
+                run.groups = effects.groups
                 run.status.state = .finished
                 run.status.progress = 1
             case .failure where run.isCancelled: run.status.state = .cancelled
@@ -163,7 +171,7 @@ public final class BacktestService: LedgerService {
         content.withLock { change(&$0.runs[$0.runs.count - 1]) }
     }
 
-    private func report(_ request: BacktestRequest, _ rules: RuleProgram?) throws -> BacktestReport {
+    private func report(_ request: BacktestRequest, _ rules: RuleProgram?) throws -> (BacktestReport, BacktestEffects) {
         let interrupter = content.withLock { $0.runs[$0.runs.count - 1].interrupter }
         let history = try store.openHistory(interrupter: interrupter)
         update { run in
@@ -176,12 +184,17 @@ public final class BacktestService: LedgerService {
         let judge = Judge(trial: rules)
         var budgets = AlertBudgets()
         var backtest = Backtest(rules: rules)
+        let inQuestion = try rules.map { try BacktestedRule.all(in: $0, against: history.registry().program) }
+        var effects = BacktestEffects(candidate: rules, rules: inQuestion ?? [])
         var processed: UInt64 = 0
         let range = (request.fromMicroseconds ?? .min)..<(request.toMicroseconds ?? .max)
         try history.read { item in
             try replay.take(item, of: history) { moment, replay in
                 processed += 1
-                if processed.isMultiple(of: Self.paymentsBetweenReports) { try note(processed) }
+                if processed.isMultiple(of: Self.paymentsBetweenReports) {
+                    try note(processed)
+                    try effects.settle(labels: history.latestVerdicts(of:))
+                }
                 let time = moment.transaction.acceptedAtMicroseconds
                 let terms = replay.registry.alertTerms(at: time)
                 // What a budget chooses depends on the payments before.
@@ -190,16 +203,25 @@ public final class BacktestService: LedgerService {
                 judge.stage(moment.event, moment.observation, history: moment.history)
                 let assessment = judge.judgeStaged(&budgets, terms)[0].assessment
                 guard range.contains(time) else { return assessment.decision }
-                backtest.note(
-                    BacktestVerdict(
-                        decision: assessment.decision, fired: assessment.reasons.map(\.code),
-                        inShadow: assessment.shadowHits.map(\.rule)), stored: moment.transaction.decision,
-                    id: moment.transaction.id.description, atMicroseconds: time)
+                let (stored, rulesThen) = (moment.transaction, replay.registry.program)
+                let fired = assessment.fired.rules(of: rules ?? rulesThen)
+                // The reasons have the deciding rule first, but room for only some.
+                let codes = assessment.reasons.map(\.code)
+                let further = fired.filter { $0.mode == .live && !codes.contains($0.id) }.map(\.id)
+                let verdict = BacktestVerdict(
+                    decision: assessment.decision, fired: codes + further,
+                    inShadow: fired.filter { $0.mode == .shadow }.map(\.id))
+                backtest.note(verdict, stored: stored.decision, id: stored.id.description, atMicroseconds: time)
+                let past = BacktestEffects.Past(
+                    id: stored.id.rawValue, atMicroseconds: time, decision: stored.decision, score: stored.score,
+                    rules: rulesThen)
+                try effects.note(assessment, of: moment.event, past) { try history.reasonCodes(of: stored.id) }
                 return assessment.decision
             }
         }
         try note(processed)
-        return backtest.report
+        try effects.settle(labels: history.latestVerdicts(of:))
+        return (backtest.report, effects)
     }
 
     private func note(_ processed: UInt64) throws {

@@ -1,0 +1,44 @@
+import Basics
+import Detection
+
+/// How often each rule of one version has fired. Records name their rules, so every node counts the same.
+struct RuleHits: Sendable, Equatable {
+    fileprivate var version: UInt64 = 0
+    /// By position in the text, up to the last rule that has fired.
+    fileprivate var counts: [UInt64] = []
+}
+
+extension RuleHits: ByteCodable {
+    func encode(into writer: inout ByteWriter) { writer.put(version, counts) }
+
+    init(from reader: inout ByteReader) throws(MalformedBytes) {
+        version = try reader.read()
+        counts = try reader.readArray(atMost: RuleProgram.maximumRules)
+    }
+}
+
+extension ControlState {
+    /// The active rules that have fired since they were activated. Nil before version 0.3, when only the leader counts.
+    public var hitsByRule: [RuleHitKey: UInt64]? {
+        guard clusterVersion >= .v0_3 else { return nil }
+        guard ruleHits.version == registry.activeRules else { return [:] }
+        var hits: [RuleHitKey: UInt64] = [:]
+        for (rule, count) in zip(registry.program.rules, ruleHits.counts) where count > 0 {
+            hits[RuleHitKey(rule: rule.id, isShadow: rule.mode == .shadow)] = count
+        }
+        return hits
+    }
+
+    mutating func countHits(of records: [LedgerRecord]) {
+        guard clusterVersion >= .v0_3 else { return }
+        let active = registry.activeRules
+        if ruleHits.version != active { (ruleHits.version, ruleHits.counts) = (active, []) }
+        for place in records.indices {
+            var fired = records[place].scores.fired
+            while let position = fired.popFirst() {
+                while ruleHits.counts.count <= position { ruleHits.counts.append(0) }
+                ruleHits.counts[position] += 1
+            }
+        }
+    }
+}

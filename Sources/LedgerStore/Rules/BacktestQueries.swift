@@ -1,0 +1,51 @@
+public import Detection
+public import Ledger
+import Postgres
+public import Raft
+
+extension LedgerHistory {
+    /// What the latest labels of these payments say now. One that was taken back says nothing.
+    public func latestVerdicts(of ids: [UInt128]) throws -> [UInt128: Verdict] {
+        let result = try connection.query(
+            """
+            SELECT t.id, n.verdict FROM unnest($1::uuid[]) AS t (id) \(LedgerStore.newestLabel)
+            WHERE n.verdict IN ('fraud', 'legitimate')
+            """, [.uuidArray(ids)])
+        var verdicts: [UInt128: Verdict] = [:]
+        for row in 0..<result.rowCount {
+            let id = try result.id(row, 0)
+            verdicts[id.rawValue] = try result.verdict(row, 1)
+        }
+        return verdicts
+    }
+
+    /// The codes of a payment's stored reasons.
+    public func reasonCodes(of id: TransactionID) throws -> [String] {
+        let result = try connection.query(
+            "SELECT jsonb_array_elements(reasons::jsonb) ->> 'code' FROM transactions WHERE id = $1",
+            [.uuid(id.rawValue)])
+        return try (0..<result.rowCount).map { try result.text($0, 0) }
+    }
+}
+
+extension LedgerStore {
+    /// Those of the payments that are still stored, in the order of `ids`.
+    public func transactions(
+        listed ids: [UInt128], atLeast: LogIndex, deadline: ContinuousClock.Instant
+    ) async throws -> [StoredTransaction] {
+        try await read(atLeast: atLeast, deadline: deadline) { connection in
+            let result = try connection.query(
+                """
+                SELECT l.applied_index, \(Self.transactionColumns)
+                FROM ledger l LEFT JOIN unnest($1::uuid[]) WITH ORDINALITY AS w (wanted, place) ON true
+                LEFT JOIN \(Self.transaction(withID: "w.wanted")) ON true \(Self.attachments)
+                ORDER BY w.place
+                """, [.uuidArray(ids)])
+            var found: [StoredTransaction] = []
+            for row in 0..<result.rowCount where !result.isNull(row, 1) {
+                found.append(try StoredTransaction(result, row))
+            }
+            return (found, try result.index(0, 0))
+        }
+    }
+}

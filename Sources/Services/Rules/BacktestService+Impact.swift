@@ -1,0 +1,69 @@
+import API
+import Basics
+public import Coordinator
+public import Detection
+import Foundation
+import Ledger
+import LedgerStore
+
+/// The listed payments of a backtest's group, as they are stored now.
+public struct BacktestListing: Sendable {
+    public enum Label: String, Sendable { case fraud, legitimate, unlabelled }
+
+    public var payments: [(view: TransactionView, candidate: Decision)] = []
+    /// With those that are not listed.
+    public var total: UInt64 = 0
+
+    public init() {}
+}
+
+extension BacktestService {
+    /// A backtest keeps only ids, so what has been erased since is gone.
+    public func backtestPayments(
+        _ id: String, group name: String, label: BacktestListing.Label?
+    ) async throws(BackendError) -> BacktestListing {
+        _ = try await backtest(id)
+        guard let group = groups(of: id).first(where: { $0.id == name }) else {
+            throw .notFound(what: "such group in backtest \(id)")
+        }
+        let tallies: [BacktestGroup.Tally] =
+            switch label {
+            case .fraud?: [group.fraud]
+            case .legitimate?: [group.legitimate]
+            case .unlabelled?: [group.unlabelled]
+            case nil: [group.fraud, group.legitimate, group.unlabelled]
+            }
+        let listed = tallies.flatMap(\.listed)
+        let stored = try await coordinator.query(.linearizable) {
+            try await $0.transactions(listed: listed.map(\.id), atLeast: $1, deadline: $2)
+        }
+        var listing = BacktestListing()
+        listing.total = tallies.reduce(0) { $0 + $1.payments }
+        for payment in listed {
+            guard let found = stored.first(where: { $0.id.rawValue == payment.id }) else { continue }
+            listing.payments.append((try view(found), payment.decision))
+        }
+        return listing
+    }
+}
+
+extension BacktestImpact {
+    init(_ effects: BacktestEffects) {
+        func tally(_ tally: BacktestGroup.Tally) -> Tally {
+            Tally(payments: tally.payments, amounts: tally.amounts, amountEUR: (tally.euros * 100).rounded() / 100)
+        }
+        let groups = effects.groups.map { found -> Group in
+            var group = Group(
+                id: found.id, effect: found.effect.rawValue, perDay: Double(found.payments) / effects.days,
+                fraud: tally(found.fraud), legitimate: tally(found.legitimate), unlabelled: tally(found.unlabelled))
+            group.rule = found.rule?.rule.id
+            group.mode = found.rule?.rule.mode.rawValue
+            group.change = found.rule?.change.rawValue
+            return group
+        }
+        self.init(
+            days: effects.days, alertsBefore: effects.alertsBefore, alertsAfter: effects.alertsAfter, groups: groups)
+        firstAt = effects.period.map { RFC3339.text($0.lowerBound) }
+        lastAt = effects.period.map { RFC3339.text($0.upperBound) }
+    }
+}
