@@ -1,4 +1,4 @@
-// Pictures as wide as the page, and a customer's payments over time, by amount.
+// Pictures as wide as the page, and payments over time, by amount.
 
 import { count, date, h, svg, time } from './dom.js'
 import { hasMoney, headline } from './payments.js'
@@ -107,7 +107,8 @@ function draw(width, payments, current, currency) {
 /** `current`: the id of the payment that is marked. The axis has the customer's usual currency. */
 export function timeline(events, current) {
   const all = events.filter(hasMoney)
-  if (!all.length) return ''
+  // One or two points show no pattern.
+  if (all.length < 3) return ''
   const [[currency, payments]] = [...Map.groupBy(all, payment => payment.currency)].sort(
     ([, a], [, b]) => b.length - a.length,
   )

@@ -4,7 +4,10 @@ import { get } from './api.js'
 import { bars, grouped } from './bars.js'
 import { duration, facts, h, loaded, name, number, percent, sheet, table } from './dom.js'
 import { results } from './models.js'
+import { zone } from './search.js'
+import { may } from './session.js'
 import { days, precision, statistics } from './statistics.js'
+import { busiest, totals } from './totals.js'
 
 /** The title, the API's step, the seconds and the number of bars, and what one bar is. */
 const spans = {
@@ -36,6 +39,7 @@ export function show(main, { query, signal }) {
               h('a', { href: `#/overview?span=${key}`, 'aria-current': key === span ? 'page' : null }, title),
             ),
           ),
+          totals(spans[span][2] * spans[span][3], signal),
           loaded(
             signal,
             () => get('/activity', { step: spans[span][1] }, signal),
@@ -51,6 +55,11 @@ export function show(main, { query, signal }) {
       h(
         'div',
         null,
+        may('analyst') &&
+          sheet(
+            'Busiest right now',
+            loaded(signal, () => get('/activity/busiest', {}, signal), busiest, 30),
+          ),
         sheet(
           'Waiting alerts',
           loaded(signal, statistics, ({ waiting }) => ages(waiting), 60),
@@ -75,7 +84,8 @@ function head([{ waiting, analysts }, { last_day }]) {
     waiting.filter(age => age.from_minutes >= 1440),
     'alerts',
   )
-  const share = precision({ confirmed: sum(analysts, 'confirmed'), dismissed: sum(analysts, 'dismissed') })
+  const [confirmed, dismissed] = [sum(analysts, 'confirmed'), sum(analysts, 'dismissed')]
+  const share = precision({ confirmed, dismissed })
   const list = facts(
     ['Waiting alerts', h('a', { href: '#/queue' }, number(sum(waiting, 'alerts')))],
     ['Waiting for over a day', old ? h('strong', { class: 'bad' }, number(old)) : '0'],
@@ -87,7 +97,11 @@ function head([{ waiting, analysts }, { last_day }]) {
       last_day?.held_back > 0 && h('strong', { class: 'bad' }, number(last_day.held_back)),
     ],
     ['Blocked', last_day && number(last_day.blocked)],
-    [`Precision, ${days} days`, share !== null && percent(share)],
+    [
+      `Precision, ${days} days`,
+      share !== null && percent(share),
+      h('small', null, ` ${number(confirmed)} of ${number(confirmed + dismissed)}`),
+    ],
   )
   list.classList.add('figures')
   return list
@@ -114,7 +128,7 @@ function activity(all, [, , seconds, count, unit]) {
       h('span', { class: 'key review' }),
       ' for review ',
       h('span', { class: 'key block' }),
-      ' blocked',
+      ` blocked · times in ${zone}`,
     ),
     challenge.some(Boolean) && [
       h('h2', null, `Challenges per ${unit}`),

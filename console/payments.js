@@ -10,7 +10,7 @@ export const kinds = {
   // Payments without a merchant_id.
   'merchant-names': { title: 'Merchant', field: 'merchant', list: 'merchant' },
   devices: { title: 'Device', field: 'device_id', list: 'device' },
-  addresses: { title: 'Address', field: 'ip', list: 'ip' },
+  addresses: { title: 'IP address', field: 'ip', list: 'ip' },
 }
 
 export const link = (kind, id, text = id) => h('a', { href: `#/${kind}/${encodeURIComponent(id)}` }, name(text))
@@ -30,7 +30,7 @@ export const customerOf = payment => payment.user_id || payment.transaction_id
 export const customerName = id => (isPaymentID(id) ? `guest ${id.slice(-6)}` : id)
 export const customerLink = id => link('customers', id, customerName(id))
 
-const events = {
+export const events = {
   payment: 'Payment',
   refund: 'Refund',
   incoming: 'Incoming',
@@ -87,35 +87,42 @@ const amountCell = payment => [
   payment.outcome === 'declined' && h('div', { class: 'quiet' }, 'declined'),
 ]
 
-/** All such tables have the same columns, so they align. `without`: "customer" or "merchant" if all have the same. */
+/** The sum of each currency, the most frequent first. A row may stand for many `payments`. */
+export function money(list) {
+  const sum = (rows, key) => rows.reduce((all, row) => all + Number(row[key] ?? 1), 0)
+  return [...Map.groupBy(list.filter(hasMoney), row => row.currency)]
+    .sort(([, a], [, b]) => sum(b, 'payments') - sum(a, 'payments'))
+    .map(([currency, rows]) => {
+      const decimals = rows[0].amount.split('.')[1]?.length
+      return amount({ amount: sum(rows, 'amount').toFixed(decimals), currency }).replace(' ', '\u00a0')
+    })
+    .join(' + ')
+}
+
+/** Titles and cells. A phone shows the first three without scrolling. */
+const columns = Object.entries({
+  Time: payment => h('a', { href: `#/payments/${payment.transaction_id}` }, time(payment.occurred_at)),
+  Amount: amountCell,
+  Decision: payment => [decision(payment), ' ', label(payment)],
+  Score: score,
+  Country: payment => payment.country ?? '–',
+  Merchant: merchantOf,
+  Customer: payment => customerLink(customerOf(payment)),
+  Device: ({ device_id }) => device_id && link('devices', device_id),
+  'IP address': ({ ip }) => ip && link('addresses', ip),
+})
+
+/** `without`: the title, in small letters, of a column in which all have the same. Empty columns are left out too. */
 export function paymentTable(title, list, { without, current } = {}) {
+  const shown = columns.filter(([title, cell]) => title.toLowerCase() !== without && (!list.length || list.some(cell)))
   const box = table(
     title,
-    [
-      'Time',
-      'Amount',
-      without !== 'merchant' && 'Merchant',
-      without !== 'customer' && 'Customer',
-      'Score',
-      'Decision',
-    ].filter(Boolean),
-    list.map(payment =>
-      h(
-        'tr',
-        { 'aria-current': payment.transaction_id === current ? 'true' : null },
-        h('td', null, h('a', { href: `#/payments/${payment.transaction_id}` }, time(payment.occurred_at))),
-        h('td', { class: 'number' }, amountCell(payment)),
-        without !== 'merchant' && h('td', null, merchantOf(payment)),
-        without !== 'customer' && h('td', null, customerLink(customerOf(payment))),
-        h('td', { class: 'number' }, score(payment)),
-        h('td', null, decision(payment), ' ', label(payment)),
-      ),
-    ),
+    shown.map(([title]) => title),
+    list.map(payment => shown.map(([, cell]) => cell(payment))),
   )
   box.classList.add('payments')
-  // An amount is never cut: names give way.
-  const length = Math.max(...list.map(payment => amount(payment).length))
-  if (length > 13) box.querySelector('th:nth-child(2)').style.width = `${0.64 * length}rem`
+  const place = list.findIndex(payment => payment.transaction_id === current)
+  box.querySelector('tbody').rows[place]?.setAttribute('aria-current', 'true')
   return box
 }
 

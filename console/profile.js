@@ -1,23 +1,14 @@
 // A customer, merchant, device or address: its record, its payments and who shares it.
 
 import { path } from './api.js'
+import { blockButton } from './block.js'
 import { timeline } from './chart.js'
 import { guestNote, otherAlerts, record } from './context.js'
-import { count, h, loaded, name, number, sheet, table } from './dom.js'
+import { count, h, name, number, sheet, table } from './dom.js'
 import { links } from './links.js'
 import { listsWith } from './lists.js'
-import { notify } from './messages.js'
-import {
-  customerLink,
-  customersOf,
-  decisions,
-  isPaymentID,
-  kinds,
-  nounFor,
-  payments,
-  paymentTable,
-  summary,
-} from './payments.js'
+import { customerLink, customersOf, decisions, isPaymentID, kinds, payments } from './payments.js'
+import { chosen, filterForm, paymentList } from './search.js'
 
 export async function show(main, { page, id, query, signal }) {
   const isCustomer = page === 'customers'
@@ -25,9 +16,14 @@ export async function show(main, { page, id, query, signal }) {
   const isGuest = isCustomer && isPaymentID(id) && !(await payments(page, id, {}, signal)).transactions[0]?.user_id
   // A guest is on no list.
   const { title, list } = isGuest ? { title: 'Guest' } : kinds[page]
-  const decision = Object.hasOwn(decisions, query.get('decision')) ? query.get('decision') : ''
-  const tab = ([key, text]) =>
-    h('a', { href: path`#/${page}/${id}?decision=${key}`, 'aria-current': key === decision ? 'page' : null }, text)
+  const { field } = kinds[page]
+  const { decision = '', ...others } = chosen(query)
+  const tab = ([key, text]) => {
+    const href = path`#/${page}/${id}?` + new URLSearchParams({ ...others, decision: key })
+    return h('a', { href, 'aria-current': key === decision ? 'page' : null }, text)
+  }
+  const open = Object.keys(others).length > 0
+  const without = kinds[page].title.toLowerCase()
   document.title = `${title} ${id} · Redoubt`
   const customers = h('div')
   const listsWithName = h('div')
@@ -37,6 +33,7 @@ export async function show(main, { page, id, query, signal }) {
       'article',
       { id: 'profile', 'data-id': id },
       heading,
+      list && !isMerchant && h('p', { class: 'buttons' }, blockButton(list, id, { label: 'Block …' })),
       h(
         'div',
         { class: 'columns' },
@@ -52,7 +49,8 @@ export async function show(main, { page, id, query, signal }) {
           sheet(
             'Payments',
             h('nav', { class: 'tabs', 'aria-label': 'Decision' }, [['', 'all'], ...Object.entries(decisions)].map(tab)),
-            loaded(signal, () => payments(page, id, { decision }, signal), paymentsOf),
+            h('details', { open }, h('summary', null, 'Filters'), filterForm(query, field)),
+            paymentList({ ...others, decision, [field]: id }, signal, { without, above }),
           ),
         ),
         h(
@@ -66,54 +64,14 @@ export async function show(main, { page, id, query, signal }) {
     ),
   )
 
-  function paymentsOf({ transactions, next_cursor }) {
-    if (!transactions.length) return h('p', null, 'No payments.')
-    const box = h('div')
-    const show = () => {
-      if (isMerchant) customers.replaceChildren(customersIn(transactions))
-      const merchant = transactions.find(payment => payment.merchant)?.merchant
-      if (page === 'merchants' && merchant) {
-        heading.replaceChildren(`${title} `, name(merchant), ' ', h('small', null, name(id)))
-        if (!listsWithName.hasChildNodes()) {
-          listsWithName.append(sheet('Lists with its name', listsWith(list, merchant, signal)))
-        }
-      }
-      box.replaceChildren(
-        h(
-          'p',
-          null,
-          next_cursor ? 'The newest ' : '',
-          count(transactions.length, nounFor(transactions)),
-          `: ${summary(transactions, isCustomer)}.`,
-        ),
-        isCustomer ? timeline(transactions) : '',
-        paymentTable('Payments', transactions, {
-          without: isCustomer ? 'customer' : isMerchant ? 'merchant' : undefined,
-        }),
-        next_cursor ? more : '',
-      )
+  function above(transactions) {
+    if (isMerchant) customers.replaceChildren(customersIn(transactions))
+    const merchant = transactions.find(payment => payment.merchant)?.merchant
+    if (page === 'merchants' && merchant && !listsWithName.hasChildNodes()) {
+      heading.replaceChildren(`${title} `, name(merchant), ' ', h('small', null, name(id)))
+      listsWithName.append(sheet('Lists with its name', listsWith(list, merchant, signal)))
     }
-    const more = h(
-      'button',
-      {
-        type: 'button',
-        onclick: async () => {
-          more.disabled = true
-          try {
-            const next = await payments(page, id, { decision, cursor: next_cursor }, signal)
-            transactions.push(...next.transactions)
-            next_cursor = next.next_cursor
-            show()
-          } catch (problem) {
-            if (!signal.aborted) notify(problem.message, { isError: true })
-          }
-          more.disabled = false
-        },
-      },
-      'Show more',
-    )
-    show()
-    return box
+    return timeline(transactions)
   }
 }
 

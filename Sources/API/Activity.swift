@@ -20,3 +20,61 @@ public struct ActivityAnswer: Codable, Equatable, Sendable {
         self.block = block
     }
 }
+
+/// How far one request has come through the stored transactions, newest first.
+public struct ScanProgress: Codable, Equatable, Sendable {
+    public var transactions: Int
+    /// When the last of them occurred. Nil: none is left.
+    @Nullable public var reached: String?
+
+    public init(transactions: Int, reached: String?) {
+        self.transactions = transactions
+        _reached = Nullable(wrappedValue: reached)
+    }
+}
+
+/// The payments of a period and their money. The pages add up to the whole period.
+public struct ActivityTotals: Codable, Equatable, Sendable {
+    public struct Total: Codable, Equatable, Sendable {
+        public var currency, decision: String
+        public var label: String?
+        /// Approved for lack of budget.
+        public var heldBack: Bool
+        public var payments: Int
+        public var amount: String
+
+        public init(currency: String, decision: String, label: String?, heldBack: Bool, payments: Int, amount: String) {
+            (self.currency, self.decision, self.label) = (currency, decision, label)
+            (self.heldBack, self.payments, self.amount) = (heldBack, payments, amount)
+        }
+    }
+
+    public var totals: [Total]
+    public var scanned: ScanProgress
+    @Nullable public var nextCursor: String?
+
+    public init(totals: [Total], scanned: ScanProgress, nextCursor: String?) {
+        self.totals = totals
+        self.scanned = scanned
+        _nextCursor = Nullable(wrappedValue: nextCursor)
+    }
+}
+
+/// The devices and IP addresses with the most recent transactions.
+public struct BusiestOrigins: Codable, Equatable, Sendable {
+    public struct Origin: Codable, Equatable, Sendable {
+        public var id: String
+        public var transactions, customers, alerts: Int
+
+        public init(id: String, transactions: Int, customers: Int, alerts: Int) {
+            (self.id, self.transactions, self.customers, self.alerts) = (id, transactions, customers, alerts)
+        }
+    }
+
+    public var devices, addresses: [Origin]
+    public var scanned: ScanProgress
+
+    public init(devices: [Origin], addresses: [Origin], scanned: ScanProgress) {
+        (self.devices, self.addresses, self.scanned) = (devices, addresses, scanned)
+    }
+}

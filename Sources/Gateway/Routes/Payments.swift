@@ -14,7 +14,10 @@ extension Route {
     static let payments: [Route] = [
         Route(
             .GET, "/transactions", .viewer,
-            query: page.union(["merchant_id", "merchant", "device_id", "ip", "decision", "reference"])
+            query: page.union([
+                "merchant_id", "merchant", "device_id", "ip", "decision", "reference", "contains", "label", "rule",
+                "kind", "country", "currency", "min_amount", "max_amount", "field",
+            ])
         ) {
             try await $0.transactions($1)
         },
@@ -25,6 +28,12 @@ extension Route {
         Route(.GET, "/transactions/{id}", .viewer, query: ["consistency"]) { try await $0.transaction($1) },
         Route(.GET, "/links", .analyst, query: ["user_id", "device_id", "ip", "consistency"]) {
             try await $0.links($1)
+        },
+        Route(.GET, "/activity/totals", .viewer, query: ["from", "to", "cursor", "consistency"]) {
+            try await $0.activityTotals($1)
+        },
+        Route(.GET, "/activity/busiest", .analyst, query: ["minutes", "limit", "consistency"]) {
+            try await $0.busiestOrigins($1)
         },
         Route(.GET, "/activity", .viewer, query: ["step", "consistency"]) {
             let step = try $1.query.value("step", "must be \"minute\" or \"hour\"") { Activity.Step(rawValue: $0) }
@@ -41,6 +50,10 @@ public protocol PaymentBackend: Sendable {
     func report(_ reports: [OutcomeReport], by author: Author) async throws(BackendError) -> Committed<[ReportResult]>
     func transaction(_ id: TransactionID, consistency: ReadConsistency) async throws(BackendError) -> TransactionView?
     func transactions(_ query: TransactionQuery) async throws(BackendError) -> Page<TransactionView, TransactionCursor>
+    func scan(_ query: TransactionQuery, _ sieve: PaymentSieve)
+        async throws(BackendError) -> (Page<TransactionView, TransactionCursor>, ScanProgress)
+    func totals(_ query: TransactionQuery) async throws(BackendError) -> ActivityTotals
+    func busiest(_ query: TransactionQuery) async throws(BackendError) -> BusiestOrigins
     func links(of kind: LinkGraph.Kind, _ id: String, consistency: ReadConsistency)
         async throws(BackendError) -> LinkGraph
     func activity(per step: Activity.Step, consistency: ReadConsistency) async throws(BackendError) -> ActivityAnswer
@@ -172,13 +185,29 @@ extension Responder {
         filter.deviceID = try query.text(.deviceID)
         filter.ip = try query.address()
         filter.reference = try query.text(.reference)
-        let page = try await backend.payments.transactions(try query.page(filter) { try TransactionCursor($0) })
+        let wanted: TransactionQuery = try query.page(filter) { try TransactionCursor($0) }
+        guard let sieve = try request.sieve() else {
+            return paymentPage(try await backend.payments.transactions(wanted), scanned: nil, request)
+        }
+        let (page, scanned) = try await backend.payments.scan(wanted, sieve)
+        return paymentPage(page, scanned: scanned, request)
+    }
+
+    private func paymentPage(
+        _ page: Page<TransactionView, TransactionCursor>, scanned: ScanProgress?, _ request: Request
+    ) -> Reply {
         request.notes?.name(.user, page.records.map(\.customer))
         var json = JSONWriter(capacity: 64 + page.records.count * 512)
         json.object { json in
             json.name("transactions")
             json.array(page.records) { $0.write(request.shown($1)) }
             json.field("next_cursor", nullable: page.next?.description)
+            guard let scanned else { return }
+            json.name("scanned")
+            json.object { json in
+                json.field("transactions", scanned.transactions)
+                json.field("reached", nullable: scanned.reached)
+            }
         }
         return Reply(.ok, json.bytes)
     }

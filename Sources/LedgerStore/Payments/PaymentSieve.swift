@@ -1,0 +1,58 @@
+import Basics
+public import Detection
+import Glibc
+public import Ledger
+
+/// Conditions that no index serves, most of them because the text is encrypted. All must hold.
+public struct PaymentSieve: Equatable, Sendable {
+    /// A part of a name, an id, the IP address or an own field's value, in any case.
+    public var part: String? {
+        didSet { part = part?.inNormalForm.uppercased() }
+    }
+    /// The name of a verdict, or `noLabel`.
+    public var label: String?
+    /// The code of one of the reasons.
+    public var rule: String?
+    public var kind: EventKind?
+    public var country: CountryTag?
+    public var currency: Currency?
+    /// In `currency`. Without one they are in euros, and amounts in other currencies are converted roughly.
+    public var minimumAmount, maximumAmount: Amount?
+    /// An own field. Without a value any will do.
+    public var fieldName, fieldValue: String?
+
+    public static let noLabel = "none"
+    private static let names: [PaymentField] = [.userID, .merchant, .merchantID, .deviceID, .ip, .reference, .location]
+
+    public init() {}
+
+    func passes(_ glance: Glance) -> Bool {
+        let payment = glance.transaction
+        if let label, label != (glance.verdict?.name ?? Self.noLabel) { return false }
+        if rule != nil, !glance.hasReason { return false }
+        if let kind, kind != payment.eventKind { return false }
+        if let country, country != payment.understoodCountry { return false }
+        if let currency, currency != payment.amount.currency { return false }
+        if minimumAmount != nil || maximumAmount != nil, payment.amount == Amount.noMoney { return false }
+        if let minimumAmount, payment.amount.isRoughlyBelow(minimumAmount) { return false }
+        if let maximumAmount, maximumAmount.isRoughlyBelow(payment.amount) { return false }
+        if let fieldName {
+            guard let field = payment.fields.all.first(where: { $0.name == fieldName }) else { return false }
+            if let fieldValue, fieldValue != field.value { return false }
+        }
+        guard let part else { return true }
+        func hasPart(_ text: String) -> Bool { strstr(text.uppercased(), part) != nil }
+        return Self.names.contains { hasPart(payment[$0] ?? "") } || payment.fields.all.contains { hasPart($0.value) }
+    }
+}
+
+extension Amount {
+    /// Exact within one currency.
+    fileprivate func isRoughlyBelow(_ other: Amount) -> Bool {
+        func euros(_ amount: Amount) -> Double {
+            let scale = Double(MinorUnits.powersOfTen[Int(amount.currency.exponent)])
+            return Double(amount.minorUnits) / (scale * amount.currency.tag.roughUnitsPerEuro)
+        }
+        return currency == other.currency ? minorUnits < other.minorUnits : euros(self) < euros(other)
+    }
+}

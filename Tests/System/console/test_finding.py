@@ -1,0 +1,58 @@
+"""The page of all payments, and the money and the busiest devices of the overview."""
+
+from __future__ import annotations
+
+from urllib.parse import urlencode
+
+from desk import RUN
+from looks import LookTest
+
+
+class FindingTests(LookTest):
+    def found(self, **query: str) -> set[str]:
+        page = self.office.ask("GET", f"/transactions?{urlencode(query)}")
+        return {payment["transaction_id"] for payment in page["transactions"]}
+
+    def test_payments_are_found_labelled_together_and_added_up(self) -> None:
+        device, shop = f"tablet-{RUN}", f"Fjord {RUN}"
+        self.office.list_merchant("watched_merchants", shop)
+        own = {"user_id": f"{RUN}Mára.Novak", "merchant": "Kiosk", "device_id": device, "ip": "192.0.2.61"}
+        own |= {"currency": "NOK"}
+        small, large, refund = self.office.pay(
+            [
+                own | {"amount": "110.50", "fields": {"card": "a:1"}},
+                own | {"amount": 2200, "country": "NO", "merchant": shop, "fields": {"card": "Gold"}},
+                own | {"user_id": f"other-{RUN}", "kind": "refund"},
+            ]
+        )
+        for query, expected in (
+            ({"contains": "MÁRA"}, {small, large}),
+            ({"contains": "gol"}, {large}),
+            ({"field": "card"}, {small, large}),
+            ({"field": "card:a:1"}, {small}),
+            ({"country": "norway"}, {large}),
+            ({"kind": "refund", "label": "none"}, {refund}),
+            ({"rule": "watched_merchant"}, {large}),
+            ({"min_amount": "100"}, {large}),
+            ({"min_amount": "110.5", "max_amount": "110.5", "currency": "NOK"}, {small}),
+        ):
+            self.assertEqual(self.found(device_id=device, **query), expected, query)
+        busiest = self.office.ask("GET", "/activity/busiest?limit=100")["devices"]
+        self.assertIn((device, 3, 2), [(one["id"], one["transactions"], one["customers"]) for one in busiest])
+
+        desk = self.log_in("ada")
+        desk.show("payments")
+        desk.page.click("textbox", "^part of a name$")
+        desk.page.write(f"{RUN}mára")
+        desk.page.press("Enter")
+        desk.page.see("2 payments: 1 customer", device, "192.0.2.61")
+        self.assertIn(f"contains={RUN}", desk.page.evaluate("location.hash"))
+        desk.page.click("button", "^label 2")
+        desk.page.click("button", "^fraud$")
+        desk.page.see("Labelled 2 of 2.", "2 known frauds")
+        self.assertEqual(self.found(device_id=device, label="fraud"), {small, large})
+        desk.show("merchant-names/Kiosk", device_id=device, kind="refund")
+        desk.page.see("1 event: 1 customer")
+        self.look(desk.page, "merchant-filtered")
+        desk.show("overview")
+        desk.page.see("Fraud rate", "2,310.50 NOK", "Busiest right now")

@@ -1,0 +1,84 @@
+// The money of a period, and the busiest devices and IP addresses.
+
+import { get } from './api.js'
+import { count, facts, h, loaded, number, table, time } from './dom.js'
+import { link, money } from './payments.js'
+import { scanning } from './search.js'
+import { may } from './session.js'
+
+const lines = {
+  All: {},
+  Approved: { decision: 'approve' },
+  Challenged: { decision: 'challenge' },
+  'For review': { decision: 'review' },
+  Blocked: { decision: 'block' },
+  'Held back by the budget': { rule: 'no_budget' },
+  'Known frauds': { label: 'fraud' },
+  'Approved frauds': { label: 'fraud', decision: 'approve' },
+}
+const size = rows => rows.reduce((sum, row) => sum + row.payments, 0)
+
+export function totals(seconds, signal) {
+  let from
+  let isLarge = false
+  const load = cursor => get('/activity/totals', { from, cursor }, signal)
+  const first = async () => {
+    // A period that takes several requests is not counted again unasked.
+    if (isLarge) return null
+    from = new Date(Date.now() - seconds * 1000).toJSON()
+    return load()
+  }
+  const show = page => {
+    isLarge = Boolean(page.next_cursor)
+    const all = []
+    const take = ({ totals }) => void all.push(...totals.map(row => ({ ...row, rule: row.held_back && 'no_budget' })))
+    const render = ({ scanned }) => figures(all, scanned.reached ?? from)
+    return scanning(page, { load, take, render, more: () => 'Count the whole period', signal })
+  }
+  return loaded(signal, first, show, 60)
+}
+
+function figures(all, from) {
+  const having = wanted => all.filter(row => Object.keys(wanted).every(key => row[key] === wanted[key]))
+  const [frauds, payments] = [size(having({ label: 'fraud' })), size(all)]
+  const rate = `${Number(((100 * frauds) / payments).toPrecision(3))} % `
+  const rows = Object.entries(lines).map(([title, wanted]) => {
+    const href = `#/payments?${new URLSearchParams({ ...wanted, kind: 'payment', from })}`
+    const found = having(wanted)
+    return [may('analyst') ? h('a', { href }, title) : title, number(size(found)), money(found) || '–']
+  })
+  return [
+    h('h2', null, 'Money since ', time(from)),
+    payments
+      ? h(
+          'div',
+          { class: 'totals' },
+          facts(['Fraud rate', h('b', null, rate), `${count(frauds, 'known fraud')} in ${count(payments, 'payment')}`]),
+          table('Money', ['Which', 'Payments', 'Amount'], rows),
+        )
+      : h('p', null, 'No payments.'),
+  ]
+}
+
+const origins = (kind, title, list) =>
+  list.length > 0 &&
+  table(
+    `Busiest by ${title}`,
+    [title, 'Payments', 'Customers', 'Alerts'],
+    list.map(one => [link(kind, one.id), ...[one.transactions, one.customers, one.alerts].map(number)]),
+  )
+
+export const busiest = ({ devices, addresses, scanned }) =>
+  h(
+    'div',
+    { class: 'totals' },
+    origins('devices', 'Device', devices),
+    origins('addresses', 'IP address', addresses),
+    !devices.length && !addresses.length && h('p', null, 'No device or IP address was used twice.'),
+    h(
+      'p',
+      { class: 'quiet' },
+      `Among ${count(scanned.transactions, 'event')} `,
+      scanned.reached ? ['since ', time(scanned.reached)] : 'of the last hour',
+    ),
+  )
