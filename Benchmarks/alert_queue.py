@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """How long the console's requests take while payments come in. Fills the cluster of REDOUBT_URLS first.
 
-One payment in 50 becomes an alert. The reference is the read of one alert by its id.
+One payment in 50 becomes an alert, and a card test of 3,000 payments follows them.
+The reference is the read of one alert by its id.
 """
 
 import argparse
@@ -15,8 +16,16 @@ from load import CUSTOMERS, MERCHANTS, Connection, fill, quantile, steady_load
 WATCHED = MERCHANTS // 50
 
 
-def requests(alert: str, rule: str) -> dict[str, Callable[[], str]]:
+def card_test() -> None:
+    bot = {"amount": 1, "currency": "EUR", "merchant": "shop 0", "device_id": "bot", "ip": "192.0.2.1"}
+    for first in range(0, 3_000, 1_000):
+        lines = (json.dumps(bot | {"user_id": f"bot-{number}"}) for number in range(first, first + 1_000))
+        Connection(0, "REDOUBT_INGEST_TOKEN").ask("POST", "/transactions/batch", "\n".join(lines))
+
+
+def requests(alert: str, attack: str, rule: str) -> dict[str, Callable[[], str]]:
     queue = "/alerts?limit=100&state=open&sort=score"
+    cases = "/cases?limit=100&state=open&sort="
     return {
         "one alert (reference)": lambda: f"/alerts/{alert}",
         "queue": lambda: queue,
@@ -30,6 +39,14 @@ def requests(alert: str, rule: str) -> dict[str, Callable[[], str]]:
         "assignee": lambda: "/alerts?limit=100&sort=score&state=assigned&assignee=ada",
         "age": lambda: f"{queue}&older_than_minutes={random.randrange(1, 8)}",
         "rule, amount and age": lambda: f"{queue}&rule={rule}&min_amount=80&currency=EUR&older_than_minutes=1",
+        "expected loss": lambda: "/alerts?limit=100&state=open&sort=expected_loss",
+        "cases by score": lambda: f"{cases}score",
+        "cases, newest first": lambda: f"{cases}newest",
+        "cases by expected loss": lambda: f"{cases}expected_loss",
+        "cases of a rule": lambda: f"{cases}score&rule={rule}",
+        "cases of a merchant": lambda: f"{cases}score&merchant=shop%20{random.randrange(WATCHED)}",
+        "a small case": lambda: f"/cases/{alert}",
+        "the card test's case": lambda: f"/cases/{attack}",
         "counts": lambda: "/alerts/counts",
         "links of a customer": lambda: f"/links?user_id=user-{random.randrange(CUSTOMERS)}",
         "links of a device": lambda: f"/links?device_id=device-{random.randrange(CUSTOMERS // 2)}",
@@ -46,10 +63,14 @@ def main() -> None:
     watched = {"kind": "merchant", "entries": [f"shop {number}" for number in range(WATCHED)]}
     Connection().ask("PUT", "/lists/watched_merchants", json.dumps(watched))
     fill(options.payments)
+    card_test()
     node = Connection()
     print(node.ask("GET", "/alerts/counts"))
-    alert = node.ask("GET", "/alerts?limit=1&merchant=shop%200")["alerts"][0]
-    paths = requests(alert["id"], alert["transaction"]["reasons"][0]["code"])
+    alert = node.ask("GET", "/alerts?limit=1&merchant=shop%201")["alerts"][0]
+    began = time.time()
+    attack = node.ask("GET", "/cases?user_id=bot-2999")["cases"][0]
+    print(f"the first request for cases took {time.time() - began:.1f} s; {attack['alert_count']} alerts in one")
+    paths = requests(alert["id"], attack["id"], alert["transaction"]["reasons"][0]["code"])
     times: dict[str, list[float]] = {name: [] for name in paths}
     began = time.time()
     with steady_load(options.rate, lanes=12) as payments:
@@ -60,6 +81,7 @@ def main() -> None:
                 times[name].append((time.time() - sent) * 1_000)
     print(f"{len(payments) / (time.time() - began):.0f} payments a second came in")
     times["all lists of alerts"] = [ms for name in paths if "/alerts?" in paths[name]() for ms in times[name]]
+    times["all lists of cases"] = [ms for name in paths if "/cases?" in paths[name]() for ms in times[name]]
     for name, values in times.items():
         print(
             f"{name:24} p50 {quantile(values, 0.5):6.1f}  p95 {quantile(values, 0.95):6.1f}  max {max(values):6.1f} ms"

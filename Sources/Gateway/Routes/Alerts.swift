@@ -13,16 +13,13 @@ import Security
 public import Services
 
 extension Route {
+    static let alertFilters = page.union([
+        "state", "decision", "min_score", "assignee", "older_than_minutes", "rule", "merchant", "merchant_id",
+        "min_amount", "currency", "sort",
+    ])
+
     static let alerts: [Route] = [
-        Route(
-            .GET, "/alerts", .viewer,
-            query: page.union([
-                "state", "decision", "min_score", "assignee", "older_than_minutes", "rule", "merchant", "merchant_id",
-                "min_amount", "currency", "sort",
-            ])
-        ) {
-            try await $0.alerts($1)
-        },
+        Route(.GET, "/alerts", .viewer, query: alertFilters) { try await $0.alerts($1) },
         Route(.GET, "/alerts/counts", .viewer, query: ["decision", "consistency"]) {
             try .json(
                 try await $0.backend.alerts.alertCounts(
@@ -67,7 +64,8 @@ extension AlertService: AlertBackend {}
 
 /// Routes of alerts and their reviews.
 extension Responder {
-    func alerts(_ request: Request) async throws -> Reply {
+    /// - Parameter order: unless the request names one.
+    func alertFilter(_ request: Request, order: AlertOrder) throws -> AlertFilter {
         try request.checkSearch()
         let query = request.query
         let state = try query.value("state", "must be \"open\", \"assigned\", \"confirmed\" or \"dismissed\"") {
@@ -97,12 +95,18 @@ extension Responder {
         filter.minimumAmount = try query.value("min_amount", "must be an amount in \(currency), such as 250") {
             try? Amount.parse(decimal: $0, currency: currency)
         }
-        let orders = AlertOrder.allCases.map { "\"\($0)\"" }.joined(separator: ", ")
-        filter.order = try query.value("sort", "must be one of \(orders)") { AlertOrder(rawValue: $0) } ?? .newest
+        let orders = AlertOrder.allCases.map { "\"\($0.rawValue)\"" }.joined(separator: ", ")
+        filter.order = try query.value("sort", "must be one of \(orders)") { AlertOrder(rawValue: $0) } ?? order
+        return filter
+    }
+
+    func alerts(_ request: Request) async throws -> Reply {
+        let filter = try alertFilter(request, order: .newest)
         let page = try await backend.alerts.alerts(
-            try query.page(filter) { text in
+            try request.query.page(filter) { text in
                 let cursor = try AlertCursor(text)
-                guard filter.order != .score || cursor.score != nil else {
+                guard filter.order != .score || cursor.score != nil, filter.order != .expectedLoss || cursor.loss != nil
+                else {
                     throw LedgerStoreError.invalidCursor(reason: "it is of a list in another order")
                 }
                 return cursor
@@ -278,7 +282,7 @@ extension Request {
 }
 
 extension ProposedReview {
-    fileprivate static let assigneeFault = "must have 1 to \(maximumAssigneeLength) characters, no control characters"
+    static let assigneeFault = "must have 1 to \(maximumAssigneeLength) characters, no control characters"
 }
 
 extension DocumentFields {

@@ -47,6 +47,11 @@ public enum AlertOrder: String, Sendable, CaseIterable {
     case newest, oldest
     /// The highest score first. Of equal ones the oldest.
     case score
+    /// The highest score × amount first. Of equal ones the oldest.
+    case expectedLoss = "expected_loss"
+
+    /// The expected loss of a row of `alert_search`, in euro cents.
+    fileprivate static let loss = "least(score * euros * 100, 9e18)::int8"
 
     /// Of the table with this prefix.
     fileprivate func columns(_ table: String = "") -> String {
@@ -54,6 +59,7 @@ public enum AlertOrder: String, Sendable, CaseIterable {
         case .newest: "\(table)created_at DESC, \(table)log_index DESC, \(table)position DESC"
         case .oldest: "\(table)created_at, \(table)log_index, \(table)position"
         case .score: "(-\(table)score), \(table)log_index, \(table)position"
+        case .expectedLoss: "loss DESC, \(table)log_index, \(table)position"
         }
     }
 }
@@ -84,6 +90,7 @@ public struct AlertFilter: Sendable, Equatable {
     /// Whether the conditions need `alert_search`.
     fileprivate var isSearch: Bool {
         rule != nil || merchantID != nil || merchant != nil || currency != nil || minimumAmount != nil
+            || order == .expectedLoss
     }
 
     public init(
@@ -148,39 +155,43 @@ public struct StoredAlerts: Sendable, Equatable {
 }
 
 /// A place between two alerts, the last one already seen: its time and its position, written "time-index.ordinal". In
-/// the order of scores its score follows, "time-index.ordinal-bits".
+/// the order of scores its score follows, "time-index.ordinal-bits", and in that of losses "-c" and its cents.
 public struct AlertCursor: Sendable, Equatable, CustomStringConvertible {
     public let createdAtMicroseconds: Int64
     public let position: EntryPosition
     public let score: Float?
+    public let loss: Int64?
 
-    public init(createdAtMicroseconds: Int64, position: EntryPosition, score: Float? = nil) {
+    public init(createdAtMicroseconds: Int64, position: EntryPosition, score: Float? = nil, loss: Int64? = nil) {
         self.createdAtMicroseconds = createdAtMicroseconds
         self.position = position
         self.score = score
+        self.loss = loss
     }
 
     /// Reads what `description` writes; throws `LedgerStoreError.invalidCursor` for anything else.
     public init(_ text: String) throws(LedgerStoreError) {
         let parts = text.split(separator: "-", omittingEmptySubsequences: false)
         let score = parts.count == 3 ? UInt32(parts[2]).map(Float.init(bitPattern:)) : nil
+        let loss = parts.count == 3 && parts[2].first == "c" ? Int64(parts[2].dropFirst()) : nil
         guard 2...3 ~= parts.count, let time = Int64(parts[0]), let position = EntryPosition(parts[1]),
-            parts.count == 2 || score.map({ 0...1 ~= $0 }) == true
+            parts.count == 2 || loss != nil || score.map({ 0...1 ~= $0 }) == true
         else { throw .invalidCursor(reason: "it was not made by this server") }
-        self.init(createdAtMicroseconds: time, position: position, score: score)
+        self.init(createdAtMicroseconds: time, position: position, score: score, loss: loss)
     }
 
     public var description: String {
         "\(createdAtMicroseconds)-\(position)" + (score.map { "-\($0.bitPattern)" } ?? "")
+            + (loss.map { "-c\($0)" } ?? "")
     }
 }
 
 /// Each query is one statement, as those of transactions are.
 extension LedgerStore {
     /// Of the alert `a`, behind those of its transaction.
-    private static let alertColumns =
+    static let alertColumns =
         "a.log_index, a.position, a.created_at, a.user_key, a.state::text, a.assignee, a.revision, a.last_review"
-    private static let withTransaction = "LEFT JOIN \(transaction(withID: "a.id")) ON true \(attachments)"
+    static let withTransaction = "LEFT JOIN \(transaction(withID: "a.id")) ON true \(attachments)"
 
     /// The alerts behind `position`, in the order of the log. Throws `invalidLimit` unless `limit` is in `pageLimits`.
     public func alerts(
@@ -239,11 +250,13 @@ extension LedgerStore {
         if let cursor { try query.add(cursor, filter.order) }
         let all = "\(filter.isSearch ? "alert_search" : "alerts") \(query.condition)"
         let rows = query.limit(limit + 1)
+        let isByLoss = filter.order == .expectedLoss
         func statement(_ source: String) -> String {
             """
-            SELECT l.applied_index, \(Self.transactionColumns), \(Self.alertColumns) FROM ledger l
+            SELECT l.applied_index, \(Self.transactionColumns), \(Self.alertColumns), p.loss FROM ledger l
             \(filter.isSearch ? SearchableAlert.ready : "") LEFT JOIN LATERAL (
-                SELECT id FROM \(source) ORDER BY \(filter.order.columns()) \(rows)
+                SELECT id, \(isByLoss ? AlertOrder.loss : "0") AS loss FROM \(source)
+                ORDER BY \(filter.order.columns()) \(rows)
             ) p ON true LEFT JOIN alerts a ON a.id = p.id \(Self.withTransaction)
             ORDER BY \(filter.order.columns("a."))
             """
@@ -260,11 +273,13 @@ extension LedgerStore {
             var result = try run(quick ?? whole)
             if quick != nil, result.rowCount <= limit { result = try run(whole) }
             let alerts = try StoredAlert.all(result, limit: limit)
+            // It follows the alert's columns, as a review does.
+            let loss = isByLoss && !alerts.isEmpty ? try result.int8(alerts.count - 1, StoredReview.firstColumn) : nil
             let next = alerts.last.flatMap { last in
                 result.rowCount > limit
                     ? AlertCursor(
                         createdAtMicroseconds: last.createdAtMicroseconds, position: last.position,
-                        score: filter.order == .score ? last.transaction.score : nil) : nil
+                        score: filter.order == .score ? last.transaction.score : nil, loss: loss) : nil
             }
             let applied = try result.index(0, 0)
             return (StoredAlertPage(alerts: alerts, next: next, applied: applied), applied)
@@ -446,6 +461,9 @@ extension FilteredQuery {
             guard let score = cursor.score else { throw .invalidCursor(reason: "it is of a list in another order") }
             let places = [place(.text("\(-score)")) + "::real", place(index), place(ordinal)].joined(separator: ", ")
             conditions.append("((-score), log_index, position) > (\(places))")
+        case .expectedLoss:
+            guard let loss = cursor.loss else { throw .invalidCursor(reason: "it is of a list in another order") }
+            add("(-\(AlertOrder.loss), log_index, position) >", .int8(-loss), index, ordinal)
         }
     }
 }
@@ -454,7 +472,7 @@ extension StoredAlert {
     /// The first after the applied index and `transactionColumns`.
     static let firstColumn = 24
 
-    fileprivate static func all(_ result: PostgresResult, limit: Int) throws(PostgresError) -> [StoredAlert] {
+    static func all(_ result: PostgresResult, limit: Int) throws(PostgresError) -> [StoredAlert] {
         var alerts: [StoredAlert] = []
         for row in 0..<min(result.rowCount, limit) where !result.isNull(row, firstColumn) {
             alerts.append(

@@ -1,0 +1,170 @@
+import API
+import Basics
+import Detection
+import Ledger
+import Postgres
+import Raft
+import Security
+
+/// Answers questions about cases from the index and the snapshot of the database that it is up to date with.
+struct CaseReader {
+    private static let linksShown = 10
+
+    let index: CaseIndex
+    let connection: PostgresConnection
+    let links: LinkReader
+
+    func page(_ filter: CaseFilter, limit: Int, after cursor: CaseCursor?) throws -> StoredCasePage {
+        let (wanted, all) = (filter.alerts, index.grouping.cases)
+        let matching = matches(wanted)
+        var (best, total) = ([(cursor: CaseCursor, number: Int)](), 0)
+        var border: CaseCursor?
+        func trim() {
+            best.sort { $0.cursor < $1.cursor }
+            best.removeLast(max(0, best.count - limit - 1))
+            border = best.last?.cursor
+        }
+        for (number, one) in all.enumerated() where matching[number] {
+            guard filter.hasSingleBlocks || one.count > 1 || one.blocked == 0 else { continue }
+            if let state = wanted.state, state != one.state { continue }
+            if let assignee = wanted.assignee, assignee != one.assignee ?? "" { continue }
+            total += 1
+            let place = CaseCursor(rank: rank(one, wanted.order), position: index.alerts[one.first].position)
+            if let cursor, place <= cursor { continue }
+            if let border, place > border { continue }
+            best.append((place, number))
+            if best.count > 2 * limit + 64 { trim() }
+        }
+        trim()
+        return StoredCasePage(
+            cases: try stored(best.prefix(limit).map { all[$0.number] }), total: total,
+            next: best.count > limit ? best[limit - 1].cursor : nil, coversFromMicroseconds: index.coversFrom)
+    }
+
+    func detail(_ id: TransactionID, limit: Int) throws -> StoredCaseDetail? {
+        guard let place = index.place(of: id) else { return nil }
+        let found = index.grouping.cases[index.grouping.caseOf[place]]
+        let places = index.grouping.places(of: found)
+        var survey = OriginSurvey(connection, links)
+        let (candidates, isComplete) = try survey.payments(of: places.map { index.alerts[$0] })
+        let rows = try connection.query(
+            """
+            SELECT 0, \(LedgerStore.transactionColumns) FROM unnest($1::uuid[]) WITH ORDINALITY AS w (wanted, place)
+            JOIN \(LedgerStore.transaction(withID: "wanted")) ON true \(LedgerStore.attachments) ORDER BY place
+            """, [.uuidArray(candidates.map(\.id.rawValue))])
+        var (payments, amounts) = ([StoredTransaction](), [Amount]())
+        for row in 0..<rows.rowCount {
+            let payment = try StoredTransaction(rows, row)
+            // A chargeback, or the verdict on an earlier case, is not this case's to change.
+            if let label = payment.label {
+                let state: AlertState = label.verdict == .fraud ? .confirmed : .dismissed
+                guard state == found.state, label.source.hasPrefix("review:") else { continue }
+            }
+            payments.append(payment)
+            amounts.append(candidates[row].amount)
+        }
+        return StoredCaseDetail(
+            head: try stored([found])[0], alerts: try alerts(at: Array(places.prefix(limit))), payments: payments,
+            paymentAmounts: Self.sums(amounts), isComplete: isComplete)
+    }
+
+    /// The lowest comes first.
+    private func rank(_ one: CaseGrouping.Case, _ order: AlertOrder) -> Double {
+        switch order {
+        case .oldest: return 0
+        case .score: return -Double(index.alerts[one.top].score)
+        case .expectedLoss: return -one.expectedLoss
+        case .newest:
+            let last = index.alerts[one.last].position
+            return -(Double(last.index.rawValue) + Double(last.ordinal) / 65_536)
+        }
+    }
+
+    /// For each case, whether one of its alerts meets the conditions on alerts. PostgreSQL would take a tenth of a second
+    /// to list 100,000 that do.
+    private func matches(_ filter: AlertFilter) -> [Bool] {
+        let rule = filter.rule?.hashValue
+        let name = filter.merchant.map { links.blindIndex.merchant(name: $0.inNormalForm) }
+        let merchantID = filter.merchantID.map { links.blindIndex.merchant(id: $0.inNormalForm) }
+        var matching = [Bool](repeating: false, count: index.grouping.cases.count)
+        for (alert, number) in zip(index.alerts, index.grouping.caseOf) {
+            let payment = alert.payment
+            if let decision = filter.decision, (decision == .block) != alert.isBlocked { continue }
+            if let score = filter.minimumScore, alert.score < score { continue }
+            if let from = filter.fromMicroseconds, alert.createdAt < from { continue }
+            if let to = filter.toMicroseconds, alert.createdAt >= to { continue }
+            if !filter.userKeys.isEmpty, !filter.userKeys.contains(payment.user) { continue }
+            if let rule, !payment.rules.contains(rule) { continue }
+            if let name, name != payment.merchant { continue }
+            if let merchantID, merchantID != payment.merchantID { continue }
+            if let currency = filter.currency, currency != payment.amount.currency { continue }
+            if let units = filter.minimumAmount?.minorUnits {
+                if filter.currency == nil, payment.euros < Double(units) / 100 { continue }
+                if filter.currency != nil, payment.amount.minorUnits < units { continue }
+            }
+            matching[number] = true
+        }
+        return matching
+    }
+
+    private func stored(_ cases: [CaseGrouping.Case]) throws -> [StoredCase] {
+        let places = cases.map { index.grouping.places(of: $0) }
+        let shared = places.map { index.links(among: $0) }
+        // The value of a link is in the body of any alert that has it.
+        let examples = shared.flatMap { own in own.prefix(Self.linksShown).map { $0.places[0] } }
+        let needed = Array(Set(cases.map(\.top) + examples))
+        let whole = Dictionary(uniqueKeysWithValues: zip(needed, try alerts(at: needed)))
+        var (found, reader) = ([StoredCase](), links)
+        for (number, one) in cases.enumerated() {
+            let own = places[number].map { index.alerts[$0] }
+            let times = own.map(\.payment.time)
+            var summary = CaseSummary(
+                id: own[0].payment.id.description, state: one.state.name, assignee: one.assignee,
+                firstAt: RFC3339.text(times.min()!), lastAt: RFC3339.text(times.max()!))
+            summary.alertCount = one.count
+            summary.blockedCount = one.blocked
+            summary.customerCount = Set(own.map(\.payment.user)).count
+            summary.score = index.alerts[one.top].score
+            summary.amounts = Self.sums(own.map(\.payment.amount))
+            summary.expectedLossEUR = Double(Int128(one.expectedLoss * 100 + 0.5)) / 100
+            summary.linkCount = shared[number].count
+            for link in shared[number].prefix(Self.linksShown) {
+                let example = whole[link.places[0]]!.transaction
+                let value = try reader.transaction(example.id, example.body).value(of: link.key.kind)
+                summary.links.append(CaseLink(kind: link.key.kind, value: value ?? "", alerts: link.places.count))
+            }
+            let members = own.map { CaseMember(id: $0.payment.id, revision: $0.revision) }
+            found.append(StoredCase(summary: summary, top: whole[one.top]!, members: members))
+        }
+        return found
+    }
+
+    private func alerts(at places: [Int]) throws -> [StoredAlert] {
+        let rows = try connection.query(
+            """
+            SELECT 0, \(LedgerStore.transactionColumns), \(LedgerStore.alertColumns)
+            FROM unnest($1::uuid[]) WITH ORDINALITY AS w (wanted, place)
+            JOIN LATERAL (SELECT * FROM alerts WHERE id = wanted LIMIT 1) a ON true \(LedgerStore.withTransaction)
+            ORDER BY place
+            """, [.uuidArray(places.map { index.alerts[$0].payment.id.rawValue })])
+        guard rows.rowCount == places.count else {
+            throw PostgresError(.unexpectedResult, "alerts of a case are missing from their table")
+        }
+        return try StoredAlert.all(rows, limit: places.count)
+    }
+
+    /// A sum may be larger than any `Amount`.
+    private static func sums(_ amounts: [Amount]) -> [CaseAmount] {
+        var totals: [Currency: Int128] = [:]
+        for amount in amounts where amount != .noMoney {
+            totals[amount.currency, default: 0] += Int128(amount.minorUnits)
+        }
+        let sums = totals.map { currency, total -> CaseAmount in
+            let (digits, decimals) = (String(total), Int(currency.exponent))
+            var text = String(repeating: "0", count: max(0, decimals + 1 - digits.count)) + digits
+            if decimals > 0 { text.insert(".", at: text.index(text.endIndex, offsetBy: -decimals)) }
+            return CaseAmount(amount: text, currency: currency.code)
+        }
+        return sums.sorted { $0.currency < $1.currency }
+    }
+}

@@ -1,0 +1,127 @@
+import API
+import Detection
+import Ledger
+import Postgres
+import Raft
+
+/// Finds out who else pays from the device or IP address of some alerts. For one snapshot of the database.
+struct OriginSurvey {
+    /// More customers without an alert than a household or a small ring has.
+    private static let crowd = 10
+    private static let maximumPayments = 5_000
+    private static let maximumOrigins = 8
+    private static let day = 24 * CasePayment.hour
+
+    private let connection: PostgresConnection
+    private var reader: LinkReader
+    /// By midnight: the latest `last_at` of the blocks that begin before it.
+    private var ends: [Int64: Int64] = [:]
+
+    init(_ connection: PostgresConnection, _ reader: LinkReader) {
+        self.connection = connection
+        self.reader = reader
+    }
+
+    /// Whether it is like a carrier's address or a phone model. Payments behind the newest alert don't count, so the answer
+    /// lasts until the alerts change or payments are deleted.
+    mutating func isPublic(_ key: CaseKey, of alerts: [CaseAlert]) throws -> Bool {
+        try approved(key, around: alerts, days: 1, through: alerts.map(\.position.index).max()) == nil
+    }
+
+    /// The approved payments that have the same maker as these alerts, the oldest first.
+    mutating func payments(of alerts: [CaseAlert]) throws -> (payments: [CasePayment], isComplete: Bool) {
+        var byOrigin: [CaseKey: [CaseAlert]] = [:]
+        for alert in alerts {
+            for key in alert.payment.keys where key.isOrigin { byOrigin[key, default: []].append(alert) }
+        }
+        // A device says more than an address, which neighbours share.
+        let origins = byOrigin.filter { key, own in
+            key.kind == .device
+                || Set(own.map(\.payment.user)).count >= 3
+                    && own.contains { $0.payment.device == 0 || $0.payment.device != own[0].payment.device }
+        }.sorted { ($1.value.count, $0.key.value) < ($0.value.count, $1.key.value) }
+        var found: [TransactionID: CasePayment] = [:]
+        for (key, own) in origins.prefix(Self.maximumOrigins) {
+            guard let (earlier, during) = try approved(key, around: own, days: 90, through: nil) else { continue }
+            let regulars = Set(earlier.map(\.user))
+            let (suspects, merchants) = (Set(own.map(\.payment.user)), Set(own.map(\.payment.merchant)))
+            let euros = own.map(\.payment.euros).sorted()
+            let amounts = (euros[0] / 2)...(euros[euros.count - 1] * 2)
+            for payment in during where !regulars.contains(payment.user) {
+                let isAlike = suspects.count >= 3 && merchants.contains(payment.merchant) && amounts ~= payment.euros
+                if isAlike || key.kind == .device && suspects.contains(payment.user) { found[payment.id] = payment }
+            }
+        }
+        let isComplete = origins.count <= Self.maximumOrigins
+        return (found.values.sorted { ($0.time, $0.id) < ($1.time, $1.id) }, isComplete)
+    }
+
+    /// The approved payments from an hour before the alerts to an hour after them, and those of the days before. Nil if
+    /// the origin is public. The order of the blocks differs between nodes, and the result does not depend on it.
+    private mutating func approved(
+        _ key: CaseKey, around alerts: [CaseAlert], days: Int64, through: LogIndex?
+    ) throws -> (earlier: [CasePayment], during: [CasePayment])? {
+        let times = alerts.map(\.payment.time).sorted()
+        let start = times[0] - CasePayment.hour
+        let span = (start - days * Self.day)...(times[times.count - 1] + CasePayment.hour)
+        let search = try openBlocks(key, span)
+        // A failure shows at the next statement.
+        defer { _ = try? connection.query("CLOSE origins") }
+        let suspects = Set(alerts.map(\.payment.user))
+        var (earlier, during) = ([CasePayment](), [CasePayment]())
+        var (regulars, others, seen) = (Set<UInt64>(), Set<UInt64>(), Set<UInt128>())
+        while true {
+            let blocks = try connection.query("FETCH 8 FROM origins")
+            guard blocks.rowCount > 0 else { return (earlier, during) }
+            var ids: [UInt128] = []
+            for row in 0..<blocks.rowCount {
+                ids += search.candidates(in: try blocks.bytea(row, 0)).map { $0.id }.filter { seen.insert($0).inserted }
+            }
+            guard !ids.isEmpty else { continue }
+            let rows = try connection.query(
+                """
+                SELECT t.id, t.body FROM unnest($1::uuid[]) AS w (wanted), \(LedgerStore.transaction(withID: "wanted"))
+                WHERE t.decision = 'approve' AND t.log_index <= $2
+                """, [.uuidArray(ids), .bits(through?.rawValue ?? UInt64(Int64.max))])
+            for row in 0..<rows.rowCount {
+                let payment = try CasePayment(try rows.id(row, 0), try rows.bytea(row, 1), &reader)
+                guard payment.key(key.kind) == key, span ~= payment.time else { continue }
+                if payment.time < start { earlier.append(payment) } else { during.append(payment) }
+                if !suspects.contains(payment.user) {
+                    others.insert(payment.user)
+                    if payment.time < start { regulars.insert(payment.user) }
+                }
+                guard regulars.count <= Self.crowd, others.count <= max(Self.crowd, 5 * alerts.count),
+                    earlier.count + during.count <= Self.maximumPayments
+                else { return nil }
+            }
+        }
+    }
+
+    private mutating func openBlocks(_ key: CaseKey, _ span: ClosedRange<Int64>) throws -> LinkSearch {
+        if let left = try connection.linksLeft(from: span.lowerBound) {
+            throw LedgerStoreError.linksIncomplete(left.progress)
+        }
+        // Only `last_at` has an index. Without this end each search would read all later blocks.
+        let midnight = (span.upperBound / Self.day + 1) * Self.day
+        let end =
+            try ends[midnight]
+            ?? connection.query(
+                "SELECT coalesce(max(last_at), $1) FROM payment_links WHERE last_at >= $1 AND first_at < $1",
+                [.timestamp(midnight)]
+            ).timestamp(0, 0)
+        ends[midnight] = end
+        var keys = LinkKeys.zero
+        keys[key.kind == .device ? 3 : 4] = key.value
+        let search = LinkSearch(keys, .approve)
+        var blocks = FilteredQuery()
+        blocks.add("last_at >=", .timestamp(span.lowerBound))
+        blocks.add("last_at <=", .timestamp(end))
+        blocks.add("first_at <=", .timestamp(span.upperBound))
+        let wanted = blocks.condition(for: search)
+        try connection.query(
+            "DECLARE origins NO SCROLL CURSOR FOR SELECT entries FROM payment_links \(blocks.condition) AND \(wanted)",
+            blocks.parameters)
+        return search
+    }
+}

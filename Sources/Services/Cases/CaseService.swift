@@ -1,0 +1,188 @@
+public import API
+import Basics
+public import Coordinator
+import Detection
+public import Ledger
+public import LedgerStore
+import Raft
+import Security
+
+/// Cases. The log knows none: a review of a case is reviews of its alerts, and labels.
+///
+/// The first alert is reviewed alone and with its revision. Of two requests for one case only one gets beyond that.
+public struct CaseService: LedgerService {
+    let coordinator: Coordinator
+
+    package init(_ coordinator: Coordinator) { self.coordinator = coordinator }
+
+    public func cases(_ query: PageQuery<CaseFilter, CaseCursor>) async throws(BackendError) -> CasePage {
+        let page = try await storedPage(query)
+        return CasePage(
+            cases: try page.cases.map(caseView), total: page.total, next: page.next,
+            coversFromMicroseconds: page.coversFromMicroseconds)
+    }
+
+    /// The case of an alert, with up to `limit` whole alerts and payments. Throws `notFound` if there is none.
+    public func caseDetail(
+        _ id: TransactionID, limit: Int, consistency: ReadConsistency
+    ) async throws(BackendError) -> CaseDetail {
+        let stored = try await storedDetail(id, limit: limit, consistency)
+        let members = stored.head.members
+        let scope = CaseScope(
+            alerts: members.prefix(CaseScope.limit).map { CaseScope.Alert(id: "\($0.id)", revision: $0.revision) },
+            payments: stored.payments.prefix(CaseScope.limit).map { "\($0.id)" },
+            complete: stored.isComplete && max(members.count, stored.payments.count) <= CaseScope.limit)
+        return CaseDetail(
+            head: try caseView(stored.head), alerts: try stored.alerts.map(alertView),
+            payments: try stored.payments.prefix(limit).map(view), paymentAmounts: stored.paymentAmounts, scope: scope)
+    }
+
+    /// Assigns the first open case that passes the filter to the author. Nil if there is none.
+    public func assignNextCase(_ filter: CaseFilter, author: Author) async throws(BackendError) -> CaseDetail? {
+        guard ProposedReview.isValid(assignee: author.name) else {
+            throw .invalid([InvalidField(field: "sub", reason: "of the token must not have control characters")])
+        }
+        if let first = author.first { return try await assigned(try first.memo(as: TransactionID.self)) }
+        var query = PageQuery<CaseFilter, CaseCursor>(filter)
+        query.filter.alerts.state = .open
+        query.limit = 16
+        let (deadline, action) = (coordinator.requestDeadline, ReviewAction.assign(to: author.name))
+        repeat {
+            let candidates = try await storedPage(query).cases
+            guard !candidates.isEmpty else { return nil }
+            for members in candidates.map(\.members) {
+                let made = try await commit(action, [members[0]], by: author)
+                guard made.outcome[0] else { continue }
+                // Another one if a request with the same key was faster.
+                let id = try made.memo(as: TransactionID.self)
+                if id == members[0].id {
+                    // The case is the author's already. This keeps its other alerts from `POST /alerts/next`.
+                    for piece in Self.pieces(Array(members.prefix(CaseScope.limit).dropFirst())) {
+                        guard (try? await commit(action, piece, by: Author(author.name))) != nil else { break }
+                    }
+                }
+                return try await assigned(id)
+            }
+        } while ContinuousClock.now < deadline && !Task.isCancelled
+        throw .overloaded(reason: "other requests took every case that this one tried", retryAfterSeconds: 1)
+    }
+
+    /// Throws `conflict` and changes nothing unless the case still has all that the review names. A repetition with the
+    /// author's key does what the first request has left undone.
+    public func reviewCase(_ review: CaseReview, author: Author) async throws(BackendError) -> CaseReviewAnswer {
+        let changed = BackendError.conflict(
+            code: .alertChanged, detail: "the case no longer has these alerts at these revisions, or these payments")
+        if author.first == nil {
+            let now = try await storedDetail(review.id, limit: 1, .linearizable)
+            guard Set(now.head.members).isSuperset(of: review.alerts),
+                Set(now.payments.map(\.id)).isSuperset(of: review.payments)
+            else {
+                // An earlier attempt may have been committed since the key was looked up.
+                let again = try await coordinator.recognise(author)
+                guard again.first != nil else { throw changed }
+                return try await reviewCase(review, author: again)
+            }
+        }
+        let first = try await commit(review.alertAction, [review.alerts[0]], note: review.note, by: author)
+        guard first.outcome[0] else { throw changed }
+        var (answer, part) = (CaseReviewAnswer(id: "\(review.alerts[0].id)"), 0)
+        do throws(BackendError) {
+            for piece in Self.pieces(Array(review.alerts.dropFirst())) {
+                part += 1
+                let made = try await commit(review.alertAction, piece, by: author.part(part))
+                for (alert, isMade) in zip(piece, made.outcome) where !isMade { answer.skipped.append("\(alert.id)") }
+            }
+            answer.alerts = review.alerts.count - answer.skipped.count
+            for piece in Self.pieces(review.payments) {
+                part += 1
+                let outcomes = try await label(piece, review.action, by: author.part(part))
+                for (id, outcome) in zip(piece, outcomes) {
+                    if outcome == .unknownTransaction { answer.skipped.append("\(id)") } else { answer.payments += 1 }
+                }
+            }
+        } catch {
+            throw Self.afterChange(error)
+        }
+        return answer
+    }
+
+    /// A refusal would say that nothing has changed.
+    private static func afterChange(_ error: BackendError) -> BackendError {
+        switch error {
+        case .unavailable, .overloaded: .deadlineExceeded
+        default: error
+        }
+    }
+
+    private func assigned(_ id: TransactionID) async throws(BackendError) -> CaseDetail {
+        do throws(BackendError) {
+            return try await caseDetail(id, limit: 100, consistency: .linearizable)
+        } catch {
+            throw Self.afterChange(error)
+        }
+    }
+
+    /// One for each entry.
+    private static func pieces<Element>(_ all: [Element]) -> [[Element]] {
+        let size = min(AlertService.reviewsPerRequest, LabelService.labelsPerRequest)
+        return stride(from: 0, to: all.count, by: size).map { Array(all[$0...].prefix(size)) }
+    }
+
+    /// For each alert, whether it was reviewed. The memo is the first one's id.
+    private func commit(
+        _ action: ReviewAction, _ alerts: [CaseMember], note: String? = nil, by author: Author
+    ) async throws(BackendError) -> Committed<[Bool]> {
+        let reviews = alerts.map { alert -> ProposedReview in
+            let number = UInt128.random(in: .min ... .max)
+            return ProposedReview(
+                number: number, id: alert.id, author: author.name, action: action, expecting: alert.revision,
+                note: note.map { ReviewNote.seal($0, of: number, sealer) })
+        }
+        let made = try await coordinator.commit(.reviews(reviews), by: author, memo: alerts[0].id.encoded)
+        return try made.map { answer -> [Bool]? in
+            guard case .reviews(let outcomes) = answer, outcomes.count == alerts.count else { return nil }
+            return outcomes.map { outcome -> Bool in
+                switch outcome {
+                case .reviewed, .repeated: true
+                case .conflict, .unknownAlert: false
+                }
+            }
+        }
+    }
+
+    private func label(
+        _ ids: [TransactionID], _ action: CaseReview.Action, by author: Author
+    ) async throws(BackendError) -> [LabelOutcome] {
+        if action == .reopen { return try await coordinator.labels.withdraw(ids, by: author).outcome }
+        let verdict: Verdict = action == .confirm ? .fraud : .legitimate
+        let source = LedgerReview.labelSource(of: author.name)
+        let labels = ids.map {
+            ProposedLabel(id: $0, verdict: verdict, source: source, labelledAtMicroseconds: ProposedLabel.undated)
+        }
+        return try await coordinator.labels.label(labels, by: author).outcome
+    }
+
+    private func storedPage(_ query: PageQuery<CaseFilter, CaseCursor>) async throws(BackendError) -> StoredCasePage {
+        try await coordinator.require(.v0_3, for: "cases")
+        var filter = query.filter
+        filter.alerts.userKeys = query.userID.map { blindIndex.keys(of: $0, in: .user) } ?? []
+        return try await coordinator.query(query.consistency) {
+            try await $0.cases(filter, limit: query.limit, after: query.after, atLeast: $1, deadline: $2)
+        }
+    }
+
+    private func storedDetail(
+        _ id: TransactionID, limit: Int, _ consistency: ReadConsistency
+    ) async throws(BackendError) -> StoredCaseDetail {
+        try await coordinator.require(.v0_3, for: "cases")
+        let found = try await coordinator.query(consistency) {
+            try await $0.caseDetail(id, limit: limit, atLeast: $1, deadline: $2)
+        }
+        guard let found else { throw .notFound(what: "case with the alert \(id)") }
+        return found
+    }
+
+    private func caseView(_ stored: StoredCase) throws(BackendError) -> CaseView {
+        CaseView(summary: stored.summary, top: try alertView(stored.top))
+    }
+}
