@@ -1,10 +1,11 @@
 // The lists that rules use, and their entries.
 
 import { get, path } from './api.js'
+import { blocksPanel } from './block.js'
 import { count, date, h, loaded, name, number, sheet, table, time } from './dom.js'
 import { ask, change, notify } from './messages.js'
 import { link } from './payments.js'
-import { isSupervisor } from './session.js'
+import { isSupervisor, may } from './session.js'
 
 /** What the entries of each kind are. */
 const kinds = {
@@ -13,7 +14,7 @@ const kinds = {
   device: 'ids of devices',
   country: 'codes such as DE',
   currency: 'codes such as EUR',
-  ip: 'addresses or ranges such as 192.0.2.0/24',
+  ip: 'IP addresses or ranges such as 192.0.2.0/24',
   id: 'values of a field, case-sensitive',
   text: 'values of a field, case-insensitive',
   email: 'e-mail addresses',
@@ -47,9 +48,10 @@ const addEntries = ({ name, kind, isNew }, entries, details) =>
     : // An entry that is there keeps its end unless it gets another one.
       change('POST', path`/lists/${name}/entries`, { entries, until: 'never', ...details })
 
-export const show = (main, { id, query, signal }) => (id ? showList(main, id, query, signal) : showLists(main, signal))
+export const show = (main, { id, query, signal }) =>
+  id ? showList(main, id, query, signal) : showLists(main, query, signal)
 
-function showLists(main, signal) {
+function showLists(main, query, signal) {
   document.title = 'Lists · Redoubt'
   const create = h(
     'form',
@@ -95,6 +97,7 @@ function showLists(main, signal) {
           { class: 'sheet' },
           loaded(signal, () => allLists(signal), listTable),
         ),
+        may('analyst') && blocksPanel(Number(query.get('from')) || 0, signal),
       ),
       isSupervisor() && h('div', null, sheet('New list', create)),
     ),

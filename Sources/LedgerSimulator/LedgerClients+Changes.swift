@@ -28,7 +28,16 @@ extension SimulatedChange {
 
 extension RegistryChange: SimulatedChange {
     static var operations: [LedgerClients.Operation] {
-        [operation { clients, _ in clients.ruleChange() }, operation(weight: 3) { $0.listChange($1) }]
+        [
+            operation { clients, _ in clients.ruleChange() }, operation(weight: 3) { $0.listChange($1) },
+            operation { $0.blockChange($1) },
+        ]
+    }
+}
+
+extension BlockSetting: SimulatedChange {
+    static var operations: [LedgerClients.Operation] {
+        [operation { clients, _ in Self(analystsMayBlock: clients.random.chance(percent: 50)) }]
     }
 }
 
@@ -143,6 +152,16 @@ extension LedgerClients {
         case 6: .removeFromList(name: name, keys: values.map(\.key))
         default: .deleteList(name: name)
         }
+    }
+
+    fileprivate func blockChange(_ node: LedgerMachine.Process) -> RegistryChange? {
+        guard version >= .v0_3 else { return nil }
+        let (user, key) = random.pick(Array(zip(Self.users, Self.userKeys).prefix(2)))
+        guard random.chance(percent: 70) else { return .removeFromList(name: BlockKind.user.list, keys: [key]) }
+        let until = world.time.now + random.pick([2_000_000, SimulatedTime.day, 30 * SimulatedTime.day])
+        return .addToList(
+            name: BlockKind.user.list, values: [ListedValue(key: key, keys: [key], sealed: sealed(user, key, node))],
+            details: ListEntryDetails(reason: SealedText(key: 1, sealed: sealed("a case", 1, node)), until: until))
     }
 
     fileprivate func webhookChange(_ node: LedgerMachine.Process) -> DeliveryChange {

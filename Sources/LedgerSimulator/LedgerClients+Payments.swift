@@ -177,8 +177,11 @@ extension LedgerClients {
         let hour = SimulatedTime.day / 24
         let time = (world.time.now / hour + Int64(random.within(-6...1))) * hour
         let isUndated = !isDated && version >= .v0_3 && random.chance(percent: 40)
+        let isWithdrawal = isUndated && random.chance(percent: 50)
+        let verdict = random.pick([Verdict.fraud, .legitimate])
         return ProposedLabel(
-            number: nextNumber(), id: id, verdict: random.pick([.fraud, .legitimate]), source: "simulation",
+            number: nextNumber(), id: id, verdict: isWithdrawal ? nil : verdict,
+            source: random.pick(["simulation", "review:ada"]),
             labelledAtMicroseconds: isUndated ? ProposedLabel.undated : time)
     }
 

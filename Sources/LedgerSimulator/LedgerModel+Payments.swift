@@ -47,6 +47,10 @@ extension LedgerModel {
         if deleted.removeValue(forKey: record.id) != nil { count(Counted.storedAgain) }
         var bodies = BodyReader(sealer: sealer)
         let event = try? bodies.event(row.id, row.userKey, row.body, group: 0)
+        if let event, settings.blocks(user: event.userKey) {
+            count(Counted.blocked)
+            try require(row.decision, is: .block, "blocks: the decision about a blocked customer")
+        }
         if let reference = record.reference { references[reference] = (record.id, record.fingerprint) }
         payments[record.id] = Payment(
             fingerprint: record.fingerprint, user: record.userKey, occurredAt: record.occurredAtMicroseconds,
@@ -180,13 +184,6 @@ extension LedgerModel {
         return payment.alert?.state == .open || payment.alert?.state == .assigned
     }
 
-    private mutating func label(_ id: TransactionID, _ verdict: Verdict, at time: Int64) -> LabelOutcome {
-        let before = payments[id]?.label?.verdict
-        payments[id]?.label = (verdict, time)
-        noteChange()
-        return before == nil ? .accepted : before == verdict ? .unchanged : .changed
-    }
-
     mutating func answer(
         _ label: ProposedLabel, _ given: LabelOutcome, _ stored: inout Stored, _ observed: ObservedTake
     ) -> LabelOutcome {
@@ -202,11 +199,17 @@ extension LedgerModel {
         var time = label.labelledAtMicroseconds
         let countsByTime = version >= .v0_3 && time != ProposedLabel.undated
         if time == ProposedLabel.undated { time = max(observed.take.timeMicroseconds, payment.label?.at ?? 0) }
-        if let latest = payment.label {
-            if latest.verdict == label.verdict, !countsByTime || time <= latest.at { return .unchanged }
-            if countsByTime, time < latest.at { return .outdated }
+        let new = Label(label, at: time)
+        if let new, let latest = payment.label {
+            let isRepeated = latest.verdict == new.verdict && (!countsByTime || time <= latest.at)
+            if isRepeated || countsByTime && time < latest.at {
+                if keep(new, of: label.id, isDated: countsByTime) { stored.labels = stored.labels.dropFirst(2) }
+                return isRepeated ? .unchanged : .outdated
+            }
         }
-        let outcome = self.label(label.id, label.verdict, at: time)
+        let made: LabelOutcome? =
+            new == nil ? withdraw(label.id, isVerdict: label.isVerdict) : self.label(label.id, new)
+        guard let outcome = made else { return .unchanged }
         _ = stored.labels.popFirst()
         labelCount += 1
         labelAnswers[label.number] = (outcome, labelCount)
@@ -230,10 +233,13 @@ extension LedgerModel {
             state: state, assignee: assignee, revision: alert.revision + 1, lastReview: review.number)
         payments[review.id]?.alert = after
         noteChange()
+        if case .assign = review.action, alert.state == .confirmed || alert.state == .dismissed {
+            return .reviewed(after, label: withdraw(review.id, isVerdict: true))
+        }
         guard let verdict else { return .reviewed(after, label: nil) }
         guard verdict != payment.label?.verdict else { return .reviewed(after, label: .unchanged) }
         let time = max(observed.take.timeMicroseconds, payment.label?.at ?? 0)
-        return .reviewed(after, label: label(review.id, verdict, at: time))
+        return .reviewed(after, label: label(review.id, Label(verdict: verdict, at: time, isVerdict: true)))
     }
 
     // MARK: Imports
@@ -281,7 +287,7 @@ extension LedgerModel {
                     expected.unknownLabels += 1
                     continue
                 }
-                _ = self.label(label.id, label.verdict, at: label.labelledAtMicroseconds)
+                _ = self.label(label.id, Label(label, at: label.labelledAtMicroseconds))
                 _ = stored.labels.popFirst()
                 expected.labels += 1
             }

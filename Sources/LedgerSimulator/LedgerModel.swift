@@ -10,12 +10,21 @@ internal import Security
 /// Where the product may do either of two things, the model looks at which it did. That is so for the id of a deleted
 /// payment, the number of an old label, and a payment that was stored while a request about it was under way.
 struct LedgerModel {
+    struct Label {
+        let verdict: Verdict
+        let at: Int64
+        /// An analyst gave it. All other labels of the clients have one source.
+        let isVerdict: Bool
+    }
+
     struct Payment {
         let fingerprint: UInt64
         let user: UInt64
         let occurredAt: Int64
         let takenAt: Microseconds
-        var label: (verdict: Verdict, at: Int64)?
+        var label: Label?
+        /// What counts without the analysts' verdicts.
+        var report: Label?
         var alert: AlertStanding?
         var outcome: PaymentOutcome?
     }
@@ -194,7 +203,8 @@ struct LedgerModel {
             let row = store.payments[id]
             try require(row?.fingerprint, is: payment.fingerprint, "content: the fingerprint of \(id)")
             try require(row?.label?.verdict, is: payment.label?.verdict, "content: the label of \(id)")
-            try require(row?.label?.labelledAtMicroseconds, is: payment.label?.at, "content: the label's time of \(id)")
+            let time = payment.label == nil ? nil : row?.label?.labelledAtMicroseconds
+            try require(time, is: payment.label?.at, "content: the label's time of \(id)")
             try require(row?.alert, is: payment.alert, "content: the alert of \(id)")
         }
         try require(

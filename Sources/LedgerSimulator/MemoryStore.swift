@@ -17,9 +17,10 @@ package struct MemoryStore: Equatable, Sendable {
         let reference: IdempotencyKey?
         let index: LogIndex
         var label: LedgerLabel?
+        var sources = LabelSources()
         var alert: AlertStanding?
         /// These two by the entries that brought them.
-        var verdicts: [LogIndex: Verdict] = [:]
+        var labels: [LogIndex: LedgerLabel] = [:]
         var outcomes: [LogIndex: OutcomeReport] = [:]
     }
 
@@ -56,6 +57,7 @@ package struct MemoryStore: Equatable, Sendable {
             known.payments[id] = KnownPayment(
                 userKey: row.userKey, body: row.body, judged: JudgedPayment(isFlagged: row.decision.isAlert),
                 verdict: row.label?.verdict, alert: row.alert)
+            known.payments[id]?.sources = row.sources
             known.payments[id]?.decision = row.decision
             known.payments[id]?.outcome = row.outcomes.values.first
             known.labelledAtMicroseconds[id] = row.label?.labelledAtMicroseconds
@@ -76,7 +78,7 @@ package struct MemoryStore: Equatable, Sendable {
             SettledPayment(
                 id: id, userKey: row.userKey, body: row.body, acceptedAtMicroseconds: row.occurredAt,
                 decision: row.decision,
-                verdict: row.verdicts.filter { $0.key < began }.max { $0.key < $1.key }?.value,
+                verdict: row.labels.filter { $0.key < began }.max { $0.key < $1.key }?.value.verdict,
                 outcome: row.outcomes.first { $0.key < began }?.value)
         }
         return (FillStep(from: filling, through: end), settled)
@@ -129,12 +131,22 @@ package struct MemoryStore: Equatable, Sendable {
     }
 
     private mutating func insert(_ labels: [LedgerLabel]) throws(Violation) {
+        // A report beneath a verdict has no effect, and the verdict must follow it.
+        var counting: [TransactionID: Verdict] = [:]
+        for label in labels { counting[label.id] = payments[label.id]?.label?.verdict }
         for label in labels {
             try require(payments[label.id] != nil, "erasure: a label brings the deleted \(label.id) back")
-            try require(label.previous == payments[label.id]?.label?.verdict, "labels: a wrong previous verdict")
+            if label.verdict != label.previous {
+                try require(label.previous == counting[label.id], "labels: a wrong previous verdict")
+                counting[label.id] = label.verdict
+            }
             payments[label.id]?.label = label
-            payments[label.id]?.verdicts[applied] = label.verdict
+            payments[label.id]?.labels[applied] = label
+            payments[label.id]?.sources.note(label.verdict, source: label.source, at: label.labelledAtMicroseconds)
         }
+        try require(
+            labels.allSatisfy { payments[$0.id]?.label?.verdict == counting[$0.id] }, "labels: a wrong previous verdict"
+        )
     }
 
     private mutating func apply(_ change: PrivacyChange, at time: Int64, _ sealer: Sealer) {

@@ -1,5 +1,6 @@
 internal import Basics
 internal import Coordinator
+internal import Detection
 internal import Ledger
 
 /// The model's rules, lists, approvals, revocations, webhooks, holds and audit log.
@@ -24,12 +25,15 @@ struct ModelSettings: Equatable {
     private var rules: String?
     /// The entries of each list, with their ends.
     private var lists: [String: [UInt64: Int64]] = [:]
+    private var analystsMayBlock = false
     private var needsApproval = false
     private var requests: [UInt64: Request] = [:]
     private var revoked: Set<Revocation.Target> = []
     private var webhooks: [String: Receiver] = [:]
     private var auditRecords: UInt64 = 0
     private var auditSequences: [UInt64: UInt64] = [:]
+
+    func blocks(user: UInt64) -> Bool { lists[BlockKind.user.list]?[user] != nil }
 
     mutating func follow(_ observed: ObservedTake) throws(Violation) {
         switch (observed.take.proposal, observed.take.outcome) {
@@ -39,6 +43,7 @@ struct ModelSettings: Equatable {
             case (let change as RegistryChange, let outcome?): try follow(change, by: author, outcome.effect, observed)
             case (let change as AccessChange, let outcome as AccessOutcome): try follow(change, by: author, outcome)
             case (let changes as ChangeList<DeliveryChange>, let outcome?): try follow(changes.all[0], outcome.effect)
+            case (let setting as BlockSetting, _): analystsMayBlock = setting.analystsMayBlock
             // Of the other kinds `SimulatedHistory` checks that all nodes agree, and that the keys are right.
             default: break
             }
@@ -85,12 +90,18 @@ struct ModelSettings: Equatable {
         case .putList(let name, _, _, let values, let details):
             let before = lists[name] ?? [:]
             lists[name] = values.reduce(into: [:]) { $0[$1.key] = details.until ?? before[$1.key] ?? .max }
+        case .addToList(let name, let values, let details) where name == BlockKind.user.list:
+            let before = lists[name] ?? [:]
+            for value in values {
+                lists[name, default: [:]][value.key] = max(details.until ?? .max, before[value.key] ?? 0)
+            }
         case .addToList(let name, let values, let details):
             guard let before = lists[name] else { return false }
             for value in values { lists[name]?[value.key] = details.until ?? before[value.key] ?? .max }
         case .removeFromList(let name, let keys):
+            guard lists[name] != nil else { return false }
             for key in keys { lists[name]?[key] = nil }
-            return lists[name] != nil
+            if name == BlockKind.user.list, lists[name]?.isEmpty == true { lists[name] = nil }
         case .deleteList(let name): lists[name] = nil
         default: break
         }
@@ -130,10 +141,11 @@ struct ModelSettings: Equatable {
         try require(Set(state.privacy.heldUsers), is: holds, "content: the set of holds")
         try require(state.privacy.erasureCount, is: UInt64(erasures.count), "content: the number of erasures")
         if let rules { try require(state.registry.activeRulesText, is: rules, "content: the text of the rules") }
-        for name in LedgerClients.lists {
+        for name in LedgerClients.lists + [BlockKind.user.list] {
             let keys = state.registry.list(name).map { Set($0.page(offset: 0, limit: 100).map(\.value.key)) }
             try require(keys, is: lists[name].map { Set($0.keys) }, "content: the set of a list's entries")
         }
+        try require(state.control.analystsMayBlock, is: analystsMayBlock, "content: whether analysts may block")
         try require(state.approvals.isRequired, is: needsApproval, "content: the setting of four eyes")
         try require(Set(state.revocations.all.map(\.target)), is: revoked, "content: the set of revocations")
         let receivers = state.deliveries.webhooks.mapValues {

@@ -129,7 +129,7 @@ final class SimulatedHistory {
             case .transactions(_, let groups, _):
                 groups.flatMap { $0.records.map(\.body) + $0.deadLetters.map(\.content) }
             case .import(_, let batch): batch.records.map(\.body) + batch.labels.map(\.label.body)
-            case .labels(_, let labels): labels.map(\.body)
+            case .labels(_, let labels): labels.map(\.body).filter { !$0.isEmpty }
             case .reviews(_, let reviews): reviews.compactMap(\.label?.body) + reviews.compactMap(\.note)
             case .outcomes(_, let outcomes): outcomes.map(\.body)
             default: []

@@ -13,6 +13,9 @@ enum Counted {
     static let expired = "a payment expired"
     static let recounted = "a counter was recounted"
     static let evicted = "a counter made room"
+    static let blocked = "a block stopped a payment"
+    static let withdrawn = "a label was taken back"
+    static let reportRestored = "a report counted again"
 
     static func entry(_ kind: String) -> String { "entry: \(kind)" }
     static func answer(_ kind: String) -> String { "answer: \(kind)" }
@@ -27,7 +30,10 @@ enum Counted {
         ].flatMap { kind, cases in cases.split(separator: " ").map { "\(kind).\($0)" } }
 
     static let all: [String] =
-        [clockOff, undo, snapshot, lookUp, storedAgain, droppedUnread, expired, recounted, evicted]
+        [
+            clockOff, undo, snapshot, lookUp, storedAgain, droppedUnread, expired, recounted, evicted, blocked,
+            withdrawn, reportRestored,
+        ]
         + (entries + ControlState.kinds.map { $0.kind.name }).map(entry)
         + LedgerState().memoryTurns.map { turn($0.memory) }
         + [
@@ -56,7 +62,7 @@ extension Proposal {
         func name(_ own: ImportedLabel<ProposedLabel>) -> String {
             let label = own.label
             return ", label \(label.number) of \(label.id.rawValue & 0xFFFF_FFFF) after \(own.after): "
-                + "\(label.verdict) at \(label.labelledAtMicroseconds)"
+                + "\(String(describing: label.verdict)) at \(label.labelledAtMicroseconds)"
         }
         return switch self {
         case .groups(let groups):

@@ -192,6 +192,7 @@ extension MerchantState {
             let known = labelled.firstIndex { $0.at == at && $0.isFraud == (previous == .fraud) }
             if let known { labelled.remove(at: known) }
         }
+        guard label.verdict != nil else { return }
         let isFraud = label.verdict == .fraud
         if isFraud { days.addFraud(day: day) }
         let entry = MerchantLabel(at: at, isFraud: isFraud, isExplained: isFraud && isExplained)

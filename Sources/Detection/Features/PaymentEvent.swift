@@ -163,21 +163,28 @@ struct Moment {
 public struct LabelEvent: Sendable, Equatable {
     /// The payment as it was folded.
     public let payment: PaymentEvent
-    public let verdict: Verdict
+    /// Nil: the label is taken back, and the payment has none.
+    public let verdict: Verdict?
     /// The payment's previous label, whose effect must be removed first; nil if there was none.
     public let previous: Verdict?
     /// When the verdict was given: microseconds since 1970 UTC.
     public let labelledAtMicroseconds: Int64
+    /// See `Decision.course`. Without a verdict it decides whether the payment is a part of its user's habits.
+    public let course: Decision
 
     /// False for a label that only gives a verdict a later time.
     public var isNews: Bool { verdict != previous }
 
-    public init(payment: PaymentEvent, verdict: Verdict, previous: Verdict? = nil, labelledAtMicroseconds: Int64) {
+    public init(
+        payment: PaymentEvent, verdict: Verdict?, previous: Verdict? = nil, labelledAtMicroseconds: Int64,
+        course: Decision = .approve
+    ) {
         precondition(
             PaymentEvent.occurredAtRange ~= labelledAtMicroseconds, "a time outside the years 1970 to 9999")
         self.payment = payment
         self.verdict = verdict
         self.previous = previous
+        self.course = course
         self.labelledAtMicroseconds = labelledAtMicroseconds
     }
 }

@@ -67,7 +67,7 @@ extension Profiles {
     }
 
     private mutating func learn(_ event: PaymentEvent, _ waits: Waiting, _ decision: Decision) {
-        guard decision != .block, decision != .challenge || event.outcome == .authorised else { return }
+        guard event.goesThrough(decision) else { return }
         if waits.user { users.amend(event.userKey) { $0.state.learn(event) } }
         if waits.merchant { merchants.amend(event.merchantKey) { $0.state.learn(event) } }
     }
@@ -135,11 +135,15 @@ extension Profiles {
         undo.merchant = merchants.change(payment.merchantKey, default: MerchantProfile(), undoably: undoably) {
             $0.state.fold(label, isExplained: ratio >= UserProfile.explainingRatio)
         }
-        let (changesFrauds, clears) = (isFraud || label.previous == .fraud, !isFraud && isMereAttempt(payment))
-        if changesFrauds || clears, users[payment.userKey] != nil {
+        let isHabit = label.verdict == nil ? payment.goesThrough(label.course) : !isFraud
+        let (changesFrauds, clears) = (isFraud || label.previous == .fraud, isHabit && isMereAttempt(payment))
+        // Only the label that is taken back had made a stopped payment a habit.
+        let forgets =
+            isFraud || !isHabit && users[payment.userKey]?.state.place(of: payment, isMereAttempt: false) != nil
+        if changesFrauds || clears || forgets, users[payment.userKey] != nil {
             undo.user = users.change(payment.userKey, default: UserProfile(), undoably: undoably) { user in
                 user.state.fold(label)
-                if clears { user.state.learn(payment) } else if isFraud, learns { user.state.unlearn(payment) }
+                if clears { user.state.learn(payment) } else if forgets, learns { user.state.unlearn(payment) }
             }
         }
         guard changesFrauds, learns else { return undo }
@@ -193,4 +197,16 @@ extension Profiles.Undo {
 extension PaymentEvent {
     /// An amount of nothing is the check of a card.
     fileprivate var mayTeach: Bool { amountMinor > 0 && outcome != .declined }
+
+    fileprivate func goesThrough(_ decision: Decision) -> Bool {
+        decision != .block && (decision != .challenge || outcome == .authorised)
+    }
+}
+
+extension Decision {
+    /// What the decision amounts to with an outcome that was reported later.
+    public func course(after outcome: PaymentOutcome?) -> Decision {
+        if outcome == .declined { return .block }
+        return self == .challenge && outcome == .authorised ? .approve : self
+    }
 }

@@ -42,6 +42,8 @@ public struct ValueLists: Sendable, Equatable {
     public package(set) var lists: [List] = []
     /// The number of entries in all lists.
     public package(set) var entryCount = 0
+    /// Not among the lists, nor in their bytes: the registry derives them from its own.
+    package var blocks = Blocks()
 
     public init() {}
 

@@ -9,6 +9,7 @@ public import Services
 extension Route {
     static let labels: [Route] = [
         Route(.POST, "/transactions/{id}/label", .reporter, body: .json(4096)) { try await $0.postLabel($1) },
+        Route(.DELETE, "/transactions/{id}/label", .analyst, query: ["source"]) { try await $0.deleteLabel($1) },
         Route(.POST, "/labels", .reporter, body: .lines) { try await $0.postLabels($1) },
         Route(.GET, "/users/{id}/profile", .analyst, query: ["consistency"]) { try await $0.userProfile($1) },
         Route(.GET, "/merchants/{id}/profile", .viewer, query: ["consistency"]) { try await $0.merchantProfile($1) },
@@ -31,7 +32,23 @@ extension Responder {
         var fields = try DocumentFields(request.body)
         let label = fields.label(of: id, arrivingAt: backend.nowMicroseconds)
         try fields.finish()
-        let (outcomes, logIndex) = try await send([label!], by: request.author)
+        return try await answer(label: label!, request)
+    }
+
+    func deleteLabel(_ request: Request) async throws -> Reply {
+        let source: String? = try request.query.value("source", "must be the source of a label") {
+            ProposedLabel.isValid(source: $0) ? $0 : nil
+        }
+        let label = ProposedLabel(
+            id: try await transactionID(request), verdict: nil,
+            source: source ?? LedgerReview.labelSource(of: request.author.name),
+            labelledAtMicroseconds: ProposedLabel.undated)
+        return try await answer(label: label, request)
+    }
+
+    private func answer(label: ProposedLabel, _ request: Request) async throws -> Reply {
+        let id = label.id
+        let (outcomes, logIndex) = try await send([label], by: request.author)
         guard let outcome = outcomes.first, outcome != .unknownTransaction else {
             throw Problem(.notFound, "there is no transaction \(id)")
         }

@@ -27,6 +27,8 @@ public protocol ListBackend: Sendable {
         async throws(BackendError) -> [ListSummary]
     func list(_ name: String, offset: Int, limit: Int, consistency: ReadConsistency)
         async throws(BackendError) -> ListPage
+    func blocks(_ query: BlockQuery, offset: Int, limit: Int, consistency: ReadConsistency)
+        async throws(BackendError) -> BlockPage
 }
 
 extension ListService: ListBackend {}

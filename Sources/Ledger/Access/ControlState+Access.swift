@@ -130,7 +130,8 @@ extension DetectionRegistry {
     fileprivate func basis(of change: RegistryChange) -> UInt64 {
         var writer = ByteWriter()
         func write(entries keys: [UInt64], of name: String) {
-            writer.writeOptional(list(name)?.kind)
+            // A list of blocks comes and goes with other entries.
+            writer.writeOptional(BlockKind(list: name)?.listKind ?? list(name)?.kind)
             for key in keys {
                 let entry = list(name)?[key]
                 writer.put(entry?.mark.revision, entry?.details.reason?.key, entry?.details.until)
@@ -154,6 +155,10 @@ extension RegistryChange {
     /// In words. Nil for a change that needs no approval, because it alters no decision.
     fileprivate var summaryForApproval: String? {
         func entries(_ count: Int) -> String { count == 1 ? "1 entry" : "\(count) entries" }
+        if case .addToList(let name, _, _) = self, let kind = BlockKind(list: name) { return "block one \(kind.noun)" }
+        if case .removeFromList(let name, _) = self, let kind = BlockKind(list: name) {
+            return "lift the block of one \(kind.noun)"
+        }
         return switch self {
         case .putRules(_, _, let version?, _): "roll the rules back to version \(version)"
         case .putRules: "replace the rules"

@@ -12,6 +12,8 @@ public enum AlertState: UInt8, Sendable, CaseIterable, ByteCodable {
     /// It was not.
     case dismissed = 3
 
+    var hasVerdict: Bool { self == .confirmed || self == .dismissed }
+
     /// As the API and the database spell it.
     public var name: String {
         switch self {
@@ -66,7 +68,7 @@ public struct AlertStanding: Sendable, Equatable {
 
 /// What somebody does with an alert.
 public enum ReviewAction: Sendable, Equatable {
-    /// They look after it from now on, also if it was decided before; nil: nobody does.
+    /// They look after it from now on, and a verdict is taken back; nil: nobody does.
     case assign(to: String?)
     /// It was fraud: the payment is labelled so.
     case confirm
@@ -170,7 +172,7 @@ public struct LedgerReview: Sendable, Equatable {
     public let note: [UInt8]?
     /// Afterwards. `lastReview` is this one's number.
     public let standing: AlertStanding
-    /// A verdict that is news of the payment.
+    /// A verdict that is news of the payment, or what takes one back.
     public let label: LedgerLabel?
 
     public init(
@@ -186,8 +188,8 @@ public struct LedgerReview: Sendable, Equatable {
     }
 
     /// The source of the label that a review by this author gives.
-    static func labelSource(of author: String) -> String {
-        var source = "review:"
+    public static func labelSource(of author: String) -> String {
+        var source = LabelSources.verdictPrefix
         for character in author.unicodeScalars
         where character.value >= 0x20 && character.value != 0x7F {
             guard source.utf8.count + UTF8.width(character) <= ProposedLabel.maximumSourceLength else { break }

@@ -48,11 +48,14 @@ extension LedgerState {
                 id: review.id, userKey: payment.userKey, verdict: verdict, previous: latest?.verdict,
                 source: LedgerReview.labelSource(of: review.author),
                 labelledAtMicroseconds: Self.date(after: latest, at: time), judged: payment.judged, body: payment.body)
+        } else if case .assign = review.action, standing.state.hasVerdict {
+            label = withdrawal(of: review.id, payment, by: LedgerReview.labelSource(of: review.author), at: time)
         }
         let new = LedgerReview(
             id: review.id, author: review.author, action: review.action, note: review.note,
             standing: standing.after(review), label: label)
-        return (.reviewed(new.standing, label: review.action.verdict == nil ? nil : label?.outcome ?? .unchanged), new)
+        let withoutLabel: LabelOutcome? = review.action.verdict == nil ? nil : .unchanged
+        return (.reviewed(new.standing, label: label?.outcome ?? withoutLabel), new)
     }
 
     mutating func fold(
@@ -63,22 +66,25 @@ extension LedgerState {
     }
 
     /// What closes the alerts of labelled payments, which need no analyst any more; to be taken right after the labels.
+    /// A decided alert whose payment has lost its label is reopened.
     ///
     /// Reviews like an analyst's, in an entry of their own: version 0.1 folds them too.
     public func reviewsThatClose(
         alertsOf labels: [ProposedLabel], _ outcomes: [LabelOutcome], known: KnownPayments
     ) -> [ProposedReview] {
         var closed: Set<TransactionID> = []
-        return zip(labels, outcomes).compactMap { label, outcome in
-            guard let standing = standing(of: label.id, known), standing.state == .open || standing.state == .assigned,
+        return zip(labels, outcomes).compactMap { label, outcome -> ProposedReview? in
+            let latest = latestLabel(of: label.id, known, at: timeMicroseconds)
+            guard let standing = standing(of: label.id, known), standing.state.hasVerdict == (latest == nil),
                 // An analyst may have taken the alert up again, and the same labels may come every day.
                 outcome == .accepted || outcome == .changed || standing.revision == 0,
-                let latest = latestLabel(of: label.id, known, at: timeMicroseconds), closed.insert(label.id).inserted
+                closed.insert(label.id).inserted
             else { return nil }
             return ProposedReview(
                 number: UInt128(label.number), id: label.id,
                 author: "label:\(label.source)".bounded(toBytes: Command.maximumAuthorBytes),
-                action: latest.verdict == .fraud ? .confirm : .dismiss, expecting: nil, note: nil)
+                action: latest == nil ? .assign(to: nil) : latest?.verdict == .fraud ? .confirm : .dismiss,
+                expecting: nil, note: nil)
         }
     }
 }

@@ -82,7 +82,8 @@ extension LedgerState {
                 take(draft.labelEvents[place], &undo)
                 undo.verdicts.append(
                     remember(
-                        label.verdict, of: label.id, labelledAt: label.labelledAtMicroseconds, .pending(undo.ordinal)))
+                        label.verdict, of: label.id, source: label.source, labelledAt: label.labelledAtMicroseconds,
+                        .pending(undo.ordinal)))
             }
         }
         let (judged, tokens) = (scoring.finish(&self), scoring.tokens)
@@ -181,10 +182,10 @@ private struct ImportDraft {
             return
         }
         let previous = before?.verdict
-        guard label.labelledAtMicroseconds > before?.labelledAtMicroseconds ?? .min,
+        guard let verdict = label.verdict, label.labelledAtMicroseconds > before?.labelledAtMicroseconds ?? .min,
             label.verdict != previous || version >= .v0_3
         else { return }
-        newest[label.id] = LatestLabel(verdict: label.verdict, labelledAtMicroseconds: label.labelledAtMicroseconds)
+        newest[label.id] = LatestLabel(verdict: verdict, labelledAtMicroseconds: label.labelledAtMicroseconds)
         labels.append(ImportedLabel(label, after: records.count))
         labelEvents.append(
             LabelEvent(

@@ -8,7 +8,8 @@ public struct ProposedLabel: Sendable, Equatable {
     public var number: UInt64
     /// The payment's.
     public var id: TransactionID
-    public let verdict: Verdict
+    /// Nil takes a label back, from version 0.3 on: see `LedgerState.withdrawal`.
+    public let verdict: Verdict?
     /// Who says so; 1...`maximumSourceLength` characters, none of them a control character.
     public let source: String
     /// When it was found out; microseconds since 1970 UTC, within `PaymentEvent.occurredAtRange`. Or `undated`.
@@ -20,7 +21,7 @@ public struct ProposedLabel: Sendable, Equatable {
     public static let undated = PaymentEvent.occurredAtRange.upperBound
 
     public init(
-        number: UInt64 = .random(in: .min ... .max), id: TransactionID, verdict: Verdict, source: String,
+        number: UInt64 = .random(in: .min ... .max), id: TransactionID, verdict: Verdict?, source: String,
         labelledAtMicroseconds: Int64
     ) {
         self.number = number
@@ -82,18 +83,22 @@ public struct LedgerLabel: Sendable, Equatable {
     public let id: TransactionID
     /// Of the payment.
     public let userKey: UInt64
-    public let verdict: Verdict
-    /// Of the same payment, by the label before. From version 0.3 on it may be the same verdict, with an earlier time.
+    /// Nil: the payment has no label any more.
+    public let verdict: Verdict?
+    /// Of the same payment, by the label before. From version 0.3 on it equals `verdict` in a label without an effect.
     public let previous: Verdict?
     public let source: String
     public let labelledAtMicroseconds: Int64
     public let judged: JudgedPayment
-    /// The payment's, sealed as in `LedgerRecord`.
+    /// The payment's, sealed as in `LedgerRecord`. Empty in those of `LedgerState.keeping`.
     public let body: [UInt8]
+    /// See `LabelEvent.course`. Kept only without a verdict.
+    public let course: Decision
 
     public init(
-        number: UInt64? = nil, id: TransactionID, userKey: UInt64, verdict: Verdict, previous: Verdict?, source: String,
-        labelledAtMicroseconds: Int64, judged: JudgedPayment, body: [UInt8]
+        number: UInt64? = nil, id: TransactionID, userKey: UInt64, verdict: Verdict?, previous: Verdict?,
+        source: String,
+        labelledAtMicroseconds: Int64, judged: JudgedPayment, body: [UInt8], course: Decision = .approve
     ) {
         self.number = number
         self.id = id
@@ -104,6 +109,7 @@ public struct LedgerLabel: Sendable, Equatable {
         self.labelledAtMicroseconds = labelledAtMicroseconds
         self.judged = judged
         self.body = body
+        self.course = verdict == nil ? course : .approve
     }
 
     var outcome: LabelOutcome { previous == nil ? .accepted : previous == verdict ? .unchanged : .changed }
@@ -117,7 +123,7 @@ extension ProposedLabel: ByteCodable {
     public func encode(into writer: inout ByteWriter) {
         writer.write(number)
         writer.write(id.rawValue)
-        writer.write(verdict.rawValue)
+        writer.writeVerdict(verdict)
         writer.writeString(source)
         writer.write(labelledAtMicroseconds)
     }
@@ -125,7 +131,7 @@ extension ProposedLabel: ByteCodable {
     public init(from reader: inout ByteReader) throws(MalformedBytes) {
         number = try reader.read()
         id = try TransactionID(from: &reader)
-        verdict = try Verdict(from: &reader)
+        verdict = try reader.readVerdict()
         source = try reader.readString(where: ProposedLabel.isValid(source:))
         labelledAtMicroseconds = try reader.readEventTime()
     }
@@ -143,7 +149,7 @@ extension LedgerLabel: ByteCodable {
     public func encode(into writer: inout ByteWriter) {
         writer.write(id.rawValue)
         writer.write(userKey)
-        writer.write(verdict.rawValue)
+        writer.writeVerdict(verdict)
         writer.write(
             (previous == nil ? 0 : Self.hasPrevious) | (judged.model == nil ? 0 : Self.hasModel)
                 | (judged.isFlagged ? Self.flagged : 0) | (judged.shadowModel == nil ? 0 : Self.hasShadow)
@@ -155,12 +161,13 @@ extension LedgerLabel: ByteCodable {
         writer.writeString(source)
         writer.write(labelledAtMicroseconds)
         writer.writeBlock(body)
+        if verdict == nil { writer.write(course.rawValue) }
     }
 
     public init(from reader: inout ByteReader) throws(MalformedBytes) {
         id = try TransactionID(from: &reader)
         userKey = try reader.read()
-        verdict = try Verdict(from: &reader)
+        verdict = try reader.readVerdict()
         let flags = try reader.read(UInt8.self)
         guard flags < 64 else { throw MalformedBytes(offset: reader.offset - 1, reason: "unknown flags") }
         number = flags & Self.hasNumber == 0 ? nil : try reader.read()
@@ -173,12 +180,25 @@ extension LedgerLabel: ByteCodable {
         source = try reader.readString(where: ProposedLabel.isValid(source:))
         labelledAtMicroseconds = try reader.readEventTime()
         body = [UInt8](try reader.readBlock())
+        course = verdict == nil ? try Decision(from: &reader) : .approve
     }
 }
 
 extension Verdict: ByteCodable {}
 
+private let noVerdict: UInt8 = 2
+
+extension ByteWriter {
+    mutating func writeVerdict(_ verdict: Verdict?) { write(verdict?.rawValue ?? noVerdict) }
+}
+
 extension ByteReader {
+    mutating func readVerdict() throws(MalformedBytes) -> Verdict? {
+        let byte = try read(UInt8.self)
+        guard byte <= noVerdict else { throw MalformedBytes(offset: offset - 1, reason: "an unknown verdict") }
+        return Verdict(rawValue: byte)
+    }
+
     fileprivate mutating func readEventTime() throws(MalformedBytes) -> Int64 {
         let time = try read(Int64.self)
         guard PaymentEvent.occurredAtRange ~= time else {

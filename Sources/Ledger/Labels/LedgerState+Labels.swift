@@ -21,12 +21,14 @@ extension LedgerState {
         let undo = try propose { state, undo throws(LedgerError) in
             var bodies = state.bodyReader(sealer, at: time)
             for (position, label) in labels.enumerated() {
-                let (outcome, new) = state.outcome(of: label, known, timeMicroseconds: time)
+                let (outcome, own) = state.outcome(of: label, known, timeMicroseconds: time)
                 outcomes.append(outcome)
-                guard let new else { continue }
-                state.take(new, try bodies.event(of: new, at: position), &undo)
-                known.note(new)
-                news.append(new)
+                for new in own {
+                    let event: LabelEvent? = new.body.isEmpty ? nil : try bodies.event(of: new, at: position)
+                    state.take(new, event, &undo)
+                    known.note(new)
+                    news.append(new)
+                }
             }
             state.timeMicroseconds = time
             return !news.isEmpty
@@ -34,12 +36,18 @@ extension LedgerState {
         return Taken(.labels(timeMicroseconds: time, news), outcomes, undo)
     }
 
-    /// The second is nil if nothing is to be done.
+    /// The second is empty if nothing is to be done.
     private func outcome(
         of label: ProposedLabel, _ known: KnownPayments, timeMicroseconds time: Int64
-    ) -> (LabelOutcome, LedgerLabel?) {
-        if let outcome = takenLabels[label.number] { return (outcome, nil) }
-        guard let payment = known.payments[label.id] else { return (.unknownTransaction, nil) }
+    ) -> (LabelOutcome, [LedgerLabel]) {
+        if let outcome = takenLabels[label.number] { return (outcome, []) }
+        guard let payment = known.payments[label.id] else { return (.unknownTransaction, []) }
+        guard label.verdict != nil else {
+            guard let new = withdrawal(of: label.id, payment, by: label.source, number: label.number, at: time) else {
+                return (.unchanged, [])
+            }
+            return (new.outcome, [new])
+        }
         let latest = latestLabel(of: label.id, known, at: time)
         let isDated = label.labelledAtMicroseconds != ProposedLabel.undated
         if let latest {
@@ -47,10 +55,10 @@ extension LedgerState {
             if latest.verdict == label.verdict {
                 // Its time is news: a label with the other verdict may come that is dated between the two.
                 guard countsByTime, label.labelledAtMicroseconds > latest.labelledAtMicroseconds else {
-                    return (.unchanged, nil)
+                    return (.unchanged, keeping(label, beneath: latest, payment, at: time))
                 }
             } else if countsByTime, label.labelledAtMicroseconds < latest.labelledAtMicroseconds {
-                return (.outdated, nil)
+                return (.outdated, keeping(label, beneath: latest, payment, at: time))
             }
         }
         let new = LedgerLabel(
@@ -58,7 +66,7 @@ extension LedgerState {
             previous: latest?.verdict, source: label.source,
             labelledAtMicroseconds: isDated ? label.labelledAtMicroseconds : Self.date(after: latest, at: time),
             judged: payment.judged, body: payment.body)
-        return (new.outcome, new)
+        return (new.outcome, [new])
     }
 
     /// The time of a label that is given now. It counts, even if the one before is dated a little ahead.
@@ -67,8 +75,8 @@ extension LedgerState {
         return min(max(time, latest?.labelledAtMicroseconds ?? .min, range.lowerBound), range.upperBound)
     }
 
-    mutating func take(_ label: LedgerLabel, _ event: LabelEvent, _ undo: inout LedgerUndo) {
-        take(event, &undo)
+    mutating func take(_ label: LedgerLabel, _ event: LabelEvent?, _ undo: inout LedgerUndo) {
+        if let event { take(event, &undo) }
         undo.verdicts.append(remember(label, .pending(undo.ordinal)))
         if let number = label.number { undo.takenLabels.append(takenLabels.set(number, label.outcome)) }
         control.reports.note(label)
@@ -89,9 +97,9 @@ extension LedgerState {
     mutating func fold(
         _ labels: [LedgerLabel], _ time: Int64, at index: LogIndex, sealer: Sealer
     ) throws(LedgerError) {
-        let events = try bodyReader(sealer, at: time).events(of: labels)
-        for (label, event) in zip(labels, events) {
-            fold(event)
+        let events = try bodyReader(sealer, at: time).events(of: labels.filter { !$0.body.isEmpty })
+        for event in events { fold(event) }
+        for label in labels {
             _ = remember(label, .settled(index))
             if let number = label.number { _ = takenLabels.set(number, label.outcome) }
             control.reports.note(label)

@@ -2,7 +2,7 @@ import Detection
 import OrderedCollections
 
 extension DetectionRegistry {
-    private var valueCount: Int { lists.values.reduce(0) { $0 + $1.values.count } }
+    var valueCount: Int { lists.values.reduce(0) { $0 + $1.values.count } }
 
     mutating func putList(
         _ name: String, _ kind: ListKind, _ description: String, _ values: [ListedValue], _ details: ListEntryDetails,
@@ -10,7 +10,7 @@ extension DetectionRegistry {
     ) throws(RegistryRefusal) -> UInt64? {
         let before = lists[name]
         if let before, before.kind != kind { throw .listKindDiffers(name: name, kind: before.kind) }
-        if before == nil, lists.count >= Self.listsKept { throw .tooManyLists(limit: Self.listsKept) }
+        if before == nil, listNames.count >= Self.listsKept { throw .tooManyLists(limit: Self.listsKept) }
         var list = ValueList(kind: kind, description: description, values: [:], mark: mark)
         for value in values where list.values[value.key] == nil {
             // What stays keeps its date.
@@ -29,6 +29,7 @@ extension DetectionRegistry {
     mutating func addToList(
         _ name: String, _ values: [ListedValue], _ details: ListEntryDetails, _ mark: ChangeMark
     ) throws(RegistryRefusal) -> UInt64? {
+        if let kind = BlockKind(list: name) { return try block(kind, values, details, mark) }
         guard var list = lists[name] else { throw .unknownList(name: name) }
         var news: [ListedValue] = []
         var hasChanged = false
@@ -63,6 +64,7 @@ extension DetectionRegistry {
     }
 
     private mutating func replace(_ name: String, by list: ValueList) throws(RegistryRefusal) {
+        if let kind = BlockKind(list: name) { return replaceBlocks(of: kind, by: list) }
         try use { lists throws(ListError) in
             if lists[name] != nil { try lists.apply(.delete(name: name)) }
             try lists.apply(.create(name: name, kind: list.kind))

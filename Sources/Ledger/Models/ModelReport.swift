@@ -149,7 +149,9 @@ struct ModelReports: Sendable, Equatable {
                 if let previous = label.previous {
                     report.note(isFraud: previous == .fraud, isFlagged: isFlagged, counts: false)
                 }
-                report.note(isFraud: label.verdict == .fraud, isFlagged: isFlagged, counts: true)
+                if let verdict = label.verdict {
+                    report.note(isFraud: verdict == .fraud, isFlagged: isFlagged, counts: true)
+                }
             }
         }
     }

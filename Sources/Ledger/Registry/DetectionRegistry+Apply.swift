@@ -33,7 +33,7 @@ extension DetectionRegistry {
         case .addToList(let name, let values, let details): return try addToList(name, values, details, mark)
         case .removeFromList(let name, let keys): return try removeFromList(name, keys, mark)
         case .deleteList(let name):
-            guard lists.removeValue(forKey: name) != nil else { return nil }
+            guard BlockKind(list: name) == nil, lists.removeValue(forKey: name) != nil else { return nil }
             _ = try? valueLists.apply(.delete(name: name))
             return mark.revision
         case .putModel(let id, let artifact):

@@ -108,7 +108,8 @@ public struct DetectionRegistry: Sendable, Equatable {
     public var activeRulesText: String? { rules.last?.text }
 
     public func list(_ name: String) -> ValueList? { lists[name] }
-    public var listNames: [String] { Array(lists.keys) }
+    /// Without the lists that hold blocks.
+    public var listNames: [String] { lists.keys.elements.filter { BlockKind(list: $0) == nil } }
 
     public func model(_ id: ModelID) -> StoredModel? { models.first { $0.id == id } }
 
@@ -185,7 +186,9 @@ extension DetectionRegistry {
         revision = try reader.read()
         rules = try reader.readArray(atMost: Self.rulesKept)
         let count = try reader.readCount(elementsOfAtLeast: 16)
-        guard count <= Self.listsKept else { throw MalformedBytes(offset: reader.offset, reason: "\(count) lists") }
+        guard count <= Self.listsKept + Self.blockListsKept else {
+            throw MalformedBytes(offset: reader.offset, reason: "\(count) lists")
+        }
         for _ in 0..<count {
             let name = try reader.readString()
             lists[name] = try ValueList(from: &reader)

@@ -57,6 +57,7 @@ public enum RegistryRefusal: Error, Sendable, Equatable, CustomStringConvertible
     case tooManyModels(limit: Int)
     case tooManyLists(limit: Int)
     case tooManyValues(limit: Int)
+    case tooManyBlockedFields(limit: Int)
     case listKindDiffers(name: String, kind: ListKind)
     /// The leader can't use what is to be put: it is of another version of the program.
     case unusable(reason: String)
@@ -75,6 +76,7 @@ public enum RegistryRefusal: Error, Sendable, Equatable, CustomStringConvertible
         case .tooManyModels(let limit): "\(limit) models are kept, which is the limit"
         case .tooManyLists(let limit): "there are \(limit) lists, which is the limit"
         case .tooManyValues(let limit): "the lists may hold \(limit) values in all"
+        case .tooManyBlockedFields(let limit): "\(limit) own fields have blocks, which is the limit"
         case .listKindDiffers(let name, let kind): "the list \"\(name)\" holds values of the kind \(kind.name)"
         case .unusable(let reason): reason
         case .upgradeUnfinished(let what): "\(what) needs `redoubt cluster upgrade finish` first"
@@ -109,6 +111,9 @@ extension RegistryChange: Change {
     public func refusal(in version: ClusterVersion) -> RegistryRefusal? {
         if version < .v0_3, case .putList(_, let kind, _, _, _) = self, kind.holdsTexts {
             return .upgradeUnfinished(what: "a list of the kind \(kind.name)")
+        }
+        if version < .v0_3, case .addToList(let name, _, _) = self, BlockKind(list: name) != nil {
+            return .upgradeUnfinished(what: "a block")
         }
         if version < .v0_3, case .putRules(let text, _, _, _) = self,
             (try? RuleProgram(yaml: text))?.needsVersion0_3 == true
@@ -244,6 +249,7 @@ extension RegistryOutcome {
         case unusable = 11
         case upgradeUnfinished = 12
         case preconditionFailed = 13
+        case tooManyBlockedFields = 14
     }
 
     public func encode(into writer: inout ByteWriter) {
@@ -258,6 +264,7 @@ extension RegistryOutcome {
         case .refused(.tooManyModels(let limit)): writer.put(Tag.tooManyModels, UInt64(limit))
         case .refused(.tooManyLists(let limit)): writer.put(Tag.tooManyLists, UInt64(limit))
         case .refused(.tooManyValues(let limit)): writer.put(Tag.tooManyValues, UInt64(limit))
+        case .refused(.tooManyBlockedFields(let limit)): writer.put(Tag.tooManyBlockedFields, UInt64(limit))
         case .refused(.listKindDiffers(let name, let kind)): writer.put(Tag.listKindDiffers, name, kind)
         case .refused(.unusable(let reason)):
             writer.put(Tag.unusable, Array(reason.utf8.prefix(DetectionRegistry.rulesBytes)))
@@ -281,6 +288,7 @@ extension RegistryOutcome {
         case .tooManyModels: self = .refused(.tooManyModels(limit: try limit()))
         case .tooManyLists: self = .refused(.tooManyLists(limit: try limit()))
         case .tooManyValues: self = .refused(.tooManyValues(limit: try limit()))
+        case .tooManyBlockedFields: self = .refused(.tooManyBlockedFields(limit: try limit()))
         case .listKindDiffers:
             let name = try reader.readString()
             self = .refused(.listKindDiffers(name: name, kind: try ListKind(from: &reader)))

@@ -9,7 +9,7 @@ public struct ControlState: Sendable, Equatable {
     public static let kinds: [any Change.Type] = [
         RegistryChange.self, AccessChange.self, KeyChange.self, PrivacyChange.self, PurgeChange.self, StreamChange.self,
         ChangeList<DeliveryChange>.self, ChangeList<BackupNote>.self, TrainingNote.self, VersionChange.self,
-        CounterFill.self,
+        CounterFill.self, BlockSetting.self,
     ]
 
     /// What all nodes keep to.
@@ -27,6 +27,7 @@ public struct ControlState: Sendable, Equatable {
     public internal(set) var budgets = AlertBudgets()
     public internal(set) var revocations = Revocations()
     public internal(set) var approvals = Approvals()
+    public internal(set) var analystsMayBlock = false
     /// The end of the audit log.
     public internal(set) var audit = AuditChain()
     /// Nil while the cluster has its first key.
@@ -60,6 +61,7 @@ public struct ControlState: Sendable, Equatable {
             Part(.v0_3, { $0.budgets.shadow.encodeAdditions(into: &$1) }) {
                 try $0.budgets.shadow.decodeAdditions(from: &$1)
             },
+            Part(.v0_3, \.analystsMayBlock),
         ]
     }
 

@@ -46,6 +46,7 @@ public struct KnownPayment: Sendable, Equatable {
     public let judged: JudgedPayment
     /// Of its newest label.
     public internal(set) var verdict: Verdict?
+    package var sources = LabelSources()
     /// The state of its alert; nil: there is none.
     public internal(set) var alert: AlertStanding?
     public package(set) var decision = Decision.approve

@@ -28,7 +28,7 @@ public struct LedgerState: Sendable {
     /// Idempotency-Keys and references.
     var keys: StampedMap<IdempotencyKey, KnownKey>
     /// The newest label of payments labelled lately.
-    var verdicts: StampedMap<TransactionID, Recent<Verdict>>
+    var verdicts: StampedMap<TransactionID, Recent<RecentLabel>>
     /// What became of labels that were taken lately, by their numbers.
     var takenLabels: GenerationalMap<UInt64, LabelOutcome>
     /// Where alerts stand that were reviewed lately.

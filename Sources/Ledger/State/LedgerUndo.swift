@@ -10,7 +10,7 @@ public struct LedgerUndo: Sendable {
     package let control: ControlState
     var ids: [GenerationalMap<TransactionID, UInt64>.Undo] = []
     var keys: [GenerationalMap<IdempotencyKey, KnownKey>.Undo] = []
-    var verdicts: [GenerationalMap<TransactionID, Recent<Verdict>>.Undo] = []
+    var verdicts: [GenerationalMap<TransactionID, Recent<RecentLabel>>.Undo] = []
     var takenLabels: [GenerationalMap<UInt64, LabelOutcome>.Undo] = []
     var standings: [GenerationalMap<TransactionID, Recent<AlertStanding>>.Undo] = []
     var outcomes: [GenerationalMap<TransactionID, Recent<OutcomeReport>>.Undo] = []

@@ -19,6 +19,19 @@ extension Recent: ByteCodable {
     init(from reader: inout ByteReader) throws(MalformedBytes) { self.init(value: try Value(from: &reader)) }
 }
 
+struct RecentLabel: Sendable {
+    /// Nil: it was taken back.
+    let verdict: Verdict?
+    /// As far as memory has seen them. Not in a checkpoint either.
+    var sources = LabelSources()
+}
+
+extension RecentLabel: ByteCodable {
+    static var minimumByteCount: Int { 1 }
+    func encode(into writer: inout ByteWriter) { writer.writeVerdict(verdict) }
+    init(from reader: inout ByteReader) throws(MalformedBytes) { self.init(verdict: try reader.readVerdict()) }
+}
+
 /// The label that counts for a payment.
 struct LatestLabel {
     let verdict: Verdict
@@ -28,6 +41,7 @@ struct LatestLabel {
 extension KnownPayments {
     mutating func note(_ label: LedgerLabel) {
         payments[label.id]?.verdict = label.verdict
+        payments[label.id]?.sources.note(label.verdict, source: label.source, at: label.labelledAtMicroseconds)
         labelledAtMicroseconds[label.id] = label.labelledAtMicroseconds
     }
 
@@ -47,7 +61,8 @@ extension LedgerState {
         var known = answer
         for id in answer.payments.keys {
             if let recent = current(verdicts[id]) {
-                known.payments[id]?.verdict = recent.value
+                known.payments[id]?.verdict = recent.value.verdict
+                known.payments[id]?.sources.add(recent.value.sources)
                 if let time = recent.labelledAtMicroseconds { known.labelledAtMicroseconds[id] = time }
             }
             if let recent = current(outcomes[id]) { known.payments[id]?.outcome = recent.value }
@@ -59,7 +74,7 @@ extension LedgerState {
     /// By memory and the database's answer. `time` is that of the entry that is being made.
     func latestLabel(of id: TransactionID, _ known: KnownPayments, at time: Int64) -> LatestLabel? {
         let recent = current(verdicts[id])
-        guard let verdict = recent?.value ?? known.payments[id]?.verdict else { return nil }
+        guard let verdict = recent == nil ? known.payments[id]?.verdict : recent?.value.verdict else { return nil }
         let labelled = recent?.labelledAtMicroseconds ?? known.labelledAtMicroseconds[id] ?? .min
         // Version 0.2 took any time. A mistyped year must not keep a label from being corrected.
         let isPossible = known.distrustsClock || labelled <= time + 2 * PaymentEvent.maximumLeadMicroseconds
@@ -76,15 +91,17 @@ extension LedgerState {
     }
 
     mutating func remember(_ label: LedgerLabel, _ mark: EntryMark)
-        -> GenerationalMap<TransactionID, Recent<Verdict>>.Undo
+        -> GenerationalMap<TransactionID, Recent<RecentLabel>>.Undo
     {
-        remember(label.verdict, of: label.id, labelledAt: label.labelledAtMicroseconds, mark)
+        remember(label.verdict, of: label.id, source: label.source, labelledAt: label.labelledAtMicroseconds, mark)
     }
 
     mutating func remember(
-        _ verdict: Verdict, of id: TransactionID, labelledAt time: Int64, _ mark: EntryMark
-    ) -> GenerationalMap<TransactionID, Recent<Verdict>>.Undo {
-        let recent = Recent(value: verdict, deletions: control.privacy.deletions, labelledAtMicroseconds: time)
+        _ verdict: Verdict?, of id: TransactionID, source: String, labelledAt time: Int64, _ mark: EntryMark
+    ) -> GenerationalMap<TransactionID, Recent<RecentLabel>>.Undo {
+        var label = RecentLabel(verdict: verdict, sources: current(verdicts[id])?.value.sources ?? LabelSources())
+        label.sources.note(verdict, source: source, at: time)
+        let recent = Recent(value: label, deletions: control.privacy.deletions, labelledAtMicroseconds: time)
         return verdicts.set(id, recent, mark, at: timeMicroseconds)
     }
 

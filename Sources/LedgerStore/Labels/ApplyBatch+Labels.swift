@@ -14,7 +14,7 @@ extension ApplyBatch {
                 encoder.append(bits: entry.index.rawValue)
                 let imported = entry.imported.map { ImportPosition.ofLabel(position, after: $0.labels[position].after) }
                 encoder.append(imported.map { $0 | mark } ?? Int32(position))
-                encoder.append(label.verdict.name)
+                encoder.append(label.verdict?.name)
                 encoder.append(label.previous?.name)
                 encoder.append(label.source)
                 encoder.appendTimestamp(label.labelledAtMicroseconds)

@@ -3,7 +3,7 @@ public import Ledger
 import Postgres
 public import Raft
 
-/// A transaction's first label, or one that reverses its verdict.
+/// A transaction's first label, or one that reverses its verdict or takes it back.
 public struct StoredLabelChange: Sendable, Equatable {
     public let position: EntryPosition
     public let userKey: UInt64
@@ -13,6 +13,14 @@ public struct StoredLabelChange: Sendable, Equatable {
 }
 
 extension LedgerStore {
+    /// The newest label `r` of the transaction `t` that is no analyst's verdict. It follows `newestLabel`.
+    static let newestReport = """
+        LEFT JOIN LATERAL (
+            SELECT * FROM labels WHERE n.source IS NOT NULL AND transaction_id = t.id
+                AND source NOT LIKE '\(LabelSources.verdictPrefix)%' ORDER BY log_index DESC, position DESC LIMIT 1
+        ) r ON true
+        """
+
     /// How many labels after that entry have made a payment a fraud, imported ones included, and the last entry applied.
     public func fraudLabels(after index: LogIndex, upTo limit: Int) async throws -> (count: Int, through: LogIndex) {
         try await read(atLeast: .zero, deadline: .now) { connection in
@@ -52,7 +60,7 @@ extension LedgerStore {
             let (applied, column) = (try result.index(0, 0), StoredAlert.firstColumn)
             var changes: [StoredLabelChange] = []
             var through = EntryPosition.end(of: applied)
-            for row in 0..<result.rowCount where !result.isNull(row, column) {
+            for row in 0..<result.rowCount where !result.isNull(row, column + 3) {
                 let label = try StoredLabel(result, row, column)
                 let ordinal = try result.int4(row, column + 4)
                 let place = EntryPosition(index: label.logIndex, ordinal: UInt32(bitPattern: ordinal))

@@ -17,6 +17,9 @@ public struct LabelService: LedgerService {
     public func label(_ labels: [ProposedLabel], by author: Author) async throws(BackendError) -> Committed<
         [LabelOutcome]
     > {
+        if labels.contains(where: { $0.verdict == nil }) {
+            try await coordinator.require(.v0_3, for: "withdrawals of labels")
+        }
         let version = clusterVersion
         let tooLong = labels.lazy.compactMap {
             InvalidField.tooLong("source", $0.source, ProposedLabel.maximumSourceLength, in: version)
@@ -33,6 +36,18 @@ public struct LabelService: LedgerService {
         return try await coordinator.commit(.labels(labels), by: author).map {
             if case .labels(let outcomes) = $0, outcomes.count == labels.count { outcomes } else { nil }
         }
+    }
+
+    /// Takes back the analysts' verdicts of at most `labelsPerRequest` payments. A label from elsewhere stays, or counts
+    /// again.
+    public func withdraw(
+        _ ids: [TransactionID], by author: Author
+    ) async throws(BackendError) -> Committed<[LabelOutcome]> {
+        let source = LedgerReview.labelSource(of: author.name)
+        let labels = ids.map {
+            ProposedLabel(id: $0, verdict: nil, source: source, labelledAtMicroseconds: ProposedLabel.undated)
+        }
+        return try await label(labels, by: author)
     }
 
     // MARK: Profiles

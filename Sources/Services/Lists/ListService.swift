@@ -18,9 +18,20 @@ public struct ListService: LedgerService {
     public func lists(
         containing value: String? = nil, kind: ListKind? = nil, consistency: ReadConsistency = .linearizable
     ) async throws(BackendError) -> [ListSummary] {
+        try await summaries(containing: value, kind: kind, consistency, besides: [])
+    }
+
+    /// With the customer's block, as the list that holds it.
+    func lists(ofUser id: String) async throws(BackendError) -> [ListSummary] {
+        try await summaries(containing: id, kind: .user, .linearizable, besides: [BlockKind.user.list])
+    }
+
+    private func summaries(
+        containing value: String?, kind: ListKind?, _ consistency: ReadConsistency, besides others: [String]
+    ) async throws(BackendError) -> [ListSummary] {
         let (registry, changes) = try await coordinator.registry.current(consistency)
         var lists: [ListSummary] = []
-        for name in registry.listNames.sorted() {
+        for name in registry.listNames.sorted() + others {
             guard let list = registry.list(name), kind == nil || list.kind == kind else { continue }
             var summary = ListSummary(name, list, changes)
             if let value {
@@ -37,14 +48,16 @@ public struct ListService: LedgerService {
         _ name: String, offset: Int, limit: Int, consistency: ReadConsistency = .linearizable
     ) async throws(BackendError) -> ListPage {
         let (registry, changes) = try await coordinator.registry.current(consistency)
-        guard let list = registry.list(name) else { throw .notFound(what: "list \"\(name)\"") }
+        guard BlockKind(list: name) == nil, let list = registry.list(name) else {
+            throw .notFound(what: "list \"\(name)\"")
+        }
         let entries = try list.page(offset: offset, limit: limit).map(entry)
         let next = offset + entries.count
         return ListPage(
             list: ListSummary(name, list, changes), entries: entries, nextOffset: next < list.count ? next : nil)
     }
 
-    private func entry(_ entry: DetectionRegistry.ValueList.Value) throws(BackendError) -> ListPage.Entry {
+    func entry(_ entry: DetectionRegistry.ValueList.Value) throws(BackendError) -> ListPage.Entry {
         var reason: String?
         if let text = entry.details.reason { reason = try open(text.sealed, text.key) }
         return ListPage.Entry(
@@ -53,7 +66,8 @@ public struct ListService: LedgerService {
     }
 
     func storedList(_ name: String) async throws(BackendError) -> DetectionRegistry.ValueList {
-        guard let list = try await coordinator.registry.current().registry.list(name) else {
+        guard BlockKind(list: name) == nil, let list = try await coordinator.registry.current().registry.list(name)
+        else {
             throw .notFound(what: "list \"\(name)\"")
         }
         return list

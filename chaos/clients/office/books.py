@@ -56,6 +56,10 @@ class Books:
     customers: list[Customer] = field(default_factory=list)
     # Values of the list, by whether a second person has approved them.
     requests: dict[str, bool] = field(default_factory=dict)
+    # Devices, by whether they are blocked.
+    blocks: dict[str, bool] = field(default_factory=dict)
+    # The labels of payments whose verdicts were taken back.
+    labels: dict[str, str | None] = field(default_factory=dict)
     revoked_tokens: list[str] = field(default_factory=list)
     # Changes by subject and route: those that were answered with success, and all tries.
     made: Counter[tuple[str, str]] = field(default_factory=Counter)

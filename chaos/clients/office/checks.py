@@ -71,6 +71,17 @@ def _access(books: Books, url: str) -> Iterator[str]:
             yield f"a revoked token gets {answer and answer.status}"
 
 
+def _acts(books: Books, url: str) -> Iterator[str]:
+    clerk = Clerk("office-checks", Books(), [url])
+    for device, stays in books.blocks.items():
+        if duties.is_blocked(clerk, device) != stays:
+            yield f"the block of {device} {'is lost' if stays else 'was lifted, and counts'}"
+    for payment, label in books.labels.items():
+        found = clerk.ask("GET /transactions/{id}", payment).body.get("label") or {}
+        if (found.get("label"), found.get("source")) != (label, label and "chargeback"):
+            yield f"the verdict on {payment} was taken back, and it has {found} instead of {label}"
+
+
 def _audit(books: Books, url: str) -> Iterator[str]:
     """Each change that was answered with success has its record, and no record is without a call."""
     records = list(Clerk("office-checks", Books(), [url]).pages("/audit", "records", "kind=change&limit=1000"))
@@ -89,6 +100,7 @@ def results(books: Books, is_restored: bool) -> list[dict[str, object]]:
     checks = [
         ("customers", _customers, f"{len(books.customers)} customers, {erased} erased, {held} held"),
         ("access", _access, f"{len(books.requests)} requests, {len(books.revoked_tokens)} revoked tokens"),
+        ("acts", _acts, f"{len(books.blocks)} blocks, {len(books.labels)} verdicts taken back"),
         ("audit", _audit, f"{books.made.total()} changes"),
     ]
     found = [

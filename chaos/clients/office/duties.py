@@ -95,6 +95,44 @@ def use_four_eyes(books: Books, chance: random.Random) -> None:
     books.requests[value] = is_approved
 
 
+def is_blocked(clerk: Clerk, device: str) -> bool:
+    answer = clerk.ask("POST /transactions", body={"kind": "login", "device_id": device}, query="dry_run=true").body
+    return bool(answer["decision"] == "block" and answer["reasons"][0]["code"] == "blocked_by_hand")
+
+
+def block_device(books: Books, chance: random.Random) -> None:
+    cy, di, device = Clerk("office-cy", books), Clerk("office-di", books), f"blocked-{len(books.blocks)}"
+    # With a fixed end a repetition is the same request.
+    until = (datetime.now(UTC) + timedelta(30)).isoformat()
+    pending = cy.ask("POST /blocks", body={"kind": "device", "value": device, "reason": "a case", "until": until})
+    assert not is_blocked(cy, device), f"{device} was blocked by one person"
+    di.ask("POST /approvals/{id}/approve", pending.body["approval"])
+    assert is_blocked(cy, device), f"the block of {device} does nothing"
+    stays = chance.random() < 0.5
+    if not stays:
+        (block,) = cy.ask("GET /blocks", query=f"contains={device}").body["blocks"]
+        di.ask("POST /approvals/{id}/approve", cy.ask("DELETE /blocks/{id}", block["id"]).body["approval"])
+    books.blocks[device] = stays
+
+
+def take_verdict_back(books: Books, chance: random.Random) -> None:
+    """An analyst confirms an alert and thinks better of it. A chargeback may come in between."""
+    clerk, customer = Clerk("office-verdicts", books), Customer(f"office-doubted-{len(books.labels)}")
+    clerk.ask("POST /transactions", body=_payment(customer, 0, 9_000, chance))
+    payment, review = customer.payments[0].id, "POST /alerts/{id}/review"
+    eventually("the alert", lambda: clerk.ask("GET /alerts/{id}", payment, may=(404,)).status == 200)
+    # With its revision a try that arrives late changes nothing.
+    clerk.ask(review, payment, body={"action": "confirm", "expected_revision": 0}, may=(409,))
+    label = chance.choice(["fraud", None])
+    if label:
+        clerk.ask("POST /transactions/{id}/label", payment, body={"label": label, "source": "chargeback"})
+    if chance.random() < 0.5:
+        clerk.ask(review, payment, body={"action": "assign", "assignee": "ada", "expected_revision": 1}, may=(409,))
+    else:
+        clerk.ask("DELETE /transactions/{id}/label", payment)
+    books.labels[payment] = label
+
+
 def revoke_token(books: Books, _: random.Random) -> None:
     token = mint(f"office-leaver-{len(books.revoked_tokens)}", "viewer")
 
@@ -129,6 +167,8 @@ RESTS: dict[Callable[[Books, random.Random], None], float] = {
     serve_customer: 1.5,
     set_retention: 5,
     use_four_eyes: 2,
+    block_device: 5,
+    take_verdict_back: 4,
     revoke_token: 5,
     change_key: 15,
     back_up: 15,

@@ -1,0 +1,120 @@
+package import Security
+
+/// What a block compares its value with.
+public enum BlockKind: Sendable, Equatable {
+    case user, device, ip
+    /// An own field, which the rules need not declare.
+    case field(String)
+
+    private static let fieldPrefix = "fields."
+    /// No other list can have such a name.
+    private static let listPrefix = "blocks:"
+
+    /// As the API spells it.
+    public var name: String {
+        switch self {
+        case .user: "user"
+        case .device: "device"
+        case .ip: "ip"
+        case .field(let name): Self.fieldPrefix + name
+        }
+    }
+
+    public init?(name: String) {
+        let field = String(name.dropFirst(Self.fieldPrefix.count))
+        let possible: [BlockKind] = OwnFields.isValid(name: field) ? [.field(field)] : [.user, .device, .ip]
+        guard let kind = possible.first(where: { $0.name == name }) else { return nil }
+        self = kind
+    }
+
+    /// The name of the list that holds the blocks of this kind.
+    public var list: String { Self.listPrefix + name }
+
+    public init?(list: String) {
+        guard list.hasPrefix(Self.listPrefix) else { return nil }
+        self.init(name: String(list.dropFirst(Self.listPrefix.count)))
+    }
+
+    /// For people.
+    public var noun: String {
+        switch self {
+        case .user: "customer"
+        case .device: "device"
+        case .ip: "IP address"
+        case .field: "value of \(name)"
+        }
+    }
+
+    package var listKind: ListKind {
+        switch self {
+        case .user: .user
+        case .device: .device
+        case .ip: .ip
+        case .field: .text
+        }
+    }
+
+    /// The keyed hash that payments with this value have. Nil if it must be an IP address and is none.
+    package func key(of value: String, _ index: BlindIndex) -> UInt64? {
+        let bytes = ArraySlice(value.utf8)
+        switch self {
+        case .user: return index.index(value, in: .user)
+        case .device: return index.index(value, in: .device)
+        case .ip: return IPRange.address(bytes).map { max(index.field.key(of: $0), 1) }
+        case .field: return index.field.key(of: bytes.lowercased)
+        }
+    }
+}
+
+/// The values whose events are blocked, whatever the rules say.
+package struct Blocks: Sendable, Equatable {
+    private struct Group: Sendable, Equatable {
+        let kind: BlockKind
+        /// Empty unless the kind is an own field.
+        var field: [UInt8] = []
+        let keys: Set<UInt64>
+    }
+
+    /// Sorted by name, so that every node gives the reasons in one order.
+    private var groups: [Group] = []
+
+    var isEmpty: Bool { groups.isEmpty }
+    /// The own fields that have blocks. With any, events need their `texts`.
+    package var fieldCount: Int { groups.count(where: { !$0.field.isEmpty }) }
+
+    package mutating func set(_ keys: Set<UInt64>, of kind: BlockKind) {
+        groups.removeAll { $0.kind == kind }
+        guard !keys.isEmpty else { return }
+        var group = Group(kind: kind, keys: keys)
+        if case .field(let name) = kind { group.field = Array(name.utf8) }
+        groups.append(group)
+        groups.sort { $0.kind.name < $1.kind.name }
+    }
+
+    /// Outranks every rule. The points stay as they are, because models read them.
+    func overrule(_ outcome: inout RuleOutcome, of event: PaymentEvent) {
+        var nouns: [String] = []
+        for group in groups {
+            if let key = Self.key(of: event, in: group), group.keys.contains(key) { nouns.append(group.kind.noun) }
+        }
+        guard !nouns.isEmpty else { return }
+        outcome.decision = .block
+        outcome.priority = .max
+        // Reasons are stored in plain text, so this has neither the value nor the block's own reason.
+        let text = "blocked by hand: the " + nouns.prefix(3).joined(separator: ", the ")
+        let more = nouns.count > 3 ? " and \(nouns.count - 3) more" : ""
+        outcome.reasons.insert(Reason(code: "blocked_by_hand", text: text + more, points: 1), at: 0)
+        if outcome.reasons.count > RuleOutcome.maximumReasons { outcome.reasons.removeLast() }
+    }
+
+    private static func key(of event: PaymentEvent, in group: Group) -> UInt64? {
+        switch group.kind {
+        case .user: return event.userKey
+        case .device: return event.deviceKey
+        case .ip: return event.ipKey
+        case .field:
+            guard let texts = event.texts, let value = texts[field: group.field] else { return nil }
+            return texts.hash.key(of: value.lowercased)
+        }
+    }
+}

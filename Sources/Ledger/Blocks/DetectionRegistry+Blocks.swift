@@ -1,0 +1,41 @@
+public import Detection
+import OrderedCollections
+
+/// Blocks are the entries of lists with reserved names, so that ends, erasure, resealing, four eyes and the history cover
+/// them. Such a list exists while it has entries. From version 0.3 on.
+extension DetectionRegistry {
+    /// Own fields that have blocks at the same time. Each costs every payment a look-up.
+    public static let blockedFieldsKept = 16
+    static let blockListsKept = 3 + blockedFieldsKept
+
+    public var blockedKinds: [BlockKind] { lists.keys.compactMap { BlockKind(list: $0) } }
+    /// Events need their texts, even if the rules read none.
+    public var blocksFields: Bool { valueLists.blocks.fieldCount > 0 }
+
+    /// A block replaces only one that ends earlier.
+    mutating func block(
+        _ kind: BlockKind, _ values: [ListedValue], _ details: ListEntryDetails, _ mark: ChangeMark
+    ) throws(RegistryRefusal) -> UInt64? {
+        if case .field = kind, lists[kind.list] == nil, valueLists.blocks.fieldCount >= Self.blockedFieldsKept {
+            throw .tooManyBlockedFields(limit: Self.blockedFieldsKept)
+        }
+        var list = lists[kind.list] ?? ValueList(kind: kind.listKind, description: "", values: [:], mark: mark)
+        let others = valueCount - list.count
+        var hasChanged = false
+        for value in values {
+            if let known = list[value.key], (known.details.until ?? .max) >= (details.until ?? .max) { continue }
+            list.values[value.key] = ValueList.Value(value: value, mark: mark, details: details)
+            hasChanged = true
+        }
+        guard hasChanged else { return nil }
+        guard others + list.count <= Self.valuesKept else { throw .tooManyValues(limit: Self.valuesKept) }
+        list.mark = mark
+        replaceBlocks(of: kind, by: list)
+        return mark.revision
+    }
+
+    mutating func replaceBlocks(of kind: BlockKind, by list: ValueList) {
+        lists[kind.list] = list.values.isEmpty ? nil : list
+        valueLists.blocks.set(Set(list.values.keys), of: kind)
+    }
+}

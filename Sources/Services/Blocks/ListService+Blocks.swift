@@ -1,0 +1,81 @@
+public import API
+import Basics
+public import Coordinator
+public import Detection
+import Ledger
+import Security
+
+/// Names a block without its value, which may be personal or erased.
+public struct BlockID: Sendable, Equatable, CustomStringConvertible {
+    public let kind: BlockKind
+    let key: UInt64
+
+    public var description: String { "\(kind.name)-\(String(key, radix: 16))" }
+}
+
+extension BlockID {
+    public init?(_ text: String) {
+        let parts = text.split(separator: "-")
+        guard parts.count == 2, let kind = BlockKind(name: String(parts[0])), let key = UInt64(parts[1], radix: 16)
+        else { return nil }
+        self.init(kind: kind, key: key)
+    }
+}
+
+public enum BlockQuery: Sendable {
+    /// Nil: any.
+    case matching(kind: BlockKind?, value: String?)
+    case one(BlockID)
+}
+
+extension ListService {
+    public func blocks(
+        _ query: BlockQuery, offset: Int, limit: Int, consistency: ReadConsistency
+    ) async throws(BackendError) -> BlockPage {
+        let registry = try await coordinator.registry.current(consistency).registry
+        var found: [(kind: BlockKind, entry: DetectionRegistry.ValueList.Value)] = []
+        for kind in registry.blockedKinds {
+            guard let list = registry.list(kind.list) else { continue }
+            for entry in entries(of: list, kind, query) { found.append((kind, entry)) }
+        }
+        found.sort { $0.entry.mark.revision > $1.entry.mark.revision }
+        var views: [BlockView] = []
+        for one in found.dropFirst(offset).prefix(limit) {
+            let id = BlockID(kind: one.kind, key: one.entry.value.key)
+            views.append(BlockView(id: id.description, kind: one.kind.name, try entry(one.entry)))
+        }
+        let next = offset + views.count
+        return BlockPage(blocks: views, total: found.count, nextOffset: next < found.count ? next : nil)
+    }
+
+    private func entries(
+        of list: DetectionRegistry.ValueList, _ kind: BlockKind, _ query: BlockQuery
+    ) -> [DetectionRegistry.ValueList.Value] {
+        let key: UInt64?
+        switch query {
+        case .one(let id): key = id.kind == kind ? id.key : nil
+        case .matching(let wanted, let value):
+            guard wanted == nil || wanted == kind else { return [] }
+            guard let value else { return list.page(offset: 0, limit: list.count) }
+            key = kind.key(of: value.inNormalForm, blindIndex)
+        }
+        guard let key, let entry = list[key] else { return [] }
+        return [entry]
+    }
+
+    /// The value as the log stores it. Throws if no payment can have it.
+    func blockedValue(_ value: String, _ kind: BlockKind) throws(BackendError) -> ListedValue {
+        func invalid(_ reason: String) -> BackendError { .invalid([InvalidField(field: "value", reason: reason)]) }
+        let text = value.inNormalForm
+        var faults: [InvalidField] = []
+        if kind == .user || kind == .device { Transaction.check(text, kind == .user ? .userID : .deviceID, &faults) }
+        if let fault = faults.first { throw invalid(fault.reason) }
+        guard !text.isEmpty, text.hasAtMost(characters: ListedValue.maximumLength) else {
+            throw invalid("must have 1 to \(ListedValue.maximumLength) characters")
+        }
+        guard let key = kind.key(of: text, blindIndex) else {
+            throw invalid("must be one IP address; a rule with a list of the kind ip blocks ranges")
+        }
+        return ListedValue(key: key, keys: [key], sealed: seal(text, key))
+    }
+}

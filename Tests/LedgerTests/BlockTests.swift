@@ -1,0 +1,54 @@
+import Basics
+import Detection
+import Ledger
+import LedgerFixture
+import Security
+import Testing
+
+@Suite struct `A block` {
+    private static let day: Int64 = 86_400_000_000
+
+    @discardableResult
+    private func block(_ name: String, _ value: String, days: Int64 = 7, _ business: Business) throws -> RegistryOutcome
+    {
+        let kind = try #require(BlockKind(name: name))
+        let key = try #require(kind.key(of: value, business.ledger.blindIndex))
+        return try business.change(
+            RegistryChange.addToList(
+                name: kind.list, values: [ListedValue(key: key, keys: [key], sealed: [])],
+                details: ListEntryDetails(until: newYear + days * Self.day)))
+    }
+
+    @Test(arguments: [
+        ("user", "eve", "user_id=eve"), ("device", "d1", "device_id=d1"), ("ip", "2001:DB8:0::1", "ip=2001:db8::1"),
+        ("fields.Mail", "Eve@example.org", ".Mail=eve@EXAMPLE.org"),
+    ])
+    func `outranks rules that know nothing of it, until its end`(kind: String, value: String, words: String) throws {
+        let business = try Business("rules: [{id: fine, when: amount > 0, decision: approve, priority: 1000}]")
+        try block(kind, value, business)
+        business.leader = try LedgerState(
+            decoding: business.leader.encode(), configuration: business.leader.configuration)
+        let (decision, reasons) = try business.tell(words)
+        #expect(decision == .block && reasons.contains("blocked_by_hand") && !reasons.contains(value))
+        #expect(try business.tell("device_id=d2 ip=192.0.2.1 .other=eve@example.org").decision == .approve)
+        #expect(business.leader.registry.listNames.isEmpty)
+        try business.change(try #require(business.leader.registry.removalOfEnded(at: newYear + 7 * Self.day)))
+        #expect(try business.tell(words).decision == .approve)
+        #expect(business.agrees && business.leader.registry.blockedKinds.isEmpty)
+    }
+
+    @Test func `can only get longer`() throws {
+        let business = try Business()
+        let effects = try ([7, 1, 7, 8] as [Int64]).map { try block("device", "d1", days: $0, business).effect }
+        #expect(effects == [.changed, .unchanged, .unchanged, .changed])
+        #expect(try business.change(RegistryChange.deleteList(name: BlockKind.device.list)).effect == .unchanged)
+    }
+
+    @Test func `is refused for a field too many, and before the upgrade is finished`() throws {
+        let business = try Business()
+        for number in 1...16 { try block("fields.f\(number)", "a", business) }
+        #expect(try block("fields.more", "a", business) == .refused(.tooManyBlockedFields(limit: 16)))
+        #expect(try block("fields.f1", "b", business).effect == .changed)
+        #expect(try block("user", "a", Business(version: .v0_2)) == .refused(.upgradeUnfinished(what: "a block")))
+    }
+}
