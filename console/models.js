@@ -1,12 +1,36 @@
 // The models, how well they do, and which one decides.
 
 import { get, path } from './api.js'
-import { date, facts, h, loaded, name, number, percent, sheet, table, time } from './dom.js'
+import { count, date, facts, h, loaded, name, number, percent, sheet, table, time } from './dom.js'
 import { ask, change } from './messages.js'
 import { isSupervisor } from './session.js'
 
 const known = (value, write) => (value === undefined ? '–' : write(value))
 const drift = psi => (psi > 0.25 ? h('strong', { class: 'bad' }, psi.toFixed(2)) : psi.toFixed(2))
+
+const ships = model => model.name === 'default'
+const title = model => (ships(model) ? 'the model that comes with Redoubt' : name(model.name))
+const trained = model => (ships(model) ? 'not on your payments' : date(model.created_at))
+
+/** The frauds that a model found, as a share of them and its mistakes of one kind. */
+function share({ report }, mistakes) {
+  const all = report && report.true_positives + report[mistakes]
+  if (!all) return 'no labels yet'
+  const counts = `${number(report.true_positives)} of ${number(all)}`
+  // A percentage of a few would look surer than it is.
+  return all < 20 ? counts : `${percent(report.true_positives / all)} (${counts})`
+}
+
+function training({ training: step, next_training: next }) {
+  const text = next ?? step?.detail ?? 'nothing is known yet'
+  const [, value, max] = text.match(/^(\d+) .* needs (\d+)$/) ?? []
+  return [
+    !next && step?.failed && h('p', { class: 'bad' }, 'The last one failed.'),
+    h('p', null, text[0].toUpperCase(), text.slice(1), '.'),
+    max && h('meter', { min: 0, max, value, 'aria-label': 'Progress to the next training' }),
+    !next && step && h('p', { class: 'quiet' }, 'As of ', time(step.time)),
+  ]
+}
 
 /** What the active model and the one in shadow have shown. */
 export function results({ models }) {
@@ -15,13 +39,13 @@ export function results({ models }) {
   return used.map(model =>
     model
       ? [
-          h('h3', null, name(model.name), model.state === 'active' ? ' decides' : ' is in shadow'),
+          h('h3', null, model.state === 'active' ? 'Active: ' : 'In shadow: ', title(model)),
           facts(
-            ['Precision', known(model.report?.precision, percent)],
-            ['Recall', known(model.report?.recall, percent)],
+            ['Precision', share(model, 'false_positives')],
+            ['Recall', share(model, 'false_negatives')],
             ['Drift', known(model.report?.psi, drift)],
             ['Payments scored', known(model.report?.scored, number)],
-            ['Trained', date(model.created_at)],
+            ['Trained', trained(model), !ships(model) && `, on ${count(model.frauds, 'fraud')}`],
           ),
         ]
       : h('p', null, 'No model is active: the rules decide alone.'),
@@ -50,7 +74,8 @@ const content = all =>
           'p',
           { class: 'quiet' },
           'Precision: the share of frauds among the labelled payments that the model sent to review or blocked. ',
-          'Recall: the share of the labelled frauds that it found. Drift: how much its scores have shifted; above 0.25 is a lot.',
+          'Recall: the share of the labelled frauds that it found. ',
+          'Drift: how much its scores have shifted; above 0.25 is a lot.',
         ),
         isSupervisor() && all.active && rollBack(all),
       ),
@@ -61,7 +86,7 @@ const content = all =>
           : h('p', null, 'None yet. ', h('code', null, 'redoubt train'), ' makes one.'),
       ),
     ),
-    h('div', null, sheet('History', history(all))),
+    h('div', null, sheet('Next training', training(all)), sheet('History', history(all))),
   )
 
 function list(models) {
@@ -101,13 +126,13 @@ function list(models) {
   ]
   return table(
     'All models',
-    ['Model', 'State', 'Created', 'Precision', 'Recall', 'Drift', isSupervisor() && ''],
+    ['Model', 'State', 'Trained', 'Precision', 'Recall', 'Drift', isSupervisor() && ''],
     models.map(model => [
       [name(model.name), ' ', h('small', null, model.id)],
       model.state === 'active' ? h('b', null, 'active') : model.state,
-      date(model.created_at),
-      known(model.report?.precision, percent),
-      known(model.report?.recall, percent),
+      trained(model),
+      share(model, 'false_positives'),
+      share(model, 'false_negatives'),
       known(model.report?.psi, drift),
       h('span', { class: 'buttons' }, actions(model)),
     ]),
@@ -125,7 +150,7 @@ function rollBack({ models, previous }) {
   return h('p', null, h('button', { type: 'button', onclick }, `Roll back to ${target}`))
 }
 
-const history = ({ history }) =>
+const history = ({ history, models }) =>
   history.length
     ? table(
         'History',
@@ -133,7 +158,7 @@ const history = ({ history }) =>
         history.map(change => [
           time(change.time),
           `${change.role}${change.rollback ? ' (rolled back)' : ''}`,
-          change.model ?? 'none',
+          name(models.find(model => model.id === change.model)?.name ?? change.model ?? 'none'),
           name(change.author),
         ]),
       )

@@ -5,9 +5,13 @@ import { backtest } from './backtest.js'
 import { counters } from './counters.js'
 import { differences } from './diff.js'
 import { count, h, loaded, name, number, percent, sheet, table, time } from './dom.js'
+import { createEditor } from './editor.js'
+import { button, hint } from './forms.js'
 import { ask, notify, waitsForApproval } from './messages.js'
 import { isSupervisor } from './session.js'
 import { days, precision, statistics } from './statistics.js'
+import { suggestionsPanel } from './suggestions.js'
+import { vocabulary } from './vocabulary.js'
 
 /** The text that somebody was writing when they left the page, and the version it is based on. */
 let draft = null
@@ -28,15 +32,10 @@ export function show(main, { signal }) {
 }
 
 function content({ data: active, etag }, versions, signal, render) {
-  const lines = h('pre', { 'aria-hidden': 'true' })
-  const text = h('textarea', {
-    id: 'rules',
-    class: 'code',
-    wrap: 'off',
-    spellcheck: 'false',
-    'aria-label': 'Rules',
-    readonly: !isSupervisor(),
-  })
+  const editor = createEditor(draft?.version === active.version ? draft.text : active.rules, !isSupervisor())
+  const { text } = editor
+  const names = vocabulary(editor, signal)
+  const outdated = draft?.version !== active.version && draft?.text !== active.rules && draft
   const result = h('div', { id: 'check', role: 'status' })
   const comment = h('input', {
     id: 'comment',
@@ -59,22 +58,12 @@ function content({ data: active, etag }, versions, signal, render) {
   const tryIt = h('button', { id: 'try', type: 'button', onclick: runBacktest }, 'Try on past payments')
   const texts = new Map([[active.version, active.rules]])
   const fail = problem => signal.aborted || notify(problem.message, { isError: true })
-  text.value = draft?.version === active.version ? draft.text : active.rules
-
-  const showLines = errors => {
-    const wrong = new Set(errors.map(error => error.line))
-    lines.replaceChildren(
-      ...text.value.split('\n').map((_, i) => h('span', { class: wrong.has(i + 1) ? 'wrong' : null }, `${i + 1}\n`)),
-    )
-    lines.scrollTop = text.scrollTop
-  }
-  text.onscroll = () => {
-    lines.scrollTop = text.scrollTop
+  const keep = () => {
+    draft = text.value === active.rules ? null : { version: active.version, text: text.value }
   }
 
   let turn = 0
   async function check() {
-    draft = { version: active.version, text: text.value }
     const own = ++turn
     let errors = []
     let message
@@ -84,13 +73,14 @@ function content({ data: active, etag }, versions, signal, render) {
         headers: { 'Content-Type': 'application/yaml' },
         signal,
       })
+      if (own === turn) names.declare(data.declared)
       message = `Valid: ${count(data.rules, 'rule')}, ${number(data.shadow)} in shadow.`
     } catch (problem) {
       if (signal.aborted) return
       errors = problem.errors.length ? problem.errors : [{ detail: problem.message }]
     }
     if (own !== turn) return
-    showLines(errors)
+    editor.mark(errors)
     result.replaceChildren(
       ...(errors.length
         ? errors.map(error =>
@@ -124,24 +114,16 @@ function content({ data: active, etag }, versions, signal, render) {
     changes.replaceChildren(...(differences(before, text.value) ?? [h('p', null, 'The text is the same.')]))
   }
 
-  function goTo({ line, column = 1 }) {
-    const place =
-      text.value
-        .split('\n')
-        .slice(0, line - 1)
-        .join('\n').length +
-      (line > 1 ? 1 : 0) +
-      column -
-      1
+  function goTo(place) {
     text.focus()
-    text.setSelectionRange(place, place)
-    text.scrollTop = (line - 5) * parseFloat(getComputedStyle(text).lineHeight)
+    editor.goTo(place)
   }
 
   let timer
   text.oninput = () => {
     save.disabled = true
-    showLines([])
+    turn++
+    keep()
     clearTimeout(timer)
     timer = setTimeout(() => check().catch(fail), 300)
   }
@@ -161,6 +143,7 @@ function content({ data: active, etag }, versions, signal, render) {
         headers: { 'If-Match': etag ?? `"${active.version}"` },
       })
       if (waitsForApproval(answer)) return
+      draft = null
       notify('The rules are active on every node.')
       render()
     } catch (problem) {
@@ -172,11 +155,12 @@ function content({ data: active, etag }, versions, signal, render) {
     }
   }
 
-  async function edit({ version }) {
+  async function edit({ version, text: own }) {
     const isChanged = ![...texts.values()].includes(text.value)
     if (isChanged && !(await ask('Drop your changes?', '', [['yes', 'Drop them', 'danger']]))) return
     try {
-      text.value = await textOf(version)
+      editor.open(own ?? (await textOf(version)))
+      keep()
       text.scrollIntoView({ block: 'center' })
       await check()
     } catch (problem) {
@@ -184,7 +168,6 @@ function content({ data: active, etag }, versions, signal, render) {
     }
   }
 
-  showLines([])
   check().catch(fail)
   const current = versions.find(version => version.active)
   return [
@@ -208,7 +191,15 @@ function content({ data: active, etag }, versions, signal, render) {
       h(
         'div',
         null,
-        h('section', { class: 'sheet' }, h('div', { class: 'editor' }, lines, text), result),
+        h(
+          'section',
+          { class: 'sheet' },
+          outdated && hint('The rules changed while you wrote. ', button('Show my draft', () => edit(outdated))),
+          editor.element,
+          result,
+          isSupervisor() && hint('Ctrl+Space offers names in a condition, Enter takes one. Scroll up for the lists.'),
+        ),
+        suggestionsPanel(signal, render),
         sheet('Counters', counters(signal)),
         sheet('Results', ruleResults(active.hits ?? [], signal)),
       ),
@@ -222,6 +213,7 @@ function content({ data: active, etag }, versions, signal, render) {
           isSupervisor() && [comment, h('p', { class: 'buttons' }, save, tryIt)],
           trial,
         ),
+        sheet('Features, fields and counters', names.element),
         sheet(
           'Versions',
           table(
@@ -264,7 +256,9 @@ const ruleResults = (hits, signal) =>
             h('a', { href: `#/queue?decision=any&rule=${id}` }, name(id)),
             hit?.shadow && h('small', null, ' in shadow'),
           ],
-          precision(record) === null ? '–' : percent(precision(record)),
+          precision(record) === null
+            ? '–'
+            : `${percent(precision(record))} of ${number(record.confirmed + record.dismissed)}`,
           hit ? number(hit.hits) : '–',
           number(record.alerts),
           number(record.confirmed),
@@ -273,7 +267,7 @@ const ruleResults = (hits, signal) =>
       h(
         'p',
         { class: 'quiet' },
-        `Hits: on the node that answers, while it led. Alerts: of the last ${days} days. `,
+        `Hits: how often the rule has fired. Alerts: of the last ${days} days. `,
         'Precision: the share of frauds among the decided ones.',
       ),
     ]

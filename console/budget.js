@@ -1,0 +1,55 @@
+// How many alerts the team gets, and whether analysts may block.
+
+import { get } from './api.js'
+import { blockSettingPanel } from './block.js'
+import { facts, h, loaded, name, number, sheet, time } from './dom.js'
+import { choice, columns, field, form, go, hint } from './forms.js'
+import { change, notify } from './messages.js'
+
+const units = {
+  alerts_per_thousand: 'alerts in 1,000 payments',
+  alerts_per_day: 'alerts a day',
+  thresholds: 'no budget',
+}
+const figures = {
+  payments: 'Payments',
+  chosen: 'Chosen by the budget',
+  ruled: 'Sent by a rule',
+  clear: 'Clear cases on top',
+  held_back: 'Held back',
+  blocked: 'Blocked',
+}
+
+export function budget(signal) {
+  const state = loaded(signal, () => get('/alerts/budget', {}, signal), content)
+  return columns(sheet('Alert budget', state), blockSettingPanel(signal))
+}
+
+function content(now) {
+  const unit = Object.keys(units).find(key => now[key]) ?? 'thresholds'
+  const save = async ({ unit, size }) => {
+    if (!(await change('PUT', '/alerts/budget', { [unit]: unit === 'thresholds' || Number(size) }))) return
+    notify('The budget is set on every node.')
+    if (setting.isConnected) go({})
+  }
+  const setting = form(
+    'Set the budget',
+    save,
+    field('Number', 'size', { type: 'number', step: 'any', required: true, value: now[unit] }),
+    choice('Unit', 'unit', units, unit),
+  )
+  setting.onchange = () => {
+    setting.elements.size.disabled = setting.elements.unit.value === 'thresholds'
+  }
+  setting.onchange()
+  return [
+    h('p', { class: 'lead' }, now[unit] ? `${now[unit]} ${units[unit]}` : "No budget: the model's threshold decides."),
+    now.changed_at && hint('Set by ', name(now.changed_by), ', ', time(now.changed_at)),
+    setting,
+    now.last_day && [
+      h('h3', null, 'The last 24 hours'),
+      facts(...Object.keys(figures).map(key => [figures[key], key in now.last_day && number(now.last_day[key])])),
+      hint('Held back: approved because the budget had no room.'),
+    ],
+  ]
+}
