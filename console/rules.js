@@ -267,7 +267,7 @@ const ruleResults = (hits, signal) =>
       h(
         'p',
         { class: 'quiet' },
-        `Hits: how often the rule has fired. Alerts: of the last ${days} days. `,
+        `Hits: since this version was activated. Alerts: of the last ${days} days. `,
         'Precision: the share of frauds among the decided ones.',
       ),
     ]
