@@ -1,0 +1,94 @@
+import Glibc
+
+/// What a rule does with all approved payments of the later days.
+package struct SuggestionResult: Sendable {
+    package struct Total: Sendable {
+        package private(set) var payments = 0
+        /// Minor units, which stop at the largest number.
+        package private(set) var money: [CurrencyTag: (units: Int64, exponent: UInt8)] = [:]
+
+        mutating func add(_ event: PaymentEvent) {
+            payments += 1
+            let before = min(money[event.currency]?.units ?? 0, .max - event.amountMinor)
+            money[event.currency] = (before + event.amountMinor, event.minorUnitExponent)
+        }
+    }
+
+    package let rule: SuggestedRule
+    package fileprivate(set) var frauds = Total()
+    /// Payments that are not known as frauds.
+    package fileprivate(set) var good = Total()
+    /// The different customers of the frauds.
+    package fileprivate(set) var customers = 0
+
+    package var hits: Int { frauds.payments + good.payments }
+    package var precision: Double { Double(frauds.payments) / Double(max(1, hits)) }
+}
+
+/// Runs compiled rules on the later days, and keeps those that hold up.
+struct SuggestionTrial {
+    static let minimumCustomers = 5
+    private static let minimumLift = 5.0
+    private static let minimumPrecision = 0.02
+    /// How often luck may let any of the tried rules pass.
+    private static let significance = 0.01
+    private static let maximumProposals = 5
+
+    let program: RuleProgram
+    private var results: [SuggestionResult]
+    /// With one bit for each rule that fired.
+    private var frauds: [(customer: UInt64, rules: UInt16)] = []
+
+    init(_ candidates: [SuggestedRule], beside rules: RuleProgram) throws {
+        precondition(candidates.count <= RuleOutcome.maximumReasons, "an outcome names every hit")
+        program = try SuggestedRule.program(of: candidates, beside: rules)
+        results = candidates.map { SuggestionResult(rule: $0) }
+    }
+
+    mutating func add(_ context: RuleContext, isFraud: Bool) {
+        let event = context.event
+        var fired: UInt16 = 0
+        for hit in program.evaluate(context, phase: .beforeModel).shadowHits {
+            guard let place = results.firstIndex(where: { $0.rule.id == hit.rule }) else { continue }
+            fired |= 1 << place
+            if isFraud { results[place].frauds.add(event) } else { results[place].good.add(event) }
+        }
+        guard isFraud, fired != 0 else { return }
+        // The unknown guests of one hour may be one person.
+        frauds.append((event.payerKey != 0 ? event.payerKey : UInt64(Moment(event.occurredAtMicroseconds).hour), fired))
+    }
+
+    /// The best first. `chance` is the share of frauds among all payments of the trial.
+    func proposals(chance: Double) -> [SuggestionResult] {
+        let needed = max(Self.minimumPrecision, min(Self.minimumLift * chance, (1 + chance) / 2))
+        let merits = results.map { $0.precision * Double($0.frauds.payments) }
+        var chosen: [SuggestionResult] = []
+        var taken: UInt16 = 0
+        for place in results.indices.sorted(by: { (merits[$0], $1) > (merits[$1], $0) }) {
+            var result = results[place]
+            let own = frauds.filter { $0.rules >> place & 1 == 1 }
+            result.customers = Set(own.map(\.customer)).count
+            // The frauds of one customer are one piece of evidence, but every good payment counts against the rule.
+            let luck = Self.probability(
+                ofAtLeast: result.customers, in: result.customers + result.good.payments, chance)
+            guard result.precision >= needed, result.customers >= Self.minimumCustomers,
+                luck * Double(results.count) <= Self.significance,
+                2 * own.count(where: { $0.rules & taken == 0 }) > own.count
+            else { continue }
+            taken |= 1 << place
+            chosen.append(result)
+        }
+        return Array(chosen.prefix(Self.maximumProposals))
+    }
+
+    /// The upper tail of the binomial distribution; 1 up to its mean.
+    private static func probability(ofAtLeast successes: Int, in trials: Int, _ chance: Double) -> Double {
+        guard chance > 0, Double(successes) > Double(trials) * chance else { return 1 }
+        var (logTerm, sum) = (Double(trials) * log(1 - chance), 0.0)
+        for count in 1...trials {
+            logTerm += log(Double(trials - count + 1) / Double(count) * chance / (1 - chance))
+            if count >= successes { sum += exp(logTerm) }
+        }
+        return sum
+    }
+}

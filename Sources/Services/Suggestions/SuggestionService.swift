@@ -1,0 +1,105 @@
+public import API
+import Basics
+public import Coordinator
+import Detection
+import Ledger
+import LedgerStore
+import Logging
+import Postgres
+import Security
+import Synchronization
+
+/// Searches this node's stored history for rules. Runs one search at a time, on its own thread and connection.
+public final class SuggestionService: LedgerService {
+    private struct Run: Sendable {
+        var status = SuggestionStatus()
+        let interrupter = PostgresInterrupter()
+        var isCancelled = false
+        var isStopped = false
+    }
+
+    let coordinator: Coordinator
+    private let latest = Mutex(Run())
+    private let thread = Mutex<DedicatedThread?>(nil)
+
+    package init(_ coordinator: Coordinator) { self.coordinator = coordinator }
+
+    public func suggestionStatus() -> SuggestionStatus { latest.withLock { $0.status } }
+
+    /// `from` (inclusive) and `to` (exclusive) limit the time of acceptance.
+    public func startSuggestions(from: Int64?, to: Int64?) async throws(BackendError) -> SuggestionStatus {
+        try coordinator.checkReads()
+        try coordinator.checkTables()
+        try await coordinator.require(.v0_3, for: "suggestions of rules")
+        let text = try await coordinator.rules.rules(version: nil).rules ?? ""
+        let rules = try RuleService.program(text, isStored: true)
+        let period = (from ?? 0)..<max(from ?? 0, to ?? RFC3339.maxMicroseconds)
+        let refusal = latest.withLock { run -> BackendError? in
+            if run.isStopped { return .unavailable(reason: "this node is stopping", retryAfterSeconds: 1) }
+            if run.status.state == .running {
+                return .conflict(code: .suggestionsUnderWay, detail: "this node is searching for rules already")
+            }
+            run = Run()
+            (run.status.state, run.status.startedAt) = (.running, RFC3339.text(wallClockMicroseconds()))
+            return nil
+        }
+        if let refusal { throw refusal }
+        let status = suggestionStatus()
+        thread.withLock { thread in
+            // The previous thread has finished its work.
+            thread?.join()
+            thread = DedicatedThread(name: "suggestions") { [self] in end(Result { try search(period, rules) }) }
+        }
+        return status
+    }
+
+    /// Ends a running search soon.
+    public func cancelSuggestions() {
+        latest.withLock { run in
+            run.isCancelled = true
+            run.interrupter.interrupt()
+        }
+    }
+
+    package func stop() {
+        latest.withLock { $0.isStopped = true }
+        cancelSuggestions()
+        thread.withLock { $0?.join() }
+    }
+
+    private func end(_ outcome: Result<RuleSuggestions, any Error>) {
+        latest.withLock { run in
+            switch outcome {
+            case .success(let found): run.status.finish(with: found)
+            case .failure where run.isCancelled: run.status.state = .cancelled
+            case .failure(let error): (run.status.state, run.status.reason) = (.failed, "\(error)")
+            }
+        }
+        coordinator.logger.info("search for rules ended", metadata: ["outcome": "\(suggestionStatus().state)"])
+    }
+
+    private func search(_ period: Range<Int64>, _ rules: RuleProgram) throws -> RuleSuggestions {
+        let history = try store.openHistory(interrupter: latest.withLock { $0.interrupter })
+        let frauds = try history.approvedFrauds(in: period, limit: RuleSuggestions.maximumFrauds + 1)
+        var done = 0
+        func report() throws {
+            let progress = min(1, Double(done) / Double(max(1, 2 * history.transactions)))
+            latest.withLock { $0.status.progress = progress }
+            if latest.withLock({ $0.isCancelled }) { throw CancellationError() }
+        }
+        return try RuleSuggestions(rules: rules, fraudTimes: Array(frauds.values), check: report) { program, visit in
+            var replay = LedgerHistoryReplay(configuration: coordinator.capacities, sealer: sealer, trial: program)
+            try history.read { item in
+                try replay.take(item, of: history) { moment, _ in
+                    done += 1
+                    if done.isMultiple(of: 1_000) { try report() }
+                    let stored = moment.transaction
+                    if stored.decision == .approve, period.contains(stored.acceptedAtMicroseconds) {
+                        visit(moment.event, moment.observation, stored.acceptedAtMicroseconds, frauds[stored.id] != nil)
+                    }
+                    return stored.decision
+                }
+            }
+        }
+    }
+}

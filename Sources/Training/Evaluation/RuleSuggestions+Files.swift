@@ -1,0 +1,48 @@
+package import Detection
+
+extension RuleSuggestions {
+    /// For payments in memory, sorted by time. The rules, the model and the standard budget decide which get through.
+    /// - Parameter progress: 0...1.
+    package static func of(
+        _ payments: [LabelledPayment], rules: RuleProgram, model: DetectionModel?, progress: (Double) -> Void = { _ in }
+    ) throws -> RuleSuggestions {
+        let (users, merchants) = (
+            Set(payments.map(\.event.userKey)).count, Set(payments.map(\.event.merchantKey)).count
+        )
+        let detector = Detector(model: model, rules: rules, lists: ValueLists(), cacheCapacity: 10_000)
+        var budget = AlertBudget()
+        var decisions: [Decision] = []
+        var done = 0
+
+        // The first replay makes the decisions.
+        func replay(_ program: RuleProgram, _ visit: Visitor) {
+            var profiles = Profiles(users: max(4 * users, 200_000), merchants: max(4 * merchants, 200_000))
+            profiles.counters.adopt(program)
+            var source = RecordedHistory(payments)
+            while let item = source.next() {
+                if case .label(let label, _) = item {
+                    profiles.fold(label)
+                    profiles.counters.fold(label)
+                }
+                guard case .payment(let event, let number, _) = item else { continue }
+                let time = event.occurredAtMicroseconds
+                var observation = profiles.observe(event)
+                observation.counts = profiles.counters.take(event)
+                if number == decisions.count {
+                    detector.stage(
+                        event, observation, history: profiles[user: event.userKey]?.sequence ?? TokenSequence())
+                    detector.assessStaged(&budget, AlertTerms(.standard, at: time)) { decisions.append($0.decision) }
+                }
+                if decisions[number] == .approve { visit(event, observation, time, payments[number].isFraud) }
+                profiles.fold(event, observation.token, decisions[number])
+                if profiles.counters.readDecisions { profiles.counters.note(decisions[number], of: event) }
+                done += 1
+                if done.isMultiple(of: 1 << 14) { progress(Double(done) / Double(3 * payments.count)) }
+            }
+        }
+
+        var fraudTimes: [Int64] = []
+        replay(rules) { _, _, time, isFraud in if isFraud { fraudTimes.append(time) } }
+        return try RuleSuggestions(rules: rules, fraudTimes: fraudTimes, replay: replay)
+    }
+}
