@@ -1,9 +1,19 @@
-// What is known about a payment's customer, merchant, device and address.
+// What is known about a payment's customer, merchant, device and IP address.
 
 import { get, path } from './api.js'
 import { timeline } from './chart.js'
-import { count, date, facts, h, loaded, number } from './dom.js'
-import { customerOf, isSuspicious, link, merchantOf, nounFor, payments, paymentTable, summary } from './payments.js'
+import { amount, count, date, facts, h, loaded, name, number, time } from './dom.js'
+import {
+  customerOf,
+  isPayment,
+  isSuspicious,
+  link,
+  merchantOf,
+  nounFor,
+  payments,
+  paymentTable,
+  summary,
+} from './payments.js'
 import { changes, isDecided, perform } from './reviews.js'
 
 const customerFacts = profile =>
@@ -51,22 +61,49 @@ export const record = (kind, id, signal) =>
 
 export const guestNote = () => h('p', null, 'A guest has no record: each event without a customer stands alone.')
 
-export function customer(alert, signal) {
+/** The record includes the payment in question, so what was usual comes from those before it, the newest first. */
+function habits(earlier, isCut) {
+  if (!earlier.length) return h('p', null, `No record of payments ${isCut ? 'just ' : ''}before this one.`)
+  const groups = key => [...Map.groupBy(earlier, key)].filter(([key]) => key).sort((a, b) => b[1].length - a[1].length)
+  const tally = list => list.map(([key, { length }]) => `${key} (${length})`).join(', ') || null
+  const currencies = groups(payment => payment.currency)
+  const amounts = currencies.map(([, list]) => list.toSorted((a, b) => a.amount - b.amount))
+  const frauds = earlier.filter(payment => payment.label?.label === 'fraud').length
+  return [
+    h('h4', null, `The ${isCut ? 'last ' : ''}${count(earlier.length, 'payment')} before this one`),
+    facts(
+      ['Since', date(earlier.at(-1).occurred_at)],
+      ['Known frauds', frauds ? h('strong', { class: 'bad' }, frauds) : '0'],
+      ['Median', amount(amounts[0][(amounts[0].length - 1) >> 1])],
+      ['Largest', amounts.map(list => amount(list.at(-1))).join(', ')],
+      ['Merchants', groups(payment => payment.merchant_id || payment.merchant).length],
+      ['Devices', groups(payment => payment.device_id).length],
+      ['Countries', tally(groups(payment => payment.country))],
+      ['Currencies', tally(currencies)],
+    ),
+  ]
+}
+
+/** `elsewhere` gets the place and time of the last payment from another country. */
+export function customer(alert, signal, elsewhere) {
   const payment = alert.transaction
   if (!payment.user_id) return [h('h3', null, 'Guest'), guestNote()]
   return h(
     'section',
     { id: 'customer', 'aria-labelledby': 'customer-title' },
     h('h3', { id: 'customer-title' }, 'Customer ', link('customers', payment.user_id)),
-    record('users', payment.user_id, signal),
     loaded(
       signal,
       () => paymentsAround(payment, signal),
-      ({ transactions }) => {
+      ({ transactions, next_cursor }) => {
         // The latest before the payment, and those that came after it.
         const place = transactions.findIndex(other => other.transaction_id === payment.transaction_id)
         const near = transactions.slice(Math.max(0, place - 3), Math.max(0, place - 3) + 8)
+        const earlier = transactions.slice(place + 1).filter(isPayment)
+        const abroad = earlier.find(({ country }) => country && country !== payment.country)
+        if (abroad) elsewhere.replaceChildren(' (', name(abroad.country), ', ', time(abroad.occurred_at), ')')
         return [
+          habits(earlier, Boolean(next_cursor)),
           timeline(transactions, payment.transaction_id),
           paymentTable('Payments of the customer around this one', near, {
             without: 'customer',
@@ -75,14 +112,14 @@ export function customer(alert, signal) {
         ]
       },
     ),
-    otherAlerts(payment.user_id, signal, alert),
   )
 }
 
-/** The newest 100 payments of the customer, or those up to this one if it is older. */
+/** The newest 100 payments of the customer, or those up to this one if it is not among the newest 20. */
 async function paymentsAround(payment, signal) {
   const newest = await payments('customers', payment.user_id, {}, signal)
-  if (newest.transactions.some(other => other.transaction_id === payment.transaction_id)) return newest
+  const place = newest.transactions.findIndex(other => other.transaction_id === payment.transaction_id)
+  if (place >= 0 && (place < 20 || !newest.next_cursor)) return newest
   const end = new Date(Date.parse(payment.occurred_at) + 1000).toISOString()
   return await payments('customers', payment.user_id, { to: end }, signal)
 }
@@ -152,11 +189,11 @@ export const shared = (kind, id, payment, signal) =>
   h(
     'section',
     { 'aria-labelledby': `${kind}-title` },
-    h('h3', { id: `${kind}-title` }, kind === 'devices' ? 'Device ' : 'Address ', link(kind, id)),
+    h('h3', { id: `${kind}-title` }, kind === 'devices' ? 'Device ' : 'IP address ', link(kind, id)),
     others(kind, id, payment, signal),
   )
 
-/** Other payments with the same merchant, device or address, the suspicious ones first. */
+/** Other payments with the same merchant, device or IP address, the suspicious ones first. */
 const others = (kind, id, payment, signal) =>
   loaded(
     signal,

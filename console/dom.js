@@ -42,11 +42,12 @@ export function amount({ amount, currency }) {
   return `${whole.replace(/\B(?=(\d{3})+$)/g, ',')}${decimals ? `.${decimals}` : ''} ${currency}`
 }
 
-const clock = { day: 'numeric', month: 'short', hour: '2-digit', minute: '2-digit' }
+const clock = { day: 'numeric', month: 'short', hour: '2-digit', minute: '2-digit', timeZoneName: 'short' }
 const times = new Intl.DateTimeFormat('en-GB', { year: 'numeric', ...clock })
 const timesOfThisYear = new Intl.DateTimeFormat('en-GB', clock)
 const dates = new Intl.DateTimeFormat('en-GB', { dateStyle: 'medium' })
 export const date = value => dates.format(new Date(value))
+/** In the browser's zone, which it names. Its title has UTC, the zone of rules and reasons. */
 export function time(value) {
   const isThisYear = new Date(value).getFullYear() === new Date().getFullYear()
   return h('time', { datetime: value, title: value }, (isThisYear ? timesOfThisYear : times).format(new Date(value)))

@@ -9,20 +9,24 @@ function oldest(a, b) {
   const [one, other] = [a, b].map(alert => alert.position.split('.').map(Number))
   return one[0] - other[0] || one[1] - other[1]
 }
+/** Until the server has told it in euros, that of a new alert is in its own currency. */
+const loss = ({ loss, transaction }) => loss ?? transaction.score * transaction.amount
 /** By name in the API; the first one is the usual one. */
 export const orders = {
   score: ['Highest score first', (a, b) => b.transaction.score - a.transaction.score || oldest(a, b)],
+  expected_loss: ['Highest expected loss first', (a, b) => loss(b) - loss(a) || oldest(a, b)],
   newest: ['Newest first', (a, b) => oldest(b, a)],
   oldest: ['Oldest first', oldest],
 }
 
 /** By name in the API. `test` is for alerts that come live. */
 const filters = {
+  show: { title: 'Show', choices: { alerts: 'single alerts' }, unset: 'cases' },
   decision: {
     title: 'Decision',
     // The other decisions raise no alert.
     choices: { block: decisions.block, any: 'any' },
-    unset: decisions.review,
+    unset: 'needs a verdict',
     test: (alert, value) => alert.transaction.decision === value,
   },
   min_score: {
@@ -67,8 +71,14 @@ export const chosen = query =>
 
 /** The filters as parameters of the API. Blocked payments need no verdict, so they are left out unless asked for. */
 export function conditions(query) {
-  const { decision = 'review', ...others } = chosen(query)
+  const { decision = 'review', show: _, ...others } = chosen(query)
   return decision === 'any' ? others : { decision, ...others }
+}
+
+/** The same for cases. Several blocked payments are an attack, which does need a verdict. */
+export function caseConditions(query) {
+  const { decision, show: _, ...others } = chosen(query)
+  return decision === 'any' ? { single_blocks: true, ...others } : { decision, ...others }
 }
 
 export const matches = (alert, query) =>
@@ -196,10 +206,7 @@ export function filterBar(query, apply) {
         const known = new Set([...list.options].map(option => option.value))
         for (const value of new Set(values).difference(known)) list.append(h('option', { value }))
       }
-      offer(
-        suggestions.merchants,
-        alerts.map(alert => alert.transaction.merchant).filter(Boolean),
-      )
+      offer(suggestions.merchants, alerts.map(alert => alert.transaction.merchant).filter(Boolean))
       offer(
         suggestions.rules,
         alerts.flatMap(alert => alert.transaction.reasons.map(reason => reason.code)),

@@ -1,4 +1,4 @@
-// Who else uses the devices and addresses of a customer: a picture, and a table that says the same.
+// Who else uses the devices and IP addresses of a customer: a picture, and a table that says the same.
 
 import { get, path } from './api.js'
 import { cross, figure, legend } from './chart.js'
@@ -22,10 +22,13 @@ const byRisk = (a, b) => frauds(b) - frauds(a) || alerts(b) - alerts(a) || a.dis
 
 const rows = 12
 const rowHeight = 22
+/** Between the names of a column and the next one. Lines bend only there. */
+const gutter = 40
+const ruler = new OffscreenCanvas(1, 1).getContext('2d')
 
 /** A column for each distance. What leads to a fraud or an alert comes first and has a strong line. */
 function draw(width, { nodes, links }) {
-  const columns = Math.min(Math.max(...nodes.map(node => node.distance)) + 1, Math.max(2, Math.floor(width / 110)))
+  const columns = Math.min(Math.max(...nodes.map(node => node.distance)) + 1, Math.max(2, Math.floor(width / 140)))
   const step = width / columns
   // Nodes come by distance, and a link begins at the nearer one.
   const lines = links.map(({ from, to }) => [from, to]).sort((a, b) => b[1] - a[1])
@@ -59,19 +62,26 @@ function draw(width, { nodes, links }) {
     }
   })
 
+  ruler.font = `11px ${getComputedStyle(document.body).fontFamily}`
+  const labels = new Map()
+  for (const i of places.keys()) {
+    const room = step - 20 - (nodes[i].distance < columns - 1 ? gutter : 0)
+    let text = nameOf(nodes[i])
+    const letters = [...text].slice(0, 80)
+    while (ruler.measureText(text).width > room && letters.pop()) text = `${letters.join('')}…`
+    labels.set(i, text)
+  }
   const curve = ([near, far]) => {
     const [[x, y], [endX, endY]] = [places.get(near), places.get(far)]
-    const middle = (x + endX) / 2
+    const start = x + 14 + ruler.measureText(labels.get(near)).width
+    const middle = endX - 6 - gutter / 2
     return svg('path', {
       class: leads[far] ? 'link leads' : 'link',
-      d: `M${x} ${y}C${middle} ${y} ${middle} ${endY} ${endX} ${endY}`,
+      d: `M${start} ${y}H${endX - 6 - gutter}C${middle} ${y} ${middle} ${endY} ${endX - 6} ${endY}`,
     })
   }
-  const letters = Math.floor((step - 24) / 6.4)
   const node = ([i, [x, y]]) => {
     const { kind, id, payments, alerts, known_frauds } = nodes[i]
-    const whole = nameOf(nodes[i])
-    const text = whole.length > letters ? `${whole.slice(0, letters - 1)}…` : whole
     return svg(
       'a',
       { href: `#/${path`${pages[kind]}/${id}`}`, tabindex: -1, class: `mark ${look(nodes[i])}` },
@@ -82,7 +92,7 @@ function draw(width, { nodes, links }) {
       ),
       mark(nodes[i], x, y),
       // Isolated, so that its direction changes nothing beside it.
-      svg('text', { x: x + 10, y: y + 4 }, `\u2068${text}\u2069`),
+      svg('text', { x: x + 10, y: y + 4 }, `\u2068${labels.get(i)}\u2069`),
     )
   }
   return svg(
@@ -127,7 +137,7 @@ const load = (kind, id, signal) => get('/links', { [kinds[kind].field]: id }, si
 const caption = [
   ['approve', shapes.user, 'customer'],
   ['approve', shapes.device, 'device'],
-  ['approve', shapes.address, 'address'],
+  ['approve', shapes.address, 'IP address'],
   ['review', shapes.user, 'has alerts'],
   ['block', (x, y) => [shapes.user(x, y), cross(x, y)], 'known fraud'],
 ]
@@ -137,6 +147,21 @@ const picture = found =>
     caption.map(entry => legend(...entry)),
   )
 
+/** The search does not follow what a crowd uses, so these customers are not among its nodes. */
+const crowds = ({ nodes }) =>
+  nodes
+    .filter(node => node.shared_by_many && node.distance < 2)
+    .map(({ kind, id }) =>
+      h(
+        'p',
+        null,
+        h('strong', null, 'More than 50 customers'),
+        kind === 'device' ? ' use the device ' : ' use the IP address ',
+        link(pages[kind], id),
+        '.',
+      ),
+    )
+
 /** `kind`: "customers", "devices" or "addresses". */
 export const links = (kind, id, signal) =>
   loaded(
@@ -145,11 +170,12 @@ export const links = (kind, id, signal) =>
     found =>
       found.nodes.length > 1
         ? [
+            crowds(found),
             picture(found),
             found.complete ? '' : h('p', { class: 'quiet' }, 'There are more: these are from the newest payments.'),
             list(found),
           ]
-        : h('p', null, 'No payment has a device or an address.'),
+        : h('p', null, 'No payment has a device or an IP address.'),
   )
 
 /** For an alert: one line, and the picture where there is room. */
@@ -165,19 +191,26 @@ export const sharing = (customer, signal) =>
         // Two links away: they use the same device or address.
         const others = found.nodes.filter(node => node.distance === 2)
         const frauds = others.filter(node => node.known_frauds).length
-        return others.length
-          ? [
-              h(
-                'p',
-                null,
-                'The customer shares a device or address with ',
-                link('customers', customer, count(others.length, 'other customer')),
-                frauds ? [', ', h('strong', { class: 'bad' }, `${number(frauds)} with known frauds`)] : '',
-                '.',
-              ),
-              h('div', { class: 'roomy' }, picture(found)),
-            ]
-          : h('p', null, 'The customer shares no device or address with others.')
+        const many = crowds(found)
+        if (!others.length && !many.length) {
+          const where = found.complete ? '' : ' in the newest payments'
+          return h('p', null, `The customer shares no device or IP address with others${where}.`)
+        }
+        return [
+          many,
+          others.length > 0 && [
+            h(
+              'p',
+              null,
+              `The customer ${many.length ? 'also ' : ''}shares a device or IP address with `,
+              !found.complete && 'at least ',
+              link('customers', customer, count(others.length, 'other customer')),
+              frauds ? [', ', h('strong', { class: 'bad' }, `${number(frauds)} with known frauds`)] : '',
+              '.',
+            ),
+            h('div', { class: 'roomy' }, picture(found)),
+          ],
+        ]
       },
     ),
   )

@@ -3,8 +3,15 @@
 import { call } from './api.js'
 import { h } from './dom.js'
 
-/** Errors stay until they are closed. `action`: [label, function]. */
-export function notify(content, { isError = false, action } = {}) {
+const clear = selector => document.querySelector(`#notices ${selector}`)?.remove()
+addEventListener('hashchange', () => clear('.error:not(.stays)'))
+
+/**
+ * An error goes with the next error or the next page. `action`: [label, function].
+ *
+ * `stays`: it tells of work that was lost, so it stays until it is closed.
+ */
+export function notify(content, { stays = false, isError = stays, action } = {}) {
   const close = () => notice.remove()
   const notice = h(
     'div',
@@ -25,8 +32,8 @@ export function notify(content, { isError = false, action } = {}) {
     h('button', { type: 'button', 'aria-label': 'Close the message', onclick: close }, '×'),
   )
   const notices = document.querySelector('#notices')
-  // One piece of good news is enough.
-  if (!isError) notices.querySelector('.notice:not(.error)')?.remove()
+  notice.classList.toggle('stays', stays)
+  clear(isError ? '.error:not(.stays)' : '.notice:not(.error)')
   notices.append(notice)
   while (notices.children.length > 4) notices.firstElementChild.remove()
   if (!isError) setTimeout(close, 8000)
@@ -84,7 +91,7 @@ export function ask(title, content, buttons) {
 /** Says so if the answer to a change is that it waits for a second person. */
 export function waitsForApproval({ status, data }) {
   if (status !== 202 || !data.approval) return false
-  notify(`Not in effect yet: request ${data.approval} waits for a second person (redoubt approvals).`)
+  notify(`Not in effect yet: request ${data.approval} waits for a second person.`)
   return true
 }
 

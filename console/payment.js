@@ -1,8 +1,11 @@
-// One payment and what an analyst needs to judge it. The queue shows it beside its list.
+// One payment or case, and what an analyst needs to judge it. The queue shows it beside its list.
 
 import { call, get, path } from './api.js'
-import { customer, merchant, shared } from './context.js'
-import { ago, count, facts, h, name, number, percent, replace, time } from './dom.js'
+import { blockButton, mayBlock } from './block.js'
+import { contents } from './case.js'
+import { alertsIn, itemOf, sums, tiesOf, wholeCase } from './cases.js'
+import { customer, merchant, otherAlerts, shared } from './context.js'
+import { ago, facts, h, name, replace, time } from './dom.js'
 import { bind } from './keys.js'
 import { sharing } from './links.js'
 import { notify } from './messages.js'
@@ -12,7 +15,6 @@ import {
   decision,
   headline,
   isAlert,
-  isRule,
   kindOf,
   label,
   link,
@@ -20,43 +22,47 @@ import {
   merchantOf,
   score,
 } from './payments.js'
+import { reasons } from './reasons.js'
 import { changes, claimNext, copyStanding, isDecided, isMine, perform, reopen } from './reviews.js'
-import { statistics } from './statistics.js'
 
-export async function show(main, { id, signal }) {
+export const pageOf = item => `#/${item.summary ? 'cases' : 'payments'}/${item.id}`
+
+const titleOf = item =>
+  item.summary
+    ? [`Case of ${alertsIn([item])}`, sums(item.summary.amounts)].filter(Boolean).join(', ')
+    : headline(item.transaction)
+
+export const reviewKeys = act => ({
+  c: ['Confirm fraud', () => act('confirm')],
+  b: ['Confirm fraud and block', () => act('block')],
+  d: ['Dismiss', () => act('dismiss')],
+  a: ['Assign to me, or give it back', () => act('take')],
+  n: ['Add a note', () => act('note')],
+  u: ['Undo your last verdict', reopen],
+})
+
+export async function show(main, { page, id, signal }) {
   const waiting = h('p', { class: 'loading' }, 'Loading …')
   main.append(waiting)
-  const alert = await load(id, signal)
+  const alert = page === 'cases' ? itemOf(await wholeCase(id, 1, signal)) : await load(id, signal)
   waiting.remove()
-  document.title = `${headline(alert.transaction)} · Redoubt`
+  document.title = `${titleOf(alert)} · Redoubt`
   const act = action => perform(action, [alert])
   const next = async () => {
-    const { id } = (await claimNext()) ?? {}
-    if (id) location.hash = `#/payments/${id}`
+    const item = await claimNext({ cases: {} })
+    if (item) location.hash = pageOf(item)
   }
   main.append(
-    h('h1', { class: 'unseen' }, kindOf(alert.transaction)),
+    h('h1', { class: 'unseen' }, alert.summary ? 'Case' : kindOf(alert.transaction)),
     h(
       'p',
       { class: 'buttons' },
       h('a', { href: '#/queue' }, 'Queue'),
-      h('button', { id: 'next', type: 'button', onclick: next }, 'Next alert ', h('kbd', null, 'g')),
+      h('button', { id: 'next', type: 'button', onclick: next }, 'Take the next ', h('kbd', null, 'g')),
     ),
     h('div', { class: 'view sheet' }, view(alert, signal, act)),
   )
-  bind(
-    {
-      g: ['Next alert: take the open one with the highest score', next],
-      ...(alert.state && {
-        c: ['Confirm fraud', () => act('confirm')],
-        d: ['Dismiss', () => act('dismiss')],
-        a: ['Assign to me, or give it back', () => act('take')],
-        n: ['Add a note', () => act('note')],
-        u: ['Reopen what you decided last', reopen],
-      }),
-    },
-    signal,
-  )
+  bind({ g: ['Take the next open case or alert', next], ...(alert.state && reviewKeys(act)) }, signal)
 }
 
 /** An approved or challenged payment has no alert, and neither has an imported one. */
@@ -70,11 +76,39 @@ async function load(idOrReference, signal) {
   })
 }
 
-/** `act` gets "confirm", "dismiss", "take" or "note". */
+function caseView(item, signal, act) {
+  const head = h('div', { class: 'head' }, heading(item, act))
+  // Its notes are with its first alert.
+  const history = h('div')
+  const loadReviews = async () => {
+    const { reviews } = await get(path`/alerts/${item.id}`, { consistency: 'linearizable' }, signal).catch(() => ({}))
+    if (reviews?.length) history.replaceChildren(h('h3', null, 'Reviews of the case'), reviewList(reviews))
+  }
+  const onChange = ({ detail }) => {
+    if (detail.id !== item.id) return
+    replace(head, ...heading(item, act))
+    if (!detail.isWaiting) loadReviews()
+  }
+  changes.addEventListener('change', onChange, { signal })
+  loadReviews()
+  return h(
+    'article',
+    { id: 'whole-case', 'aria-label': 'Case' },
+    head,
+    contents(item, signal),
+    history,
+    h('h2', null, 'The alert with the highest score'),
+    view(item.summary.alert, signal),
+  )
+}
+
+/** `act` gets an action for `perform`. An alert within a case has none. */
 export function view(alert, signal, act) {
+  if (alert.summary) return caseView(alert, signal, act)
   const payment = alert.transaction
-  const head = h('div', { class: 'head' })
+  const head = h('div', { class: act ? 'head' : 'subhead' })
   const reviews = h('div')
+  const elsewhere = h('span')
   const data = h('div', null, details(payment), ownFields(payment))
   const refresh = () => {
     replace(head, ...heading(alert, act))
@@ -93,10 +127,10 @@ export function view(alert, signal, act) {
     changes.addEventListener(
       'change',
       ({ detail }) => {
-        if (detail.id !== alert.id) return
-        copyStanding(detail, alert)
+        if ((detail.summary?.alert ?? detail).id !== alert.id) return
+        if (!detail.summary) copyStanding(detail, alert)
         refresh()
-        if (!alert.isWaiting) reload().catch(() => {})
+        if (!detail.isWaiting) reload().catch(() => {})
       },
       { signal },
     )
@@ -106,11 +140,19 @@ export function view(alert, signal, act) {
     'article',
     { id: 'payment', 'data-id': alert.id, 'aria-label': headline(payment) },
     head,
-    h('div', null, reasons(payment), reviews, data, sharing(customerOf(payment), signal)),
     h(
       'div',
       null,
-      customer(alert, signal),
+      reasons(payment, { impossible_travel: elsewhere }),
+      reviews,
+      data,
+      sharing(customerOf(payment), signal),
+    ),
+    h(
+      'div',
+      null,
+      customer(alert, signal, elsewhere),
+      act && payment.user_id ? otherAlerts(payment.user_id, signal, alert) : null,
       merchantName(payment) && merchant(payment, signal),
       payment.device_id && shared('devices', payment.device_id, payment, signal),
       payment.ip && shared('addresses', payment.ip, payment, signal),
@@ -128,20 +170,31 @@ function heading(alert, act) {
       ' ',
       h('kbd', null, key),
     )
-  const own = `#/payments/${alert.id}`
+  const blocking = button('block', 'b', 'Confirm and block')
+  blocking.hidden = true
+  mayBlock().then(may => {
+    blocking.hidden = !may || !tiesOf(alert).length
+  })
+  const reopening = alert.summary ? 'Reopen' : 'Reopen for me'
+  const buttons = h(
+    'p',
+    { class: 'buttons verdict' },
+    button('confirm', 'c', 'Confirm fraud', alert.state === 'confirmed' ? 'chosen' : 'danger'),
+    blocking,
+    button('dismiss', 'd', 'Dismiss', alert.state === 'dismissed' ? 'chosen' : 'main'),
+    button('take', 'a', isMine(alert) ? 'Give back' : isDecided(alert) ? reopening : 'Assign to me'),
+    button('note', 'n', 'Note'),
+  )
+  const title = location.hash === pageOf(alert) ? titleOf(alert) : h('a', { href: pageOf(alert) }, titleOf(alert))
   const state =
     alert.state === 'assigned'
       ? ['assigned to ', isMine(alert) ? 'you' : name(alert.assignee)]
       : alert.state === 'confirmed'
         ? 'confirmed as fraud'
         : alert.state
+  if (alert.summary) return [h('h2', null, title), h('p', { class: 'standing' }, state), buttons]
   return [
-    h(
-      'h2',
-      null,
-      location.hash === own ? headline(payment) : h('a', { href: own }, headline(payment)),
-      merchantName(payment) && [' at ', merchantOf(payment)],
-    ),
+    h(act ? 'h2' : 'h3', null, title, merchantName(payment) && [' at ', merchantOf(payment)]),
     h(
       'p',
       { class: 'standing' },
@@ -154,16 +207,7 @@ function heading(alert, act) {
       ' ',
       label(payment),
     ),
-    alert.state
-      ? h(
-          'p',
-          { class: 'buttons verdict' },
-          button('confirm', 'c', 'Confirm fraud', alert.state === 'confirmed' ? 'chosen' : 'danger'),
-          button('dismiss', 'd', 'Dismiss', alert.state === 'dismissed' ? 'chosen' : 'main'),
-          button('take', 'a', isMine(alert) ? 'Give back' : isDecided(alert) ? 'Reopen for me' : 'Assign to me'),
-          button('note', 'n', 'Note'),
-        )
-      : labelButtons(payment),
+    !act ? '' : alert.state ? buttons : labelButtons(payment),
   ]
 }
 
@@ -191,54 +235,19 @@ function labelButtons(payment) {
       },
       text,
     )
-  return h('p', { class: 'buttons' }, button('fraud', 'Label as fraud'), button('legitimate', 'Label as legitimate'))
-}
-
-/** A rule has points; a reason of the model has a share of the model's evidence. */
-function reasons(payment) {
-  const records = new Map()
-  const groups = Map.groupBy(payment.reasons, ({ code }) =>
-    isRule(code) ? 'Rules, by points' : code.startsWith('model_') ? 'Model, by share' : '',
+  return h(
+    'p',
+    { class: 'buttons' },
+    button('fraud', 'Label as fraud'),
+    button('legitimate', 'Label as legitimate'),
+    payment.device_id && blockButton('device', payment.device_id, { label: 'Block the device' }),
   )
-  const source = code => {
-    records.set(code, h('span'))
-    return h(
-      'small',
-      null,
-      h('a', { href: `#/queue?decision=any&rule=${code}`, title: 'Alerts with this rule' }, code),
-      records.get(code),
-    )
-  }
-  const item = ({ code, text, points }) =>
-    h(
-      'li',
-      null,
-      h('meter', { min: 0, max: 1, value: points, 'aria-hidden': 'true' }),
-      h('span', { class: 'number' }, isRule(code) ? points.toFixed(2) : percent(points)),
-      h('span', null, text, ' ', isRule(code) && source(code)),
-    )
-  const lists = [...groups].map(([title, list]) =>
-    title
-      ? [h('h4', null, title), h('ol', { class: 'reasons' }, list.map(item))]
-      : // What the engine says of itself.
-        list.map(({ text }) => h('p', { class: 'quiet' }, text)),
-  )
-  // How often each rule was right is worth knowing, and not worth waiting for.
-  statistics()
-    .then(({ rules }) => {
-      for (const { rule, confirmed, dismissed } of rules) {
-        const decided = confirmed + dismissed
-        if (decided) records.get(rule)?.append(` fraud in ${number(confirmed)} of ${count(decided, 'alert')}`)
-      }
-    })
-    .catch(() => {})
-  return h('section', { 'aria-labelledby': 'reasons' }, h('h3', { id: 'reasons' }, 'Reasons'), lists)
 }
 
 const reviewList = reviews =>
   h(
     'ol',
-    { id: 'reviews', class: 'reviews' },
+    { class: 'reviews' },
     reviews
       .toReversed()
       .map(review =>
@@ -261,13 +270,18 @@ const reviewList = reviews =>
       ),
   )
 
+function ownField([key, value]) {
+  const text = value.rawJSON ?? String(value)
+  return [key, name(text), ' ', text && typeof value !== 'boolean' && blockButton(`fields.${key}`, text)]
+}
+
 const ownFields = ({ fields }) =>
   fields &&
   h(
     'section',
     { 'aria-labelledby': 'fields' },
     h('h3', { id: 'fields' }, 'Fields'),
-    facts(...Object.entries(fields).map(([key, value]) => [key, name(value.rawJSON ?? String(value))])),
+    facts(...Object.entries(fields).map(ownField)),
   )
 
 const countries = new Intl.DisplayNames('en', { type: 'region' })
@@ -284,8 +298,13 @@ const details = payment =>
       ['Location', payment.location ? name(payment.location) : null],
       ['Country', payment.country && `${countries.of(payment.country)} (${payment.country})`],
       ['Channel', payment.channel?.replace('_', ' ')],
-      ['Device', payment.device_id && link('devices', payment.device_id)],
-      ['Address', payment.ip && link('addresses', payment.ip)],
+      payment.device_id && [
+        'Device',
+        link('devices', payment.device_id),
+        ' ',
+        blockButton('device', payment.device_id),
+      ],
+      payment.ip && ['IP address', link('addresses', payment.ip), ' ', blockButton('ip', payment.ip)],
       ['Id', payment.transaction_id],
     ),
   )

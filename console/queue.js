@@ -1,12 +1,13 @@
-// The alerts that wait for a verdict, live.
+// The cases and single alerts that wait for a verdict, live.
 
 import { get, parse } from './api.js'
-import { age, amount, count, h, name, number, replace } from './dom.js'
-import { chosen, conditions, filterBar, matches, orders, ownViews } from './filters.js'
+import { alertsIn, itemOf, lacksCases, ties, tiesOf } from './cases.js'
+import { age, count, h, name, number, replace, time } from './dom.js'
+import { caseConditions, chosen, conditions, filterBar, matches, orders, ownViews } from './filters.js'
 import { bind } from './keys.js'
-import { view } from './payment.js'
-import { customerName, customerOf, hasMoney, isPayment, kindOf, merchantName, score } from './payments.js'
-import { changes, claimNext, copyStanding, isDecided, isMine, perform, reopen, update } from './reviews.js'
+import { pageOf, reviewKeys, view } from './payment.js'
+import { changes, claimNext, copyStanding, isDecided, isMine, perform, update } from './reviews.js'
+import { cells } from './rows.js'
 import { session } from './session.js'
 
 /** The title of each view, and the state of its alerts. */
@@ -17,6 +18,10 @@ const views = {
   confirmed: ['Confirmed', 'confirmed'],
   dismissed: ['Dismissed', 'dismissed'],
 }
+
+const whose = view => ({ state: views[view][1], assignee: view === 'mine' ? session.subject : null })
+const standing = ({ state, assignee, summary }) => [state, assignee, summary?.alert_count].join()
+const areTied = (item, alert) => tiesOf(item).some(({ kind, value }) => ties[kind].of(alert.transaction) === value)
 
 /** How many alerts are shown at first, and with each "Show more". */
 const lengths = [100, 300, 1000]
@@ -35,6 +40,12 @@ export function show(main, { query, signal }) {
   let selected = new Set()
   let length = lengths[0]
   let hasMore = false
+  /** As the server gave them last. */
+  let listed = []
+  let coversFrom = null
+  let hasCases = true
+  const isGrouped = () => hasCases && query.get('show') !== 'alerts'
+  const sort = () => (Object.hasOwn(orders, query.get('sort')) ? query.get('sort') : 'score')
 
   // MARK: Elements
 
@@ -75,11 +86,10 @@ export function show(main, { query, signal }) {
     query = next
     length = lengths[0]
     isLoaded = false
-    alerts = new Map([...alerts].filter(([, alert]) => matches(alert, query)))
+    alerts = new Map([...alerts].filter(([, alert]) => !alert.summary && matches(alert, query)))
     renderTabs()
     render()
-    load()
-    showCounts()
+    refresh()
   })
   const isWide = matchMedia('(min-width: 1100px)')
   main.append(
@@ -96,14 +106,11 @@ export function show(main, { query, signal }) {
     const isOwn = own.some(([, text]) => text === String(query))
     const tab = (title, text, isCurrent) =>
       h('a', { href: `#/queue${text && `?${text}`}`, 'aria-current': isCurrent ? 'page' : null }, title)
-    // The counts follow the decision, so the tabs keep it.
-    const { decision } = chosen(query)
-    const link = view =>
-      String(new URLSearchParams({ ...(decision && { decision }), ...(view !== 'open' && { view }) }))
+    // The counts follow these two, so the tabs keep them.
+    const kept = [...query].filter(([key]) => key === 'decision' || key === 'show')
+    const link = view => String(new URLSearchParams(view === 'open' ? kept : [...kept, ['view', view]]))
     tabs.replaceChildren(
-      ...Object.entries(views).map(([id, [title]]) =>
-        tab([title, ' ', counts[id]], link(id), id === place && !isOwn),
-      ),
+      ...Object.entries(views).map(([id, [title]]) => tab([title, ' ', counts[id]], link(id), id === place && !isOwn)),
       ...own.map(([title, text]) => tab(name(title), text, text === String(query))),
     )
   }
@@ -111,51 +118,41 @@ export function show(main, { query, signal }) {
   // MARK: List
 
   const rows = new Map()
+  const wereShown = new WeakSet()
   function row(alert) {
-    const payment = alert.transaction
+    wereShown.add(alert)
     const li =
       rows.get(alert.id) ??
       h('li', { id: `row-${alert.id}`, role: 'option', 'data-id': alert.id, 'aria-selected': 'false' })
-    const content = [alert.revision, alert.state, alert.isWaiting, age(alert.created_at)].join()
+    const { revision, state, assignee, isWaiting, summary, created_at } = alert
+    const content = [
+      revision,
+      state,
+      assignee,
+      isWaiting,
+      summary?.alert_count,
+      age(summary?.last_at ?? created_at),
+    ].join()
     if (li.dataset.content === content) return li
     li.dataset.content = content
     li.classList.toggle('waiting', Boolean(alert.isWaiting))
-    li.replaceChildren(
-      h('span', { class: 'tick', title: 'Select (x)' }),
-      h('span', { class: 'score', title: 'Score: how suspicious the payment is, from 0 to 1' }, score(payment)),
-      h(
-        'span',
-        { class: 'merchant' },
-        !isPayment(payment) && [kindOf(payment), merchantName(payment) && ' at '],
-        name(merchantName(payment)),
-      ),
-      h('span', { class: 'amount' }, hasMoney(payment) && amount(payment)),
-      h('span', { class: 'age', title: alert.created_at }, age(alert.created_at)),
-      h(
-        'span',
-        { class: 'reason' },
-        payment.decision === 'block' && h('b', null, 'Blocked: '),
-        payment.reasons[0]?.text,
-      ),
-      h('span', { class: 'customer' }, name(customerName(customerOf(payment)))),
-      h(
-        'span',
-        { class: 'assignee' },
-        isDecided(alert) ? alert.state : isMine(alert) ? 'you' : alert.assignee && name(alert.assignee),
-      ),
-    )
+    li.replaceChildren(...cells(alert))
     rows.set(alert.id, li)
     return li
   }
 
   /** The server has applied the filters to the alerts that it gave. */
   const isHere = alert => alert.state === state && (place !== 'mine' || isMine(alert))
-  const compare = (a, b) => (orders[query.get('sort')] ?? orders.score)[1](a, b)
+  const compare = (a, b) => orders[sort()][1](a, b)
 
   function render() {
-    const shown = [...alerts.values()]
-      .filter(alert => alert.id === current || alert.isWaiting || isHere(alert))
-      .sort(compare)
+    const shown = [...alerts.values()].filter(alert => alert.id === current || alert.isWaiting || isHere(alert))
+    // Only the server knows all alerts of a case, so its order counts, and other rows go in between.
+    const ranks = new Map(listed.map(({ id }, i) => [id, i]))
+    for (const alert of shown) {
+      if (!ranks.has(alert.id)) ranks.set(alert.id, listed.findLastIndex(other => compare(other, alert) < 0) + 0.5)
+    }
+    shown.sort((a, b) => ranks.get(a.id) - ranks.get(b.id) || compare(a, b))
     order = shown.map(alert => alert.id)
     const ids = new Set(order)
     selected = selected.intersection(ids)
@@ -178,6 +175,8 @@ export function show(main, { query, signal }) {
   function renderBar() {
     const button = (id, text, onclick) => h('button', { id, type: 'button', onclick }, text)
     for (const [id, li] of rows) li.setAttribute('aria-selected', selected.has(id))
+    const items = order.map(id => alerts.get(id))
+    const cases = items.some(item => item.summary) && `${count(items.length, 'case')} with `
     replace(
       bar,
       ...(selected.size
@@ -189,7 +188,7 @@ export function show(main, { query, signal }) {
             button('clear', 'Clear', () => selectAll(false)),
           ]
         : [
-            h('span', null, isLoaded && [hasMore && 'The first ', count(order.length, 'alert')]),
+            h('span', null, isLoaded && [hasMore && 'The first ', cases, alertsIn(items)]),
             order.length > 1 ? button('select-all', 'Select all', () => selectAll(true)) : '',
             button('next', ['Take the next ', h('kbd', null, 'g')], next),
           ]),
@@ -206,6 +205,9 @@ export function show(main, { query, signal }) {
             : 'No alerts here. New ones appear by themselves.',
       hasMore && length < lengths.at(-1) ? button('more', 'Show more', showMore) : '',
       hasMore && length === lengths.at(-1) ? 'Filter to see others.' : '',
+      coversFrom
+        ? h('a', { href: '#/queue?show=alerts' }, ' Alerts before ', time(coversFrom), ' are in no case.')
+        : '',
     )
   }
 
@@ -229,6 +231,7 @@ export function show(main, { query, signal }) {
   // MARK: The current alert
 
   let shownAlert = new AbortController()
+  let inPanel
   let timer
   function go(id) {
     rows.get(current)?.classList.remove('current')
@@ -244,11 +247,11 @@ export function show(main, { query, signal }) {
   }
 
   function showCurrent() {
-    if (signal.aborted || !isWide.matches || (current && panel.dataset.id === current)) return
+    const alert = alerts.get(current)
+    if (signal.aborted || !isWide.matches || (alert && alert === inPanel)) return
     shownAlert.abort()
     shownAlert = new AbortController()
-    panel.dataset.id = current ?? ''
-    const alert = alerts.get(current)
+    inPanel = alert
     panel.replaceChildren(
       alert
         ? view(alert, AbortSignal.any([signal, shownAlert.signal]), action => act(action, [alert]))
@@ -265,7 +268,9 @@ export function show(main, { query, signal }) {
     if (next === order.length && hasMore) showMore()
   }
   function open() {
-    if (current) location.hash = `#/payments/${current}`
+    const alert = alerts.get(current)
+    // An early Enter is meant for the question that is about to come.
+    if (alert && !alert.isWaiting) location.hash = pageOf(alert)
   }
 
   // MARK: Reviews
@@ -286,28 +291,29 @@ export function show(main, { query, signal }) {
       if (panel.contains(document.activeElement)) list.focus({ preventScroll: true })
     }
     const isShown = ids.has(current)
-    if (isVerdict(action) && targets.length === 1 && isShown) leave()
+    if (isVerdict(action) && targets.length === 1 && isShown && !targets[0].summary) leave()
     const made = await perform(action, targets, { replaces: isDecided({ state }), isShown })
     if (!made) return
     selected = selected.difference(ids)
     if (isVerdict(made) && ids.has(current)) leave()
     render()
-    showCounts()
     // Somebody who decides quickly does not wait for the next ones.
     if (hasMore && !isLoading && order.length < lengths[0] / 2) load()
   }
 
   async function next() {
-    const alert = await claimNext(conditions(query).decision)
+    const { decision, single_blocks } = caseConditions(query)
+    const alert = await claimNext({
+      cases: isGrouped() && { decision, single_blocks, sort: sort() },
+      alerts: { decision: conditions(query).decision },
+    })
     if (!alert || signal.aborted) return
-    const known = alerts.get(alert.id)
-    if (known) update(known, alert)
-    else alerts.set(alert.id, alert)
+    alerts.set(alert.id, { ...alert, reviewedAt: performance.now() })
     // The current row stays in the list, whatever its state.
     go(alert.id)
     render()
     go(alert.id)
-    showCounts()
+    refreshSoon()
     if (!isWide.matches) open()
   }
 
@@ -316,39 +322,81 @@ export function show(main, { query, signal }) {
   let turn = 0
   let isLoaded = false
   let isLoading = false
-  async function load() {
+  async function load(consistency) {
+    const start = performance.now()
     const own = ++turn
     const before = new Set(alerts.keys())
     isLoading = true
     let answer
     try {
-      const sort = Object.hasOwn(orders, query.get('sort')) ? query.get('sort') : 'score'
-      const assignee = place === 'mine' ? session.subject : null
-      answer = await get('/alerts', { ...conditions(query), state, assignee, sort, limit: length }, signal)
+      const common = { ...whose(place), sort: sort(), limit: length, consistency }
+      answer = isGrouped()
+        ? await get('/cases', { ...caseConditions(query), ...common }, signal)
+        : await get('/alerts', { ...conditions(query), ...common }, signal)
     } catch (problem) {
+      if (own === turn && isGrouped() && lacksCases(problem)) {
+        hasCases = false
+        return await load()
+      }
       if (!signal.aborted && own === turn) foot.replaceChildren(h('span', { class: 'problem' }, problem.message))
     }
     if (own !== turn) return
     isLoading = false
     if (!answer) return
-    const found = new Map(answer.alerts.map(alert => [alert.id, alert]))
+    listed = answer.alerts ?? answer.cases.map(itemOf)
+    const found = new Map(listed.map(alert => [alert.id, alert]))
     // Objects that are shown or wait for an answer stay the same, and new ones have come meanwhile.
     for (const [id, alert] of alerts) {
       const now = found.get(id)
-      if (now?.revision > alert.revision) update(alert, now)
-      if (now || alert.isWaiting || id === current || !before.has(id)) found.set(id, alert)
+      // A case has no revision that would show an answer to be older than our review.
+      const isAhead = alert.isWaiting || alert.reviewedAt > start
+      if (now && !isAhead && !now.summary !== !alert.summary) continue
+      if (now && (alert.summary ? !isAhead && standing(now) !== standing(alert) : now.revision > alert.revision)) {
+        update(alert, now)
+      }
+      // The current row stays, unless it has become part of a case.
+      const isKept = () =>
+        id === current && !(isHere(alert) && listed.some(item => item.summary && areTied(item, alert)))
+      if (now || isAhead || isKept() || !before.has(id)) found.set(id, alert)
     }
     alerts = found
     hasMore = answer.next_cursor !== null
     isLoaded = true
-    filtering.suggest(answer.alerts)
+    coversFrom = answer.covers_from
+    filtering.suggest(listed)
     render()
+    showCurrent()
+  }
+
+  const refresh = consistency => load(consistency).then(showCounts)
+
+  let isDue = false
+  let isPausing = false
+  /** An attack brings many alerts a second. The reading includes all that this page has seen or done. */
+  async function refreshSoon() {
+    isDue = true
+    if (isPausing) return
+    isPausing = true
+    while (isDue && !signal.aborted) {
+      isDue = false
+      await refresh('linearizable')
+      await new Promise(resolve => setTimeout(resolve, 2000))
+    }
+    isPausing = false
   }
 
   async function showCounts() {
-    const { decision } = conditions(query)
-    const now = await get('/alerts/counts', { decision }, signal).catch(() => ({}))
-    if (decision !== conditions(query).decision) return
+    const asked = query
+    const { decision, single_blocks } = caseConditions(query)
+    const total = async id => [
+      id,
+      (await get('/cases', { decision, single_blocks, ...whose(id), limit: 1 }, signal)).total,
+    ]
+    const counting = isGrouped()
+      ? Promise.all(Object.keys(views).map(total)).then(Object.fromEntries)
+      : get('/alerts/counts', { decision: conditions(query).decision }, signal)
+    const now = await counting.catch(() => ({}))
+    if (asked !== query) return
     // A node counts no further.
     for (const [id, value] of Object.entries(now)) counts[id].textContent = number(value) + (value === 1e5 ? '+' : '')
   }
@@ -358,19 +406,18 @@ export function show(main, { query, signal }) {
     stream?.close()
     if (document.hidden || signal.aborted) return
     stream = new EventSource('/alerts/stream')
-    const refresh = () => {
-      load()
-      showCounts()
-    }
     // Nothing is missed: the list is read once the stream is open.
-    stream.onopen = refresh
+    stream.onopen = () => refresh()
     stream.onerror = () => {
       if (!isLoaded && !isLoading) refresh()
       if (stream.readyState === EventSource.CLOSED) setTimeout(listen, 2000)
     }
     stream.addEventListener('alert', ({ data }) => {
       const alert = parse(data)
+      if (isGrouped() && !isDecided({ state })) refreshSoon()
       if (alerts.has(alert.id) || !isHere(alert) || !matches(alert, query)) return
+      // It comes with its case.
+      if (isGrouped() && [...alerts.values()].some(item => isHere(item) && areTied(item, alert))) return
       // It may belong after those that are loaded.
       const end = alerts.get(order.at(-1))
       if (hasMore && end && compare(alert, end) > 0) return
@@ -392,8 +439,11 @@ export function show(main, { query, signal }) {
     'change',
     ({ detail }) => {
       const alert = alerts.get(detail.id)
-      if (alert) copyStanding(detail, alert)
-      else if (isHere(detail) && matches(detail, query)) alerts.set(detail.id, detail)
+      // A case has the id of its first alert.
+      if (alert && !alert.summary === !detail.summary) copyStanding(detail, alert)
+      // A row comes back when its verdict is undone.
+      else if (!alert && wereShown.has(detail) && isHere(detail)) alerts.set(detail.id, detail)
+      if (!detail.isWaiting) refreshSoon()
       schedule()
     },
     { signal },
@@ -403,10 +453,7 @@ export function show(main, { query, signal }) {
   document.addEventListener('visibilitychange', listen, { signal })
   // Reviews of others are not in the stream.
   const refreshing = setInterval(() => {
-    if (!document.hidden && !isLoading) {
-      load()
-      showCounts()
-    }
+    if (!document.hidden && !isLoading) refresh()
   }, 20_000)
   signal.addEventListener('abort', () => {
     clearInterval(refreshing)
@@ -418,21 +465,16 @@ export function show(main, { query, signal }) {
     {
       j: ['Next row', () => move(1)],
       k: ['Previous row', () => move(-1)],
-      c: ['Confirm fraud', () => act('confirm')],
-      d: ['Dismiss', () => act('dismiss')],
-      n: ['Add a note', () => act('note')],
-      a: ['Assign to me, or give it back', () => act('take')],
-      u: ['Reopen what you decided last', reopen],
-      g: ['Next alert: take the open one with the highest score', next],
+      ...reviewKeys(act),
+      g: ['Take the next open case or alert', next],
       x: ['Select the row', () => select(current)],
-      o: ['Open the payment on a page of its own', open],
+      o: ['Open it on a page of its own', open],
       '/': ['Filter', filtering.open],
     },
     signal,
   )
 
   renderTabs()
-  showCounts()
   renderBar()
   listen()
   list.focus({ preventScroll: true })

@@ -1,10 +1,12 @@
-// What analysts do with alerts. Others see a change at once, so each review names the revision that was seen.
+// What analysts do with alerts and cases. Others work on them too, so each review names the revision that was seen.
 
 import { call, get, path } from './api.js'
+import { block } from './block.js'
+import { itemOf, lacksCases, ties, wholeCase } from './cases.js'
 import { count, h, name } from './dom.js'
 import { ask, notify } from './messages.js'
-import { described } from './payments.js'
 import { session } from './session.js'
+import { askVerdict, what } from './verdict.js'
 
 /** Sends "change" with the alert as its detail. */
 export const changes = new EventTarget()
@@ -24,6 +26,9 @@ export const copyStanding = (from, to) => {
   for (const key of ['state', 'assignee', 'revision', 'reviews', 'isWaiting']) if (key in from) to[key] = from[key]
 }
 
+const post = (path, options) =>
+  call('POST', path, { ...options, headers: { 'Idempotency-Key': crypto.randomUUID() }, repeat: true })
+
 /** The reviews that one request may have. */
 const limit = 500
 
@@ -35,11 +40,7 @@ const limit = 500
 async function send(alerts, expected, body, results) {
   const reviews = alerts.map(alert => ({ transaction_id: alert.id, expected_revision: expected.get(alert), ...body }))
   try {
-    const { data } = await call('POST', '/alerts/reviews', {
-      body: { reviews },
-      headers: { 'Idempotency-Key': crypto.randomUUID() },
-      repeat: true,
-    })
+    const { data } = await post('/alerts/reviews', { body: { reviews } })
     await Promise.all(alerts.map((alert, i) => settle(alert, data.results[i])))
   } catch (problem) {
     results.problem = problem.message
@@ -67,109 +68,138 @@ async function send(alerts, expected, body, results) {
   }
 }
 
-/** Resolves to the alerts that the last verdict has decided. */
-let latest = Promise.resolve([])
-
-const takeBack = alerts => alerts.length && review(alerts, 'assign', { assignee: null })
-
-/** Takes the last verdict back, once it is known. */
-export async function reopen() {
-  const verdict = latest
-  latest = Promise.resolve([])
-  takeBack(await verdict)
+/** Gives a case the `scope` that a review will cover. False if it is no longer as the analyst saw it. */
+async function survey(item) {
+  update(item, { isWaiting: true })
+  try {
+    const summary = await wholeCase(item.id, 1)
+    const { state, assignee, scope } = summary
+    const isSame = state === item.state && (state !== 'assigned' || assignee === item.assignee)
+    Object.assign(item, { state, assignee, scope, summary })
+    if (!isSame) tellOfChange([item])
+    return isSame
+  } catch (problem) {
+    notify(['Not saved: ', problem.message], { stays: true })
+    return false
+  } finally {
+    update(item, { isWaiting: false })
+  }
 }
 
-const what = alerts => (alerts.length > 1 ? count(alerts.length, 'alert') : described(alerts[0].transaction))
+/** Leaves in `scope` what the review has covered, so that exactly this can be taken back. */
+async function sendCase(item, { action, note, assignee = null, withApproved }, results) {
+  // Only this takes back the labels of approved payments too.
+  if (action === 'assign' && isDecided(item)) [action, assignee, withApproved] = ['reopen', null, true]
+  const { alerts } = item.scope
+  const payments = withApproved ? item.scope.payments : []
+  try {
+    const body = { action, note, assignee: assignee ?? undefined, alerts, payments }
+    const { data } = await post(path`/cases/${item.id}/review`, { body })
+    const skipped = new Set(data.skipped)
+    item.scope = {
+      alerts: alerts.filter(({ id }) => !skipped.has(id)).map(({ id, revision }) => ({ id, revision: revision + 1 })),
+      payments: payments.filter(id => !skipped.has(id)),
+    }
+    item.state = { confirm: 'confirmed', dismiss: 'dismissed' }[action] ?? (assignee ? 'assigned' : 'open')
+    item.assignee = assignee
+    results.done.push(item)
+    results.approved += data.payments
+    if (skipped.size) results.problem = `${count(skipped.size, 'payment')} that somebody else has changed meanwhile.`
+  } catch (problem) {
+    if (problem.type === 'alert-changed') results.changed.push(item)
+    else results.problem = problem.message
+  }
+  update(item, { isWaiting: false, reviewedAt: performance.now() })
+}
+
+function tellOfChange(alerts) {
+  const last = alerts.length === 1 && alerts[0].reviews?.at(-1)
+  const who = last ? [`. It is ${alerts[0].state}; `, name(last.author), ' was last.'] : '.'
+  notify(['Changed by somebody else: ', what(alerts), who, ' Your review was not saved.'], { stays: true })
+}
+
+/** Resolves to the results of the last verdict. */
+let latest = null
+
+async function takeBack(verdict) {
+  // Once only, by button or key.
+  const alerts = verdict?.done.splice(0)
+  if (!alerts?.length) return
+  const { done } = await review(alerts, 'assign', { assignee: null })
+  const blocks = verdict.hasBlocked && '. Blocks stay until a supervisor lifts them under Lists.'
+  if (done.length) notify(['Reopened: ', what(done), blocks])
+}
+
+/** Takes the last verdict back, once it is known. */
+export const reopen = async () => takeBack(await latest)
 
 function review(alerts, action, options) {
-  const done = make(alerts, action, options)
-  if (action in verdicts) latest = done
-  return done
+  const results = make(alerts, action, options)
+  if (action in verdicts) latest = results
+  return results
 }
 
 /**
- * Returns the alerts that have the review.
+ * Returns, as `done`, the alerts that have the review.
  *
  * `action`: "confirm", "dismiss", "note" or "assign", which takes an assignee; null is nobody.
  * `replaces`: a verdict may replace that of somebody else.
  */
-async function make(alerts, action, { note, assignee, replaces } = {}) {
-  const isOwn = alert => alert.ownRevision === alert.revision || alert.reviews?.at(-1)?.author === session.subject
+async function make(alerts, action, { note, assignee, replaces, withApproved, blocks = [], terms } = {}) {
+  const isOwn = alert =>
+    alert.summary
+      ? alert.reviewedAt
+      : alert.ownRevision === alert.revision || alert.reviews?.at(-1)?.author === session.subject
   const isLate = alert => action in verdicts && !replaces && isDecided(alert) && !isOwn(alert)
-  const results = { done: [], changed: alerts.filter(isLate), problem: null }
-  const rest = alerts.filter(alert => !isLate(alert))
+  const results = { done: [], changed: alerts.filter(isLate), problem: null, approved: 0, hasBlocked: false }
+  const { rest = [], cases = [] } = Object.groupBy(alerts, alert => isLate(alert) || (alert.summary ? 'cases' : 'rest'))
   const expected = new Map(rest.map(alert => [alert, alert.revision]))
-  for (const alert of rest) update(alert, { isWaiting: true })
+  for (const alert of [...rest, ...cases]) update(alert, { isWaiting: true })
   for (let i = 0; i < rest.length; i += limit) {
     await send(rest.slice(i, i + limit), expected, { action, note, assignee }, results)
   }
+  for (const item of cases) await sendCase(item, { action, note, assignee, withApproved }, results)
 
   // The page shows other changes where they were made.
   if (results.done.length && action in verdicts) {
-    notify([verdicts[action], ': ', what(results.done)], {
-      action: [['Reopen ', h('kbd', null, 'u')], () => takeBack(results.done)],
-    })
+    const text = [verdicts[action], ': ', what(results.done)]
+    if (results.approved) text.push(` and ${count(results.approved, 'approved payment')}`)
+    for (const { kind, value } of blocks) {
+      const made = await block(ties[kind].block, value, terms)
+      if (made) results.hasBlocked = true
+      text.push(`. The ${ties[kind].noun} `, name(value), made ? ' is blocked' : ' is not blocked yet')
+    }
+    notify(text, { action: [['Undo ', h('kbd', null, 'u')], () => takeBack(results)] })
   }
   // A note replaces nothing.
-  if (results.changed.length && action === 'note') {
-    results.done.push(...(await make(results.changed, action, { note })))
-  } else if (results.changed.length) {
-    const [alert] = results.changed
-    const last = alert.reviews?.at(-1)
-    notify(
-      [
-        'Changed by somebody else: ',
-        what(results.changed),
-        results.changed.length === 1 && last ? [`. It is ${alert.state}; `, name(last.author), ' was last.'] : '.',
-        ' Your review was not saved.',
-      ],
-      { isError: true },
-    )
-  }
-  if (results.problem) notify(['Not saved: ', results.problem], { isError: true })
-  return results.done
+  if (results.changed.length && action === 'note') await make(results.changed, action, { note })
+  else if (results.changed.length) tellOfChange(results.changed)
+  if (results.problem) notify(['Not saved: ', results.problem], { stays: true })
+  return results
 }
 
 /** Takes alerts, or gives them back. */
 const take = alerts => review(alerts, 'assign', { assignee: alerts.every(isMine) ? null : session.subject })
 
-/** Makes sure that a verdict is meant for several alerts, or for another one than is shown. */
-const isSure = async (alerts, action, isShown) =>
-  (alerts.length < 2 && isShown) ||
-  (await ask(
-    [action === 'confirm' ? 'Confirm ' : 'Dismiss ', what(alerts), '?'],
-    h(
-      'p',
-      null,
-      `${alerts.length > 1 ? 'Each' : 'The'} payment is labelled as ${action === 'confirm' ? 'fraud' : 'legitimate'}.`,
-      alerts.some(alert => alert.state === 'assigned' && !isMine(alert)) && ' Some are assigned to somebody else.',
-    ),
-    [['yes', action === 'confirm' ? 'Confirm fraud' : 'Dismiss']],
-  ))
-
 /** Asks for a note, which a verdict may go with. */
-async function addNote(alerts, replaces) {
+async function askNote() {
   const text = h('textarea', { id: 'note-text', rows: 5, maxlength: 4096, required: true, 'aria-label': 'Note' })
   const action = await ask('Note', text, [
     ['note', 'Add note'],
     ['confirm', 'Confirm fraud'],
     ['dismiss', 'Dismiss'],
   ])
-  if (action) await review(alerts, action, { note: text.value, replaces })
-  return action
+  return [action, text.value]
 }
 
-/** The open alert with the highest score, now assigned to us; null if there is none. */
-export async function claimNext(decision) {
+/** The first open case, now assigned to us; null if there is none. Without a query for `cases`, an alert. */
+export async function claimNext({ cases, alerts }) {
   try {
-    const { status, data } = await call('POST', '/alerts/next', {
-      query: { decision },
-      headers: { 'Idempotency-Key': crypto.randomUUID() },
-      repeat: true,
-    })
-    if (status !== 204) return data
+    const { status, data } = await post(cases ? '/cases/next' : '/alerts/next', { query: cases || alerts })
+    if (status !== 204) return cases ? itemOf(data) : data
     notify('No alert is open.')
   } catch (problem) {
+    if (cases && lacksCases(problem)) return await claimNext({ alerts })
     notify(problem.message, { isError: true })
   }
   return null
@@ -178,16 +208,27 @@ export async function claimNext(decision) {
 /**
  * Returns what was done: a note may bring a verdict.
  *
- * `action`: "confirm", "dismiss", "take" or "note".
+ * `action`: "confirm", "block", which confirms too, "dismiss", "take" or "note".
  * `replaces`: whether a verdict may replace that of somebody else; by default if all alerts are shown as decided.
  * `isShown`: the alert, if it is one, is in front of the analyst.
  */
 export async function perform(action, alerts, { replaces = alerts.every(isDecided), isShown = true } = {}) {
-  const ready = alerts.filter(alert => !alert.isWaiting)
+  const ready = []
+  for (const alert of alerts) if (!alert.isWaiting && (!alert.summary || (await survey(alert)))) ready.push(alert)
   if (!ready.length) return null
-  if (action === 'note') return await addNote(ready, replaces)
+  let note
+  if (action === 'note') [action, note] = await askNote()
   if (action === 'take') await take(ready)
-  else if (await isSure(ready, action, isShown)) await review(ready, action, { replaces })
-  else return null
+  else if (action === 'note') {
+    // That of a case stands at its first alert.
+    const noted = ready.map(item => item.summary?.alerts[0] ?? item)
+    await review(noted, action, { note })
+  } else if (action) {
+    const isPlain = action !== 'block' && !ready.some(item => item.summary) && (note || (ready.length < 2 && isShown))
+    const choices = isPlain ? {} : await askVerdict(ready, action)
+    if (!choices) return null
+    if (action === 'block') action = 'confirm'
+    await review(ready, action, { note, replaces, ...choices })
+  }
   return action
 }

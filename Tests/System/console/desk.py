@@ -5,9 +5,10 @@ from __future__ import annotations
 import shutil
 import time
 import unittest
+from datetime import UTC, datetime, timedelta
 from urllib.parse import urlencode
 
-from back_office import BackOffice
+from back_office import BackOffice, Payment
 from browser import PROGRAM, Browser, Page
 from clusters import SharedClusterTest
 
@@ -23,6 +24,22 @@ SETTLED = """new Promise(resolve => {
     observer.observe(document, { attributes: true, characterData: true, childList: true, subtree: true })
     wait()
 })"""
+
+
+def card_test(merchant: str, device: str, ip: str, cards: int) -> list[Payment]:
+    """A bot has just tried stolen cards, one every three seconds and each with a new account."""
+    now = datetime.now(UTC)
+    return [
+        {
+            "user_id": f"{device[-4:]}.{4100 + 7 * card}",
+            "merchant": merchant,
+            "amount": (0.99, 1.29, 1.49)[card % 3],
+            "device_id": device,
+            "ip": ip,
+            "occurred_at": (now - timedelta(seconds=3 * (cards - card))).isoformat(timespec="seconds"),
+        }
+        for card in range(cards)
+    ]
 
 
 class Desk:

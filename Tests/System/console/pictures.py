@@ -12,7 +12,7 @@ from typing import Any
 from back_office import BackOffice
 from browser import Browser
 from clusters import ClusterTest
-from desk import Desk
+from desk import Desk, card_test
 from programs import REPOSITORY
 
 FOLDER = REPOSITORY / "docs/images"
@@ -68,11 +68,16 @@ def take_pictures(cluster: BackOffice) -> None:
     ):
         if alert := alerts.get((customer, shop)):
             cluster.ask("POST", f"/alerts/{alert}/review", json.dumps(review), colleague)
+    cluster.pay(card_test("Gift Card Hub", "android-9f3c", "203.0.113.58", 180))
+    cluster.ask("PUT", "/blocks/setting", '{"analysts_may_block": true}')
     with Browser() as browser:
         desk = Desk(browser, cluster.url, cluster.nodes.token("ada", "analyst"))
         desk.page.resize(1280, 880)
         for name, place in (("queue", "queue"), ("alert", f"payments/{alerts['mara.peeters', 'Gift Card Hub']}")):
             desk.show(place)
+            if name == "queue":
+                desk.page.click("option", r"\d{2} alerts")
+                desk.page.see("What links the alerts")
             desk.settle()
             file = FOLDER / f"{name}.png"
             desk.page.picture(file)

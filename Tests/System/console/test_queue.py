@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import math
 import re
 import subprocess
@@ -11,12 +12,15 @@ from decimal import Decimal
 from urllib.parse import urlencode
 
 from back_office import Payment
-from desk import RUN, ConsoleTest, Desk
+from desk import RUN, Desk, card_test
+from looks import LookTest
 from programs import IS_SHORT, PROGRAM
-from waiting import in_time
+from waiting import eventually, in_time
+
+ROWS = "[...document.querySelectorAll('[role=option]')].map(row => row.dataset.id)"
 
 
-class QueueTests(ConsoleTest):
+class QueueTests(LookTest):
     def queue(self, merchant: str, alerts: int, analyst: str = "ada") -> Desk:
         desk = self.log_in(analyst)
         desk.show("queue", merchant=merchant)
@@ -29,9 +33,9 @@ class QueueTests(ConsoleTest):
         usual: list[Payment] = [{"merchant": name} for name in ("Bakery", "Grocer", "Books", "Pharmacy")]
         payments = [{"user_id": customer, **payment} for payment in [*usual, {"merchant": shop, "amount": 1950}]]
         self.office.pay(payments)
-        alerts = self.office.ask("GET", "/alerts?state=open&decision=review&limit=1000")["alerts"]
-        first = min(alerts, key=lambda alert: (-alert["transaction"]["score"], alert["created_at"]))
-        payment = first["transaction"]
+        cases = self.office.ask("GET", "/cases?state=open&sort=oldest&limit=1000")["cases"]
+        first = max(cases, key=lambda case: case["score"])
+        payment = first["alert"]["transaction"]
         own = {"user_id": payment["user_id"], "to": payment["occurred_at"], "limit": 4}
         before = self.office.ask("GET", "/transactions?" + urlencode(own))["transactions"]
 
@@ -40,6 +44,67 @@ class QueueTests(ConsoleTest):
         desk.page.see(payment["user_id"], payment["merchant"], *(reason["text"] for reason in payment["reasons"]))
         for paid in [payment, *before]:
             desk.page.see(paid["merchant"], f"{Decimal(paid['amount']):,} {paid['currency']}")
+
+    def test_a_card_test_is_one_case_that_two_keys_stop(self) -> None:
+        shop, device = f"Tickets {RUN}", f"bot-{RUN}"
+        setting = json.dumps(self.office.ask("GET", "/blocks/setting"))
+        self.addCleanup(self.office.ask, "PUT", "/blocks/setting", setting)
+        self.office.ask("PUT", "/blocks/setting", '{"analysts_may_block": true}')
+        search = f"/transactions?device_id={device}&limit=1000&consistency=linearizable"
+
+        def stored() -> list[Payment]:
+            return list(self.office.ask("GET", search)["transactions"])
+
+        def labels() -> set[str | None]:
+            return {(payment.get("label") or {}).get("label") for payment in stored()}
+
+        desk = self.queue(shop, 0)
+        attack = card_test(shop, device, "198.18.40.9", 90)
+        for wave in (attack[:60], attack[60:]):
+            self.office.pay(wave)
+            alerts = sum(payment["decision"] != "approve" for payment in stored())
+            desk.page.see(f"1 case with {alerts} alerts", f"{alerts} of {alerts} have the device {device}")
+        approved = f"{len(attack) - alerts} approved payment"
+        desk.page.see(approved, "More than 50 customers use the device")
+        self.look(desk.page, "queue-with-case")
+        desk.page.resize(1440, 900)
+
+        desk.page.press("b")
+        desk.page.see(f"Label {approved}", f"Block the device {device}")
+        self.look(desk.page, "dialog-case")
+        desk.page.press("Enter")
+        desk.page.see(f"The device {device} is blocked", "No alerts here")
+        self.assertEqual(labels(), {"fraud"})
+        [later] = self.office.pay([{"user_id": f"Later {RUN}", "merchant": "Grocer", "device_id": device}])
+        payment = self.office.ask("GET", f"/transactions/{later}?consistency=linearizable")
+        self.assertEqual((payment["decision"], payment["reasons"][0]["code"]), ("block", "blocked_by_hand"))
+
+        desk.page.press("u")
+        desk.page.see("Blocks stay", f"1 case with {alerts + 1} alerts")
+        eventually("no label is left", lambda: labels() == {None})
+        desk.page.click("option", r"\d alerts")
+        desk.page.see("What links the alerts")
+        self.look(desk.page, "cases-one")
+
+    def test_an_alert_is_compared_with_what_came_before_it(self) -> None:
+        shop, customer = f"Abroad {RUN}", {"user_id": f"Traveller {RUN}"}
+        self.office.list_merchant("watched_merchants", shop)
+        usual: Payment = {"merchant": "Bakery", **customer}
+        alert = self.office.pay([usual, usual, usual | {"merchant": shop, "amount": 440, "location": "Lima, Peru"}])[-1]
+        desk = self.log_in("ada")
+        desk.show(f"payments/{alert}")
+        desk.page.see("The 2 payments before this one", "Largest\n20.00 EUR", "DE (2)\n", "another country (DE, ")
+        points = re.findall(r"(\d\.\d\d) points", desk.page.text())
+        self.assertEqual(points, sorted(points, reverse=True))
+
+    def test_the_largest_expected_loss_comes_first(self) -> None:
+        shop = f"Loss {RUN}"
+        self.office.list_merchant("watched_merchants", shop)
+        self.office.pay([{"user_id": f"{shop} {amount}", "merchant": shop, "amount": amount} for amount in (9, 90, 30)])
+        cases = self.office.ask("GET", "/cases?" + urlencode({"merchant": shop, "sort": "expected_loss"}))["cases"]
+        desk = self.queue(shop, 3)
+        desk.page.choose("^order$", "expected_loss")
+        desk.page.until(lambda: desk.page.evaluate(ROWS) == [case["id"] for case in cases], "the rows are sorted")
 
     def test_blocked_payments_show_only_when_asked_for(self) -> None:
         shop = f"Barred {RUN}"
@@ -105,6 +170,7 @@ class QueueTests(ConsoleTest):
                 desk.page.see(f"{len(alerts)} alerts")
                 actions = self.decide(desk, len(alerts), self.kill_first_node)
                 self.check_verdicts(desk, alerts, actions, "eve")
+                desk.page.go("about:blank")
                 desk.page.forgive("^network: Failed to load resource: ")
             finally:
                 console.terminate()
@@ -167,14 +233,13 @@ class QueueTests(ConsoleTest):
         self.raise_alerts(3, merchant)
         desk = self.log_in("ada")
         desk.show("queue", merchant=merchant, sort="oldest")
-        rows = "[...document.querySelectorAll('[role=option]')].map(row => row.dataset.id)"
-        before = desk.page.until(lambda: len(found := desk.page.evaluate(rows)) == 3 and found, "three alerts")
+        before = desk.page.until(lambda: len(found := desk.page.evaluate(ROWS)) == 3 and found, "three alerts")
         desk.page.press("a")
         self.assertEqual(desk.current(set(), whose="you"), before[0])
         # Only a new reading shows that somebody else has decided the last one.
         self.office.ask("POST", f"/alerts/{before[2]}/review", '{"action": "dismiss"}')
         desk.page.evaluate("document.dispatchEvent(new Event('visibilitychange'))")
-        after = desk.page.until(lambda: len(found := desk.page.evaluate(rows)) == 2 and found, "two alerts")
+        after = desk.page.until(lambda: len(found := desk.page.evaluate(ROWS)) == 2 and found, "two alerts")
         self.assertEqual(after, before[:2])
 
     def test_two_analysts_never_get_the_same_alert(self) -> None:

@@ -1,0 +1,40 @@
+// A case in the shape of an alert, so that the queue and reviews treat both alike. Only a case has a `summary`.
+
+import { get, path } from './api.js'
+import { amount, count } from './dom.js'
+
+/** A case of one alert is that alert. */
+export function itemOf(summary) {
+  const { id, state, assignee, alert, expected_loss_eur: loss } = summary
+  if (summary.alert_count < 2) return { ...alert, loss }
+  const { transaction, position, created_at } = alert
+  return { id, state, assignee, transaction, position, created_at, loss, summary }
+}
+
+/** With its first alerts and payments, and the scope of a review. */
+export const wholeCase = (id, limit, signal) => get(path`/cases/${id}`, { limit, consistency: 'linearizable' }, signal)
+
+/** A cluster has cases from version 0.3 on. */
+export const lacksCases = problem => problem.type === 'upgrade-not-finished' || problem.status === 404
+
+export const sums = amounts => amounts.map(amount).join(' + ')
+
+export const alertsIn = items =>
+  count(
+    items.reduce((all, item) => all + (item.summary?.alert_count ?? 1), 0),
+    'alert',
+  )
+
+/** What may link alerts, in the order in which blocks are offered: its noun, its page, and its kind of block. */
+export const ties = {
+  device: { noun: 'device', page: 'devices', block: 'device', of: payment => payment.device_id },
+  ip: { noun: 'IP address', page: 'addresses', block: 'ip', of: payment => payment.ip },
+  card: { noun: 'card', block: 'fields.card', of: ({ fields }) => fields?.card?.rawJSON ?? fields?.card?.toString() },
+  user: { noun: 'customer', page: 'customers', block: 'user', of: payment => payment.user_id },
+}
+
+/** What links a case, or what could link an alert: { kind, value } of each. */
+export const tiesOf = ({ summary, transaction }) =>
+  Object.entries(ties)
+    .flatMap(([kind, { of }]) => summary?.links.filter(link => link.kind === kind) ?? { kind, value: of(transaction) })
+    .filter(({ value }) => value)
