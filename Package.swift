@@ -164,6 +164,7 @@ let package = Package(
                 "KafkaIngest", "Deliveries", "Kafka", "Services", "Coordinator", "LedgerStore", "Ledger", "Raft",
                 "Detection",
                 "Security", "Basics",
+                "PaymentTables", "Tables",
                 "HTTPSClient", "API", "CAPIDescription", "CConsole", "CZlib", logging,
                 .product(name: "CoreMetrics", package: "swift-metrics"),
                 .product(name: "HTTPTypes", package: "swift-http-types"),
@@ -221,6 +222,7 @@ let package = Package(
             [
                 "DataCommands", "ClientCommands", "API", "Node", "Backup", "LedgerStore", "Ledger", "Training",
                 "Generator", "Detection", "PaymentTables", "Tables", "Raft", "Security", "Basics", "CScripts",
+                "Services",
                 arguments,
             ]),
         .module(

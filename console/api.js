@@ -41,7 +41,7 @@ export async function call(method, path, { query = {}, body, headers = {}, signa
   const url = parameters.size ? `${path}?${parameters}` : path
   const options = { method, headers: { ...headers }, body }
   if (method !== 'GET') options.headers['Redoubt-Console'] = '1'
-  if (body !== undefined && typeof body !== 'string') {
+  if (body !== undefined && typeof body !== 'string' && !(body instanceof Blob)) {
     options.headers['Content-Type'] = 'application/json'
     options.body = JSON.stringify(body)
   }

@@ -13,25 +13,29 @@ import { isPaymentID, kinds } from './payments.js'
 import * as profile from './profile.js'
 import * as queue from './queue.js'
 import * as rules from './rules.js'
+import * as search from './search.js'
 import { finishSignOn, logOut, may, session } from './session.js'
+import * as supervision from './supervision.js'
 import * as webhooks from './webhooks.js'
 
 const pages = {
+  cases: payment,
   queue,
   overview,
   rules,
   lists,
   models,
+  supervision,
   cluster,
   webhooks,
-  payments: payment,
+  payments: { show: (main, place) => (place.id ? payment : search).show(main, place) },
   ...Object.fromEntries(Object.keys(kinds).map(kind => [kind, profile])),
 }
 /** The navigation, in groups: the title of each page, and the role that it needs if viewers may not see it. */
 const titles = [
-  { queue: ['Queue', 'analyst'], overview: ['Overview'] },
+  { queue: ['Queue', 'analyst'], payments: ['Payments', 'analyst'], overview: ['Overview'] },
   { rules: ['Rules'], lists: ['Lists', 'analyst'], models: ['Models'] },
-  { cluster: ['Cluster'], webhooks: ['Webhooks', 'operator'] },
+  { supervision: ['Supervision', 'supervisor'], cluster: ['Cluster'], webhooks: ['Webhooks', 'operator'] },
 ]
 /** The others show personal data. */
 const viewersPages = ['overview', 'rules', 'models', 'cluster']
@@ -105,7 +109,7 @@ document.querySelector('#search').onsubmit = async event => {
   if (!text) return
   try {
     const found = await find(text)
-    if (!found.length) return notify(['Nothing is known of ', name(text), '.'], { isError: true })
+    if (!found.length) found.push([path`payments?contains=${text}`])
     // Shops number both their orders and their customers.
     const place = found.length > 1 ? await ask(['Which ', name(text), '?'], '', found) : found[0][0]
     if (!place) return

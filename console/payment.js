@@ -24,6 +24,7 @@ import {
 } from './payments.js'
 import { reasons } from './reasons.js'
 import { changes, claimNext, copyStanding, isDecided, isMine, perform, reopen } from './reviews.js'
+import { session } from './session.js'
 
 export const pageOf = item => `#/${item.summary ? 'cases' : 'payments'}/${item.id}`
 
@@ -213,6 +214,9 @@ function heading(alert, act) {
 
 /** For payments without an alert: what was missed teaches the engine. */
 function labelButtons(payment) {
+  // As a verdict, which can be taken back. A source has at most 64 bytes.
+  const author = `review:${session.subject}`
+  const source = author.slice(0, new TextEncoder().encodeInto(author, new Uint8Array(64)).read)
   const button = (value, text) =>
     h(
       'button',
@@ -222,11 +226,11 @@ function labelButtons(payment) {
         onclick: async event => {
           event.target.disabled = true
           try {
-            await call('POST', path`/transactions/${payment.transaction_id}/label`, {
-              body: { label: value },
+            await call(value ? 'POST' : 'DELETE', path`/transactions/${payment.transaction_id}/label`, {
+              body: value ? { label: value, source } : undefined,
               repeat: true,
             })
-            notify(`Labelled as ${value}.`)
+            notify(value ? `Labelled as ${value}.` : 'The verdict is taken back.')
           } catch (problem) {
             event.target.disabled = false
             notify(problem.message, { isError: true })
@@ -240,6 +244,7 @@ function labelButtons(payment) {
     { class: 'buttons' },
     button('fraud', 'Label as fraud'),
     button('legitimate', 'Label as legitimate'),
+    payment.label?.source.startsWith('review:') && button(null, 'Take the verdict back'),
     payment.device_id && blockButton('device', payment.device_id, { label: 'Block the device' }),
   )
 }

@@ -36,6 +36,7 @@ public enum ConflictCode: String, CaseIterable, Sendable {
     case tooManyHolds = "too-many-holds"
     case tooManyStreams = "too-many-streams"
     case backtestUnderWay = "backtest-under-way"
+    case suggestionsUnderWay = "suggestions-under-way"
     /// Its status is 412.
     case preconditionFailed = "precondition-failed"
 
@@ -118,6 +119,7 @@ public enum ConflictCode: String, CaseIterable, Sendable {
         case .tooManyHolds: ("There are as many legal holds as there may be", "release one first")
         case .tooManyStreams:
             ("The cluster knows as many partitions as it may", "have the ledger forget partitions that nobody reads")
+        case .suggestionsUnderWay: ("A search for rules is under way", "wait for it to end, or cancel it, then repeat")
         case .backtestUnderWay: ("A backtest is under way", "wait for it to end, or cancel it, then repeat")
         case .preconditionFailed:
             (

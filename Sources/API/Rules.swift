@@ -1,6 +1,6 @@
 /// A version of the rules.
 public struct RuleVersion: Codable, Equatable, Sendable {
-    /// The hits of a rule on the node that answered.
+    /// How often a rule has fired since its version was activated.
     public struct Hits: Codable, Equatable, Sendable {
         public var rule: String
         public var shadow: Bool
@@ -52,6 +52,8 @@ public struct RuleHistory: Codable, Equatable, Sendable {
 /// The result of validating a rule set.
 public struct RuleValidation: Codable, Equatable, Sendable {
     public var valid = true
+    /// The fields, counters, lists and tables of the rules. Nil from a node of version 0.2.
+    public var declared: [Vocabulary.Word]?
     public var rules, live, shadow: Int
     public var fingerprint: String
 
@@ -154,6 +156,8 @@ public struct BacktestStatus: Codable, Equatable, Sendable {
         public var rules: [Rule]
         public var days: [Day]
         public var examples: [Example]
+        /// Nil from a node of version 0.2.
+        public var impact: BacktestImpact?
 
         public init(
             fingerprint: String, payments: UInt64, changed: UInt64, overlap: [String: [String: UInt64]],

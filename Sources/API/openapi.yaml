@@ -89,7 +89,8 @@ paths:
       description: >-
         All conditions must hold. merchant_id, merchant, device_id and ip need an upgrade from 0.1 to be finished;
         until then they are a 409. Afterwards each node links its older payments in the background. A page that needs
-        payments which are not linked yet is a 503.
+        payments which are not linked yet is a 503. With contains, field, label, rule, kind, country, currency or an
+        amount the node scans for half a second, so a page may be short or empty and still have a next_cursor.
       parameters:
         - name: user_id
           in: query
@@ -115,6 +116,40 @@ paths:
         - name: decision
           in: query
           schema: { $ref: "#/components/schemas/Decision" }
+        - name: contains
+          in: query
+          description: >-
+            A part of the customer, merchant, device, IP address, reference, location or an own field's value, in any case.
+          schema: { type: string, minLength: 1, maxLength: 256 }
+        - name: field
+          in: query
+          description: An own field as `name:value`, or only its name.
+          schema: { type: string }
+        - name: label
+          in: query
+          schema: { enum: [fraud, legitimate, none] }
+        - name: rule
+          in: query
+          description: The code of a reason.
+          schema: { type: string, minLength: 1, maxLength: 64 }
+        - name: kind
+          in: query
+          schema: { enum: [payment, refund, incoming, payout, login, signup, account_change] }
+        - name: country
+          in: query
+          description: Its code or name.
+          schema: { type: string }
+        - name: currency
+          in: query
+          schema: { type: string }
+        - name: min_amount
+          in: query
+          description: Inclusive, in `currency`. Without one in euros, with other currencies converted roughly.
+          schema: { type: number, minimum: 0 }
+        - name: max_amount
+          in: query
+          description: Like `min_amount`.
+          schema: { type: number, minimum: 0 }
         - name: from
           in: query
           description: Earliest time of occurrence, inclusive. The plus of an offset may be sent as it is.
@@ -144,6 +179,7 @@ paths:
                   next_cursor:
                     description: Null on the last page.
                     type: [string, "null"]
+                  scanned: { $ref: "#/components/schemas/ScanProgress" }
         "401": { $ref: "#/components/responses/Unauthorized" }
         "403": { $ref: "#/components/responses/Problem" }
         "409": { $ref: "#/components/responses/Conflict" }
@@ -227,6 +263,30 @@ paths:
         "429": { $ref: "#/components/responses/RetryLater" }
         "503": { $ref: "#/components/responses/RetryLater" }
   /transactions/{id}/label:
+    delete:
+      tags: [labels]
+      operationId: withdrawLabel
+      summary: Takes back an analyst's verdict on a transaction. Role analyst.
+      description: >-
+        A verdict is a label whose source begins with `review:`. The last label from elsewhere counts again. If there is
+        none, a decided alert is reopened.
+      parameters:
+        - $ref: "#/components/parameters/TransactionID"
+        - { name: source, in: query, description: Removes the present label if it has this source., schema: { type: string, minLength: 1, maxLength: 64 } }
+        - $ref: "#/components/parameters/IdempotencyKey"
+      responses:
+        "200":
+          description: Committed. The status is changed or unchanged.
+          content:
+            application/json:
+              schema: { $ref: "#/components/schemas/LabelAnswer" }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "404": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
     post:
       tags: [labels]
       operationId: labelTransaction
@@ -283,6 +343,55 @@ paths:
         "401": { $ref: "#/components/responses/Unauthorized" }
         "403": { $ref: "#/components/responses/Problem" }
         "409": { $ref: "#/components/responses/Conflict" }
+        "413": { $ref: "#/components/responses/Problem" }
+        "415": { $ref: "#/components/responses/Problem" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
+  /labels/preview:
+    post:
+      tags: [labels]
+      operationId: previewLabels
+      summary: Reads a file of labels or disputes, and stores nothing. Role supervisor.
+      description: >-
+        Any file that `redoubt label --file` reads, with at most 10,000 rows and 8 MiB, also after unpacking. A node reads
+        one file at a time, in memory. Send the labels to POST /labels to store them.
+      parameters:
+        - { name: label, in: query, description: For rows without one., schema: { type: string, enum: [fraud, legitimate] } }
+        - { name: column, in: query, description: The column with ids or references., schema: { type: string, maxLength: 256 } }
+        - { name: date_order, in: query, description: For dates like 03/04/2026., schema: { type: string, enum: [day-first, month-first] } }
+        - { name: time_zone, in: query, description: For times without one. The default is UTC., schema: { type: string, maxLength: 64 } }
+      requestBody:
+        required: true
+        content:
+          application/octet-stream:
+            schema: { type: string, format: binary }
+      responses:
+        "200":
+          description: What the file says.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [notes, rows]
+                properties:
+                  notes: { type: array, items: { type: string }, description: How the file was read and which rows were skipped. }
+                  rows:
+                    type: array
+                    items:
+                      type: object
+                      required: [line]
+                      properties:
+                        line: { type: integer }
+                        transaction_id: { type: string, description: Absent if no payment has the reference. An id from the file is not looked up. }
+                        reference: { type: string }
+                        label: { type: string, enum: [fraud, legitimate] }
+                        source: { type: string }
+                        labelled_at: { type: string, format: date-time }
+                        errors: { type: array, items: { type: object, required: [detail], properties: { field: { type: string }, detail: { type: string } } } }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
         "413": { $ref: "#/components/responses/Problem" }
         "415": { $ref: "#/components/responses/Problem" }
         "422": { $ref: "#/components/responses/Problem" }
@@ -598,6 +707,74 @@ paths:
         "422": { $ref: "#/components/responses/Problem" }
         "429": { $ref: "#/components/responses/RetryLater" }
         "503": { $ref: "#/components/responses/RetryLater" }
+  /activity/totals:
+    get:
+      tags: [transactions]
+      operationId: getActivityTotals
+      summary: Adds up the payments of a period and their money. Role viewer.
+      description: >-
+        Counts the kind payment by the time of occurrence, newest first, for half a second. The pages add up to the whole
+        period.
+      parameters:
+        - { name: from, in: query, description: Inclusive., schema: { type: string, format: date-time } }
+        - { name: to, in: query, description: Exclusive., schema: { type: string, format: date-time } }
+        - { name: cursor, in: query, description: The next_cursor of the previous page., schema: { type: string } }
+        - $ref: "#/components/parameters/Consistency"
+      responses:
+        "200":
+          description: A total for each combination that occurs.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [totals, scanned, next_cursor]
+                properties:
+                  totals:
+                    type: array
+                    items:
+                      type: object
+                      required: [currency, decision, held_back, payments, amount]
+                      properties:
+                        currency: { type: string }
+                        decision: { $ref: "#/components/schemas/Decision" }
+                        label: { enum: [fraud, legitimate], description: Absent for payments without one. }
+                        held_back: { type: boolean, description: Approved for lack of budget. }
+                        payments: { type: integer }
+                        amount: { type: string, description: Their exact sum. }
+                  scanned: { $ref: "#/components/schemas/ScanProgress" }
+                  next_cursor: { type: [string, "null"], description: Null on the last page. }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
+  /activity/busiest:
+    get:
+      tags: [transactions]
+      operationId: getBusiest
+      summary: Ranks devices and IP addresses by their recent transactions. Role analyst.
+      description: Reads the newest 20,000 transactions of the last minutes at most.
+      parameters:
+        - { name: minutes, in: query, schema: { type: integer, minimum: 1, maximum: 1440, default: 60 } }
+        - { name: limit, in: query, schema: { type: integer, minimum: 1, maximum: 100, default: 5 } }
+        - $ref: "#/components/parameters/Consistency"
+      responses:
+        "200":
+          description: Those with at least two transactions, the busiest first.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [devices, addresses, scanned]
+                properties:
+                  devices: { type: array, items: { $ref: "#/components/schemas/BusyOrigin" } }
+                  addresses: { type: array, items: { $ref: "#/components/schemas/BusyOrigin" } }
+                  scanned: { $ref: "#/components/schemas/ScanProgress" }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
   /activity:
     get:
       tags: [transactions]
@@ -745,6 +922,106 @@ paths:
         "429": { $ref: "#/components/responses/RetryLater" }
         "503": { $ref: "#/components/responses/RetryLater" }
         "504": { $ref: "#/components/responses/OutcomeUnknown" }
+  /rules/vocabulary:
+    get:
+      tags: [rules]
+      operationId: getRuleVocabulary
+      summary: Lists the words that conditions can use, with their meanings. Role viewer.
+      description: POST /rules/validate gives those that a text of rules declares.
+      responses:
+        "200":
+          description: The words that this node's version knows.
+          content:
+            application/json:
+              schema: { type: object, required: [words], properties: { words: { $ref: "#/components/schemas/RuleWords" } } }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
+  /rules/suggestions:
+    post:
+      tags: [rules]
+      operationId: startSuggestions
+      summary: Searches this node's history for rules against the frauds that got through. Role supervisor.
+      description: A node runs one search at a time. It answers 409 until the upgrade to 0.3 is finished.
+      parameters:
+        - $ref: "#/components/parameters/IdempotencyKey"
+        - { name: from, in: query, description: Payments accepted from then on., schema: { type: string, format: date-time } }
+        - { name: to, in: query, description: Payments accepted before then., schema: { type: string, format: date-time } }
+      responses:
+        "202":
+          description: Started. GET it from the same node.
+          content:
+            application/json:
+              schema: { $ref: "#/components/schemas/Suggestions" }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
+    get:
+      tags: [rules]
+      operationId: getSuggestions
+      summary: Returns the progress and the proposals of this node's latest search. Role analyst.
+      responses:
+        "200":
+          description: The search; idle if there was none.
+          content:
+            application/json:
+              schema: { $ref: "#/components/schemas/Suggestions" }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
+    delete:
+      tags: [rules]
+      operationId: cancelSuggestions
+      summary: Cancels this node's search, if one is running. Role supervisor.
+      parameters:
+        - $ref: "#/components/parameters/IdempotencyKey"
+      responses:
+        "200":
+          description: The search with its last state, without proposals.
+          content:
+            application/json:
+              schema: { $ref: "#/components/schemas/Suggestions" }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "412": { $ref: "#/components/responses/PreconditionFailed" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
+  /rules/suggestions/shadow:
+    post:
+      tags: [rules]
+      operationId: shadowSuggestion
+      summary: Adds a proposal to the active rules in shadow mode. Role supervisor.
+      description: Any node takes it. Nothing changes if the rules have it already.
+      parameters:
+        - $ref: "#/components/parameters/IdempotencyKey"
+        - $ref: "#/components/parameters/IfMatch"
+        - $ref: "#/components/parameters/IfNoneMatch"
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { type: object, additionalProperties: false, required: [when], properties: { when: { type: string, description: The condition on one line. } } }
+      responses:
+        "200": { $ref: "#/components/responses/Changed" }
+        "202": { $ref: "#/components/responses/Pending" }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "413": { $ref: "#/components/responses/Problem" }
+        "415": { $ref: "#/components/responses/Problem" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
+        "504": { $ref: "#/components/responses/OutcomeUnknown" }
   /rules/validate:
     post:
       tags: [rules]
@@ -762,7 +1039,7 @@ paths:
           description: The rules are valid.
           content:
             application/json:
-              schema: { type: object, required: [valid, rules, live, shadow, fingerprint], properties: { valid: { const: true }, rules: { type: integer }, live: { type: integer }, shadow: { type: integer }, fingerprint: { type: string } } }
+              schema: { type: object, required: [valid, rules, live, shadow, fingerprint], properties: { valid: { const: true }, declared: { $ref: "#/components/schemas/RuleWords" }, rules: { type: integer }, live: { type: integer }, shadow: { type: integer }, fingerprint: { type: string } } }
         "400": { $ref: "#/components/responses/Problem" }
         "401": { $ref: "#/components/responses/Unauthorized" }
         "403": { $ref: "#/components/responses/Problem" }
@@ -828,6 +1105,27 @@ paths:
               schema: { type: object, required: [backtests], properties: { backtests: { type: array, items: { $ref: "#/components/schemas/Backtest" } } } }
         "401": { $ref: "#/components/responses/Unauthorized" }
         "403": { $ref: "#/components/responses/Problem" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
+  /rules/backtest/{id}/payments:
+    get:
+      tags: [rules]
+      operationId: listBacktestPayments
+      summary: Lists the payments of a group of a finished backtest on this node. Role viewer.
+      parameters:
+        - $ref: "#/components/parameters/BacktestID"
+        - { name: group, in: query, description: The id of one of the report's groups., schema: { type: string, default: stopped } }
+        - { name: label, in: query, description: Only those that the backtest counted so., schema: { enum: [fraud, legitimate, unlabelled] } }
+      responses:
+        "200":
+          description: The 100 largest frauds, then as many good and unlabelled payments.
+          content:
+            application/json:
+              schema: { $ref: "#/components/schemas/BacktestPayments" }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "404": { $ref: "#/components/responses/Problem" }
         "422": { $ref: "#/components/responses/Problem" }
         "429": { $ref: "#/components/responses/RetryLater" }
         "503": { $ref: "#/components/responses/RetryLater" }
@@ -912,6 +1210,116 @@ paths:
               schema: { type: object, required: [lists], properties: { lists: { type: array, items: { $ref: "#/components/schemas/List" } } } }
         "401": { $ref: "#/components/responses/Unauthorized" }
         "403": { $ref: "#/components/responses/Problem" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
+  /blocks:
+    get:
+      tags: [lists]
+      operationId: listBlocks
+      summary: Lists the blocks in force, newest first. Role analyst.
+      parameters:
+        - { name: kind, in: query, schema: { $ref: "#/components/schemas/BlockKind" } }
+        - { name: contains, in: query, description: Only blocks of this whole value., schema: { type: string, maxLength: 256 } }
+        - { name: offset, in: query, schema: { type: integer, minimum: 0, default: 0 } }
+        - $ref: "#/components/parameters/Limit"
+        - $ref: "#/components/parameters/Consistency"
+      responses:
+        "200":
+          description: The blocks.
+          content:
+            application/json:
+              schema: { $ref: "#/components/schemas/BlockPage" }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
+    post:
+      tags: [lists]
+      operationId: block
+      summary: Blocks a customer, a device, an IP address or the value of an own field. Role analyst.
+      description: >-
+        Analysts get 403 unless a supervisor has allowed it. A block outranks every rule. If the value is blocked for as
+        long already, nothing changes.
+      parameters:
+        - $ref: "#/components/parameters/IdempotencyKey"
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: "#/components/schemas/NewBlock" }
+      responses:
+        "200": { $ref: "#/components/responses/Changed" }
+        "202": { $ref: "#/components/responses/Pending" }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "413": { $ref: "#/components/responses/Problem" }
+        "415": { $ref: "#/components/responses/Problem" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
+  /blocks/setting:
+    get:
+      tags: [lists]
+      operationId: getBlockSetting
+      summary: Says whether analysts may block. Role analyst.
+      parameters:
+        - $ref: "#/components/parameters/Consistency"
+      responses:
+        "200":
+          description: The setting.
+          content:
+            application/json:
+              schema: { $ref: "#/components/schemas/BlockSetting" }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
+    put:
+      tags: [lists]
+      operationId: putBlockSetting
+      summary: Sets whether analysts may block. Role supervisor.
+      parameters:
+        - $ref: "#/components/parameters/IdempotencyKey"
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: "#/components/schemas/BlockSetting" }
+      responses:
+        "200":
+          description: Committed.
+          content:
+            application/json:
+              schema: { $ref: "#/components/schemas/BlockSetting" }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "413": { $ref: "#/components/responses/Problem" }
+        "415": { $ref: "#/components/responses/Problem" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
+  /blocks/{id}:
+    delete:
+      tags: [lists]
+      operationId: liftBlock
+      summary: Lifts a block. Role supervisor.
+      parameters:
+        - { name: id, in: path, required: true, schema: { type: string } }
+        - $ref: "#/components/parameters/IdempotencyKey"
+      responses:
+        "200": { $ref: "#/components/responses/Changed" }
+        "202": { $ref: "#/components/responses/Pending" }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "404": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Conflict" }
         "422": { $ref: "#/components/responses/Problem" }
         "429": { $ref: "#/components/responses/RetryLater" }
         "503": { $ref: "#/components/responses/RetryLater" }
@@ -1347,6 +1755,192 @@ paths:
         "422": { $ref: "#/components/responses/Problem" }
         "429": { $ref: "#/components/responses/RetryLater" }
         "503": { $ref: "#/components/responses/RetryLater" }
+  /cases:
+    get:
+      tags: [alerts]
+      operationId: listCases
+      summary: Lists alerts that belong together as one item each. Role viewer.
+      description: >-
+        `state` and `assignee` are those of the case. One of its alerts must meet all other conditions. Cases are a 409
+        until the upgrade to 0.3 is finished.
+      parameters:
+        - { name: sort, in: query, schema: { enum: [newest, oldest, score, expected_loss], default: newest } }
+        - name: single_blocks
+          in: query
+          description: Also cases of one blocked payment. By default only with `decision=block`.
+          schema: { type: boolean }
+        - name: state
+          in: query
+          schema: { $ref: "#/components/schemas/AlertState" }
+        - name: decision
+          in: query
+          schema: { enum: [review, block] }
+        - name: user_id
+          in: query
+          schema: { type: [string, integer], minLength: 1, maxLength: 128 }
+        - name: from
+          in: query
+          description: Earliest time of the alert, inclusive. The plus of an offset may be sent as it is.
+          schema: { type: string, format: date-time }
+        - name: to
+          in: query
+          description: Latest time of the alert, exclusive.
+          schema: { type: string, format: date-time }
+        - name: older_than_minutes
+          in: query
+          description: Alerts that are at least so old.
+          schema: { type: integer, minimum: 0, maximum: 5256000 }
+        - name: min_score
+          in: query
+          schema: { type: number, minimum: 0, maximum: 1 }
+        - name: assignee
+          in: query
+          description: "`none` finds alerts without one."
+          schema: { type: string, minLength: 1, maxLength: 255 }
+        - name: rule
+          in: query
+          description: The code of one of the reasons.
+          schema: { type: string, minLength: 1, maxLength: 64 }
+        - name: merchant_id
+          in: query
+          schema: { type: [string, integer], minLength: 1, maxLength: 128 }
+        - name: merchant
+          in: query
+          description: The merchant's name.
+          schema: { type: string, minLength: 1, maxLength: 256 }
+        - name: currency
+          in: query
+          schema: { type: string, pattern: "^[A-Za-z]{3}$" }
+        - name: min_amount
+          in: query
+          description: >-
+            In `currency`. Without one in euros: other currencies then count by the order of magnitude of their value, as in
+            the standard rules.
+          schema: { type: number, minimum: 0 }
+        - $ref: "#/components/parameters/Limit"
+        - name: cursor
+          in: query
+          description: The next_cursor of the previous page.
+          schema: { type: string }
+        - $ref: "#/components/parameters/Consistency"
+      responses:
+        "200":
+          description: One page.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [cases, total, next_cursor, covers_from]
+                properties:
+                  cases: { type: array, items: { $ref: "#/components/schemas/Case" } }
+                  total: { type: integer, description: The cases on all pages. }
+                  next_cursor: { type: [string, "null"], description: Null on the last page. }
+                  covers_from:
+                    description: Cases have the newest 200,000 alerts. The time of the oldest one; null with fewer alerts.
+                    type: [string, "null"]
+                    format: date-time
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
+  /cases/next:
+    post:
+      tags: [alerts]
+      operationId: assignNextCase
+      summary: Assigns the first open case to the token's subject. Role analyst.
+      description: >-
+        Never gives one case to two people, on whichever nodes they are. With an Idempotency-Key a repetition returns
+        the same case as it is by then.
+      parameters:
+        - { name: sort, in: query, schema: { enum: [newest, oldest, score, expected_loss], default: score } }
+        - name: single_blocks
+          in: query
+          description: Also cases of one blocked payment. By default only with `decision=block`.
+          schema: { type: boolean }
+        - { name: decision, in: query, description: Only cases with such an alert., schema: { enum: [review, block] } }
+        - $ref: "#/components/parameters/IdempotencyKey"
+      responses:
+        "200":
+          description: The case, which is now assigned.
+          content:
+            application/json:
+              schema: { $ref: "#/components/schemas/CaseDetail" }
+        "204": { description: No case is open. }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
+        "504": { $ref: "#/components/responses/OutcomeUnknown" }
+  /cases/{id}:
+    get:
+      tags: [alerts]
+      operationId: getCase
+      summary: Returns the case of an alert. Role viewer.
+      description: >-
+        `limit` bounds `alerts` and `payments`, but not `scope` or the sums.
+      parameters:
+        - $ref: "#/components/parameters/TransactionID"
+        - $ref: "#/components/parameters/Limit"
+        - $ref: "#/components/parameters/Consistency"
+      responses:
+        "200":
+          description: The case.
+          content:
+            application/json:
+              schema: { $ref: "#/components/schemas/CaseDetail" }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "404": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
+  /cases/{id}/review:
+    post:
+      tags: [alerts]
+      operationId: reviewCase
+      summary: Reviews alerts of a case, and labels its approved payments. Role analyst.
+      description: >-
+        Covers what the request names of the case's `scope`. If any of that has changed, the answer is 409 and nothing
+        is done. After a 504 a repetition with the same Idempotency-Key does the rest.
+      parameters:
+        - $ref: "#/components/parameters/TransactionID"
+        - $ref: "#/components/parameters/IdempotencyKey"
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [action, alerts]
+              additionalProperties: false
+              properties:
+                action: { enum: [assign, confirm, dismiss, reopen] }
+                alerts: { type: array, items: { $ref: "#/components/schemas/CaseMember" }, minItems: 1, maxItems: 10000 }
+                payments: { type: array, items: { type: string }, maxItems: 10000, description: Not with `assign`. }
+                assignee: { type: string, maxLength: 255, description: With `assign`. Absent for nobody. }
+                note: { type: string, maxLength: 4096, description: Stored with the first alert. }
+      responses:
+        "200":
+          description: The review is committed.
+          content:
+            application/json:
+              schema: { $ref: "#/components/schemas/CaseReceipt" }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "404": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "413": { $ref: "#/components/responses/Problem" }
+        "415": { $ref: "#/components/responses/Problem" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
+        "504": { $ref: "#/components/responses/OutcomeUnknown" }
   /alerts:
     get:
       tags: [alerts]
@@ -1359,7 +1953,7 @@ paths:
         - name: sort
           in: query
           description: "`score` has the highest score first, and of equal ones the oldest. A cursor belongs to one order."
-          schema: { enum: [newest, oldest, score], default: newest }
+          schema: { enum: [newest, oldest, score, expected_loss], default: newest }
         - name: state
           in: query
           schema: { $ref: "#/components/schemas/AlertState" }
@@ -2860,8 +3454,8 @@ paths:
     get:
       tags: [cluster]
       operationId: getBackups
-      summary: Shows how far the backups have come. Role operator.
-      description: 404 if this node has no target, and 409 until the upgrade from version 0.1 is finished.
+      summary: Shows how far the backups have come. Role supervisor.
+      description: Only operators see the target and the causes of failures. 404 if this node has no target, and 409 until the upgrade from version 0.1 is finished.
       responses:
         "200":
           description: The shipped log, the last full backup and the last restore test.
@@ -3366,7 +3960,7 @@ components:
         and one of change-under-way, not-caught-up, node-not-waiting, member-unknown, member-alive, already-member,
         last-voter, quorum-at-risk, too-many-members, transfer-under-way, transfer-failed, in-maintenance,
         upgrade-under-way, upgrade-not-finished and snapshot-under-way; of rules, lists and models rules-changed,
-        model-changed, model-in-use, too-many-models, too-many-lists, list-kind-differs, no-earlier-model and
+        model-changed, model-in-use, too-many-models, too-many-lists, list-kind-differs, suggestions-under-way, no-earlier-model and
         backtest-under-way; of streams too-many-streams; of alerts alert-changed; of webhooks too-many-webhooks; of four
         eyes approval-closed, approval-stale, second-person-needed, not-your-request and too-many-approvals; of tokens
         too-many-revocations; of keys and erasure key-missing, legal-hold and too-many-holds. idempotency-key-reused means
@@ -3754,6 +4348,15 @@ components:
         status: { $ref: "#/components/schemas/LabelStatus" }
         outdated: { type: boolean, description: "Present if the label does not count, because the opposite one is later." }
         log_index: { type: integer }
+    RuleWords:
+      type: array
+      items:
+        type: object
+        required: [name, kind, meaning]
+        properties:
+          name: { type: string, description: As a condition writes it. }
+          kind: { type: string, enum: [field, feature, score, function, keyword, value, counter, list, table] }
+          meaning: { type: string }
     LabelResults:
       type: object
       required: [accepted, changed, unchanged, unknown, invalid, results]
@@ -3937,7 +4540,7 @@ components:
         restores: { type: integer, description: The version whose text it brought back. }
         rules: { type: string, description: YAML. }
         hits:
-          description: How often the rules have fired on this node while it led.
+          description: How often the rules have fired since this version was activated. Until an upgrade from 0.2 is finished, only the leader counts.
           type: array
           items:
             type: object
@@ -3959,6 +4562,98 @@ components:
         filling: { type: boolean, description: It still reads the transactions that were stored before it. }
         exact: { type: boolean, description: It has all events of a window that ends now. }
         missing_through: { type: string, format: date-time, description: Events up to this time may be missing; absent if none is. }
+    BacktestImpact:
+      type: object
+      required: [days, alerts_before, alerts_after, groups]
+      properties:
+        first_at: { type: string, format: date-time, description: When the period's first payment was accepted. }
+        last_at: { type: string, format: date-time }
+        days: { type: number, minimum: 1, description: The time between the two. }
+        alerts_before: { type: integer, description: Stored reviews and blocks. }
+        alerts_after: { type: integer, description: Those of the tested rules. }
+        groups:
+          type: array
+          items:
+            type: object
+            required: [id, effect, per_day, fraud, legitimate, unlabelled]
+            properties:
+              id: { type: string, description: EFFECT or RULE.EFFECT. }
+              effect: { enum: [stopped, released, switched, budget_stopped, budget_released, approved, fired] }
+              rule: { type: string, description: Absent for the whole change. }
+              mode: { enum: [live, shadow] }
+              change: { enum: [new, changed, removed, unchanged], description: Compared with the active rules. }
+              per_day: { type: number }
+              fraud: { $ref: "#/components/schemas/BacktestTally" }
+              legitimate: { $ref: "#/components/schemas/BacktestTally" }
+              unlabelled: { $ref: "#/components/schemas/BacktestTally" }
+    BacktestTally:
+      type: object
+      required: [payments, amounts, amount_eur]
+      properties:
+        payments: { type: integer }
+        amounts: { type: object, additionalProperties: { type: string }, description: Exact sums by currency. }
+        amount_eur: { type: number, description: Their approximate total at fixed rates. }
+    BacktestPayments:
+      type: object
+      required: [payments, not_listed]
+      properties:
+        payments:
+          type: array
+          items:
+            type: object
+            required: [transaction_id, occurred_at, amount, currency, stored, candidate]
+            properties:
+              transaction_id: { type: string }
+              occurred_at: { type: string, format: date-time }
+              user_id: { type: string, description: Absent for a guest. Masked for a viewer. }
+              amount: { type: string }
+              currency: { type: string }
+              label: { enum: [fraud, legitimate], description: As it is now. }
+              stored: { $ref: "#/components/schemas/Decision" }
+              candidate: { $ref: "#/components/schemas/Decision" }
+        not_listed: { type: integer, description: Smaller payments and those that were deleted since. }
+    Suggestions:
+      type: object
+      required: [state, progress, tried, proposals]
+      properties:
+        state: { enum: [idle, running, finished, cancelled, failed] }
+        started_at: { type: string, format: date-time }
+        progress: { type: number, minimum: 0, maximum: 1 }
+        reason: { type: string, description: Why it failed or proposes nothing. }
+        earlier: { $ref: "#/components/schemas/SuggestionPeriod" }
+        later: { $ref: "#/components/schemas/SuggestionPeriod" }
+        tried: { type: integer, description: Rules that were found on the earlier days and judged on the later ones. }
+        proposals:
+          type: array
+          description: The best first. The figures are of the approved payments of the later days.
+          items:
+            type: object
+            required: [id, when, frauds, good, customers, precision, alerts_per_day]
+            properties:
+              id: { type: string }
+              when: { type: string }
+              frauds: { $ref: "#/components/schemas/SuggestionTotal" }
+              good: { $ref: "#/components/schemas/SuggestionTotal" }
+              customers: { type: integer, description: The different customers of the frauds. }
+              precision: { type: number }
+              alerts_per_day: { type: number }
+    SuggestionPeriod:
+      type: object
+      description: Days in UTC with their approved payments.
+      required: [first_day, last_day, payments, frauds, chance]
+      properties:
+        first_day: { type: string, format: date }
+        last_day: { type: string, format: date }
+        payments: { type: integer }
+        frauds: { type: integer }
+        chance: { type: number, description: The share of frauds. }
+    SuggestionTotal:
+      type: object
+      description: A payment without a label counts as good.
+      required: [payments, money]
+      properties:
+        payments: { type: integer }
+        money: { type: object, description: Decimal amounts by currency., additionalProperties: { type: string } }
     BacktestRequest:
       type: object
       additionalProperties: false
@@ -3987,6 +4682,7 @@ components:
             fingerprint: { type: string }
             payments: { type: integer }
             changed: { type: integer, description: Payments that the rules decide otherwise than was decided. }
+            impact: { $ref: "#/components/schemas/BacktestImpact" }
             overlap:
               description: Payments by stored decision, then by the decision of the tested rules.
               type: object
@@ -4014,6 +4710,21 @@ components:
                   stored: { $ref: "#/components/schemas/Decision" }
                   candidate: { $ref: "#/components/schemas/Decision" }
                   fired: { type: array, items: { type: string } }
+    ScanProgress:
+      description: How far a scan has come, newest first.
+      type: object
+      required: [transactions, reached]
+      properties:
+        transactions: { type: integer, description: How many this request looked at. }
+        reached: { type: [string, "null"], format: date-time, description: When the last one occurred. Null at the end. }
+    BusyOrigin:
+      type: object
+      required: [id, transactions, customers, alerts]
+      properties:
+        id: { type: string, description: The device or the IP address. }
+        transactions: { type: integer }
+        customers: { type: integer }
+        alerts: { type: integer, description: Transactions with the decision review or block. }
     ListKind:
       description: >-
         ip holds IP addresses and ranges, id texts whose case counts, text and email those whose case does not, domain
@@ -4162,6 +4873,76 @@ components:
       description: A position in the log, "index.ordinal".
       type: string
       pattern: "^[0-9]+\\.[0-9]+$"
+    CaseAmount:
+      description: A sum in one currency.
+      type: object
+      required: [amount, currency]
+      properties:
+        amount: { type: string }
+        currency: { type: string }
+    CaseLink:
+      description: What several alerts of a case share.
+      type: object
+      required: [kind, value, alerts]
+      properties:
+        kind: { enum: [user, device, ip, card] }
+        value: { type: string, description: "Masked for viewers." }
+        alerts: { type: integer }
+    CaseMember:
+      description: An alert as it was read.
+      type: object
+      required: [id, revision]
+      properties:
+        id: { type: string }
+        revision: { type: integer }
+    CaseScope:
+      description: What a review can cover, up to 10,000 alerts and as many approved payments.
+      type: object
+      required: [alerts, payments, complete]
+      properties:
+        alerts: { type: array, items: { $ref: "#/components/schemas/CaseMember" } }
+        payments: { type: array, items: { type: string } }
+        complete: { type: boolean, description: "False if the case has more alerts, or may have more payments." }
+    Case:
+      description: Alerts that belong together. It has the id of the first one.
+      type: object
+      required: [id, state, assignee, first_at, last_at, alert_count, blocked_count, customer_count, score, amounts,
+        expected_loss_eur, links, link_count, alert]
+      properties:
+        id: { type: string }
+        state: { $ref: "#/components/schemas/AlertState" }
+        assignee: { type: [string, "null"] }
+        first_at: { type: string, format: date-time, description: "When its earliest alert occurred." }
+        last_at: { type: string, format: date-time }
+        alert_count: { type: integer }
+        blocked_count: { type: integer }
+        customer_count: { type: integer }
+        score: { type: number, description: "The highest, that of `alert`." }
+        amounts: { type: array, items: { $ref: "#/components/schemas/CaseAmount" } }
+        expected_loss_eur: { type: number, description: "The sum of score × amount over its alerts." }
+        links: { type: array, items: { $ref: "#/components/schemas/CaseLink" } }
+        link_count: { type: integer, description: "`links` has the 10 with the most alerts." }
+        alert: { $ref: "#/components/schemas/Alert" }
+    CaseDetail:
+      description: A case with its first alerts, and the first approved payments that belong to it.
+      allOf:
+        - $ref: "#/components/schemas/Case"
+        - type: object
+          required: [alerts, payments, payment_amounts, scope]
+          properties:
+            alerts: { type: array, items: { $ref: "#/components/schemas/Alert" } }
+            payments: { type: array, items: { $ref: "#/components/schemas/Transaction" } }
+            payment_amounts: { type: array, items: { $ref: "#/components/schemas/CaseAmount" } }
+            scope: { $ref: "#/components/schemas/CaseScope" }
+    CaseReceipt:
+      description: What a review of a case has covered.
+      type: object
+      required: [id, alerts, payments, skipped]
+      properties:
+        id: { type: string, description: "Finds the case that the reviewed alerts are in now." }
+        alerts: { type: integer }
+        payments: { type: integer }
+        skipped: { type: array, items: { type: string }, description: "Reviewed by others or deleted meanwhile." }
     AlertState:
       enum: [open, assigned, confirmed, dismissed]
     Alert:
@@ -4207,7 +4988,7 @@ components:
         revision: { type: integer }
         repeated: { type: boolean, description: This very review was made before; nothing was done. }
         label:
-          description: The effect of the verdict as a label; null without a verdict or for a repeated request.
+          description: The effect of giving a verdict or taking it back; null otherwise, and for a repeated request.
           oneOf:
             - { $ref: "#/components/schemas/LabelAnswer" }
             - { type: "null" }
@@ -4230,6 +5011,44 @@ components:
         assignee: { type: [string, "null"] }
         revision: { type: [integer, "null"] }
         errors: { type: array, items: { type: object, required: [detail], properties: { field: { type: string }, detail: { type: string } } } }
+    BlockKind:
+      description: user, device, ip, or fields.NAME for an own field.
+      type: string
+    NewBlock:
+      type: object
+      additionalProperties: false
+      required: [kind, value, reason]
+      properties:
+        kind: { $ref: "#/components/schemas/BlockKind" }
+        value: { type: string, minLength: 1, maxLength: 256 }
+        reason: { type: string, minLength: 1, maxLength: 256 }
+        days: { type: integer, minimum: 1, maximum: 3650, default: 7 }
+        until: { type: string, format: date-time, description: Instead of days. }
+    BlockPage:
+      type: object
+      required: [blocks, total]
+      properties:
+        blocks:
+          type: array
+          items:
+            type: object
+            required: [id, kind, value, reason, until, blocked_at, blocked_by]
+            properties:
+              id: { type: string }
+              kind: { $ref: "#/components/schemas/BlockKind" }
+              value: { type: string }
+              reason: { type: string }
+              until: { type: string, format: date-time }
+              blocked_at: { type: string, format: date-time }
+              blocked_by: { type: string }
+        total: { type: integer }
+        next_offset: { type: integer, description: Absent on the last page. }
+    BlockSetting:
+      type: object
+      additionalProperties: false
+      required: [analysts_may_block]
+      properties:
+        analysts_may_block: { type: boolean }
     LabelEvent:
       description: >-
         A transaction's first label or the opposite one, from an analyst's verdict or a report. Sent by the live stream,
@@ -4239,7 +5058,7 @@ components:
       properties:
         id: { type: string, description: The same in every delivery of this event. }
         position: { $ref: "#/components/schemas/Position" }
-        label: { enum: [fraud, legitimate] }
+        label: { enum: [fraud, legitimate, null], description: Null if the label was taken back. }
         previous: { enum: [fraud, legitimate, null] }
         source: { type: string }
         labelled_at: { type: string, format: date-time }
@@ -4582,7 +5401,7 @@ components:
             required: [transaction_id, label, source, labelled_at, log_index]
             properties:
               transaction_id: { $ref: "#/components/schemas/TransactionID" }
-              label: { enum: [fraud, legitimate] }
+              label: { enum: [fraud, legitimate, null], description: Null takes a label back. }
               source: { type: string }
               labelled_at: { type: string, format: date-time }
               log_index: { type: integer }

@@ -56,6 +56,7 @@ public struct Assessment: Sendable, Equatable {
     public let shadowHits: [ShadowHit]
     /// Nil if the payment did not compete for an alert budget.
     public let choice: AlertChoice?
+    public let fired: FiredRules
 
     /// The score of each engine.
     public struct Scores: Sendable, Equatable {
@@ -78,7 +79,7 @@ public struct Assessment: Sendable, Equatable {
 
     public init(
         decision: Decision, score: Float, reasons: [Reason], scores: Scores? = nil, shadowHits: [ShadowHit] = [],
-        choice: AlertChoice? = nil
+        choice: AlertChoice? = nil, fired: FiredRules = FiredRules()
     ) {
         self.decision = decision
         self.score = score
@@ -86,6 +87,7 @@ public struct Assessment: Sendable, Equatable {
         self.scores = scores
         self.shadowHits = shadowHits
         self.choice = choice
+        self.fired = fired
     }
 
     /// "hybrid", or "rules" without a model.

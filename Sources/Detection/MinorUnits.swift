@@ -64,6 +64,11 @@ enum CurrencyScale {
     ]
 }
 
+extension CurrencyTag {
+    /// See `CurrencyScale`.
+    package var roughUnitsPerEuro: Double { CurrencyScale.unitsPerEuro(self) }
+}
+
 extension PaymentEvent {
     /// The amount in approximate euros: see `CurrencyScale`.
     public var amountEuros: Double {

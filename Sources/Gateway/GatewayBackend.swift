@@ -23,8 +23,10 @@ public protocol GatewayBackend: Sendable {
     var exports: any ExportBackend { get }
     var audit: any AuditBackend { get }
     var alerts: any AlertBackend { get }
+    var cases: any CaseBackend { get }
     var rules: any RuleBackend { get }
     var backtests: any BacktestBackend { get }
+    var suggestions: any SuggestionBackend { get }
     var counters: any CounterBackend { get }
     var lists: any ListBackend { get }
     var models: any ModelBackend { get }

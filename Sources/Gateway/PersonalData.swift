@@ -42,6 +42,12 @@ extension Request {
         return alert
     }
 
+    func shown(_ summary: CaseSummary) -> CaseSummary {
+        var summary = summary
+        for place in summary.links.indices where !seesPersonalData { summary.links[place].value = Self.mask }
+        return summary
+    }
+
     func shown(_ reviews: [AlertReview]) -> [AlertReview] {
         guard !seesPersonalData else { return reviews }
         return reviews.map { review in

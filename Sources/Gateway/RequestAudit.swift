@@ -13,13 +13,15 @@ extension Route {
     /// The GET routes that take a token and show no personal data. Any other is recorded, so that a new route can't be
     /// forgotten.
     static let impersonalPaths: Set<String> = [
-        "/activity", "/merchants/{id}/profile",
+        "/activity", "/activity/totals", "/merchants/{id}/profile",
         "/alerts/counts", "/alerts/statistics", "/alerts/budget",
         "/rules", "/rules/history", "/rules/backtest", "/rules/backtest/{id}", "/counters",
+        "/rules/vocabulary",
+        "/rules/suggestions",
         "/models", "/models/compare", "/models/{id}", "/models/{id}/artifact",
         "/webhooks", "/webhooks/{name}", "/pipeline", "/revocations", "/keys", "/retention", "/erasures/{number}",
         "/cluster", "/cluster/digest/{index}", "/cluster/history", "/cluster/backup",
-        "/console/session",
+        "/console/session", "/blocks/setting",
     ]
 
     /// What the audit log calls requests at a route; nil if it does not record them.
@@ -181,9 +183,12 @@ extension Request {
             guard let value = try? name(place) else { continue }
             if place == 0, template.hasPrefix("/users/") {
                 names.append((.user, value))
+            } else if template.hasPrefix("/blocks/") {
+                // Somebody may put the blocked value there by mistake.
+                if BlockID(value) != nil { plain.append("id=" + value) }
             } else if parameter == "value" {
                 names += [(.user, value), (.device, value)]
-            } else if template.hasPrefix("/transactions/") || template.hasPrefix("/alerts/") {
+            } else if ["/transactions/", "/alerts/", "/cases/"].contains(where: { template.hasPrefix($0) }) {
                 // Somebody may put a customer's id there by mistake.
                 if TransactionID(value) != nil { plain.append("id=" + value) }
             } else {

@@ -32,8 +32,11 @@ public struct HistoryLabel: Sendable, Equatable {
     /// The transaction's.
     public let id: TransactionID
     public let logIndex: LogIndex
-    public let verdict: Verdict
+    /// Nil: the label is taken back.
+    public let verdict: Verdict?
     public let previous: Verdict?
+    /// See `LabelEvent.course`.
+    public let course: Decision
     public let labelledAtMicroseconds: Int64
     /// Of the transaction.
     public let userKey: UInt64
@@ -51,7 +54,7 @@ public struct HistoryChange: Sendable, Equatable {
 /// Reads all that a node's database holds, in the order of the log, over a connection of its own. Blocks; confined to
 /// one thread. What comes meanwhile does not disturb, and what is deleted meanwhile is left out.
 public final class LedgerHistory {
-    private let connection: PostgresConnection
+    let connection: PostgresConnection
     /// The last entry that the database had applied at the beginning: nothing after it is read.
     public let through: LogIndex
     /// Transactions up to there.
@@ -173,6 +176,23 @@ public final class LedgerHistory {
         return Int(try count.int8(0, 0))
     }
 
+    /// The approved payments of a period whose last label says `fraud`, with their times of acceptance.
+    public func approvedFrauds(in period: Range<Int64>, limit: Int) throws(PostgresError) -> [TransactionID: Int64] {
+        let result = try connection.query(
+            """
+            SELECT t.id, t.accepted_at FROM labels n, \(LedgerStore.transaction(withID: "n.transaction_id"))
+            WHERE n.verdict = 'fraud' AND n.log_index <= $1 AND NOT EXISTS (
+                SELECT FROM labels l WHERE l.transaction_id = n.transaction_id AND l.log_index <= $1
+                    AND (l.log_index, l.position) > (n.log_index, n.position)
+            ) AND t.decision = 'approve' AND t.accepted_at >= $2 AND t.accepted_at < $3 LIMIT $4
+            """,
+            [.bits(through.rawValue), .timestamp(period.lowerBound), .timestamp(period.upperBound), .int8(Int64(limit))]
+        )
+        var times: [TransactionID: Int64] = [:]
+        for row in 0..<result.rowCount { try times.updateValue(result.timestamp(row, 1), forKey: result.id(row, 0)) }
+        return times
+    }
+
     /// Rules, lists and models as they are at the end.
     public func registry() throws -> DetectionRegistry {
         var registry = DetectionRegistry()
@@ -225,19 +245,26 @@ public final class LedgerHistory {
     }
 
     private func labels(_ range: [PostgresParameter]) throws(PostgresError) -> [Ranked] {
+        let outcome = """
+            (SELECT outcome FROM outcomes o
+                WHERE n.verdict IS NULL AND o.transaction_id = t.id AND o.log_index + 0 < n.log_index LIMIT 1)
+            """
         let result = try connection.query(
             """
-            SELECT n.transaction_id, n.log_index, n.verdict, n.previous, n.labelled_at, t.user_key, t.body, n.position
+            SELECT n.transaction_id, n.log_index, n.verdict, n.previous, n.labelled_at, t.user_key, t.body, n.position,
+                t.decision, \(tables.contains(.outcomes) ? outcome : "NULL::text"), NULL::text
             FROM labels n, \(LedgerStore.transaction(withID: "n.transaction_id"))
             WHERE n.log_index > $1 AND n.log_index <= $2 AND n.previous IS DISTINCT FROM n.verdict
             ORDER BY n.log_index, n.position LIMIT $3
             """, range)
         return try result.mapRows { (row) throws(PostgresError) -> Ranked in
+            let reported = try result.outcome(row, 9, of: result.id(row, 0))
             let label = HistoryLabel(
                 id: try result.id(row, 0),
                 logIndex: try result.index(row, 1),
-                verdict: try result.verdict(row, 2),
+                verdict: try result.optional(row, 2, result.verdict),
                 previous: try result.optional(row, 3, result.verdict),
+                course: try result.decision(row, 8).course(after: reported?.outcome),
                 labelledAtMicroseconds: try result.timestamp(row, 4),
                 userKey: try result.bits(row, 5), body: try result.bytea(row, 6))
             return (.label(label), ImportPosition.rank(ofLabel: try result.int4(row, 7)))

@@ -75,9 +75,10 @@ public struct LedgerHistoryReplay {
                 (version, opener.countsArrival) = (new, true)
                 profiles.upgrade(to: new)
             }
-            guard trial == nil, version >= .v0_3 else { return }
+            guard version >= .v0_3 else { return }
+            opener.bodies.readsTexts = (trial ?? registry.program).readsTexts || registry.blocksFields
+            guard trial == nil else { return }
             profiles.counters.adopt(registry, hasHistory: hasPayments)
-            opener.bodies.readsTexts = registry.program.readsTexts
         }
     }
 }
@@ -105,6 +106,6 @@ public struct HistoryOpener {
     public mutating func event(of label: HistoryLabel) throws(LedgerError) -> LabelEvent {
         LabelEvent(
             payment: try bodies.event(label.id, label.userKey, label.body, group: 0), verdict: label.verdict,
-            previous: label.previous, labelledAtMicroseconds: label.labelledAtMicroseconds)
+            previous: label.previous, labelledAtMicroseconds: label.labelledAtMicroseconds, course: label.course)
     }
 }

@@ -331,6 +331,10 @@ package enum LedgerSchema {
             version: 5, script: "SELECT",
             ahead: """
                 DO $$ BEGIN
+                -- A row without a verdict takes a label back.
+                IF (SELECT attnotnull FROM pg_attribute WHERE attrelid = 'labels'::regclass AND attname = 'verdict') THEN
+                    ALTER TABLE labels ALTER COLUMN verdict DROP NOT NULL;
+                END IF;
                 IF to_regclass('counter_fills') IS NOT NULL THEN RETURN; END IF;
                 ALTER TYPE decision ADD VALUE IF NOT EXISTS 'challenge';
 

@@ -3,6 +3,7 @@ public import Logging
 public import Postgres
 public import Raft
 public import Security
+import Synchronization
 
 /// The PostgreSQL side of the ledger: owns the apply thread, the read pool, the digest thread, the snapshot thread and
 /// the thread of background migrations.
@@ -22,6 +23,9 @@ public final class LedgerStore: Sendable {
     private let pool: PostgresPool
     /// For pieces. The applier may stand still until a job here begins, so none must wait behind clients' reads.
     let scrubPool: PostgresPool
+    /// One connection: requests for cases take turns at the index, and must keep no other read waiting meanwhile.
+    let casePool: PostgresPool
+    let caseIndex: Mutex<CaseIndex>
     private let interrupter = PostgresInterrupter()
     let connectionString: String
     private let thread: DedicatedThread
@@ -54,6 +58,10 @@ public final class LedgerStore: Sendable {
             name: "pg-read", size: options.readConnections, configuration: reading,
             queueLimit: options.readQueueLimit, queueTimeoutMilliseconds: options.readTimeoutMilliseconds,
             logger: logger)
+        casePool = PostgresPool(
+            name: "pg-cases", size: 1, configuration: reading, queueLimit: options.readQueueLimit,
+            queueTimeoutMilliseconds: options.readTimeoutMilliseconds, logger: logger)
+        caseIndex = Mutex(CaseIndex(capacity: options.alertsInCases))
         let scrubbing = PostgresConfiguration(
             connectionString: options.connectionString, applicationName: "redoubt scrub \(identity.nodeID)",
             responseTimeoutMilliseconds: options.readTimeoutMilliseconds + 5_000,
@@ -146,12 +154,12 @@ public final class LedgerStore: Sendable {
 
     /// Reads once the index is applied; and again if the database that answers has lost it meanwhile.
     func read<Value: Sendable>(
-        atLeast: LogIndex = .zero, deadline: ContinuousClock.Instant = .now,
+        atLeast: LogIndex = .zero, deadline: ContinuousClock.Instant = .now, in other: PostgresPool? = nil,
         _ body: @escaping @Sendable (PostgresConnection) throws -> (Value, applied: LogIndex)
     ) async throws -> Value {
         while true {
             if atLeast > .zero { try await waitUntilApplied(atLeast, deadline: deadline) }
-            let (value, applied) = try await pool.run(body)
+            let (value, applied) = try await (other ?? pool).run(body)
             if applied >= atLeast { return value }
             // The apply thread has yet to notice.
             guard ContinuousClock.now < deadline else {
@@ -178,6 +186,7 @@ public final class LedgerStore: Sendable {
         backupExporter.stop(LedgerStoreError.closed)
         background.close()
         scrubPool.close()
+        casePool.close()
         pool.close()
     }
 }

@@ -24,6 +24,8 @@ public struct LedgerStoreOptions: Sendable {
     public var readConnections = 3
     /// Queries and look-ups that may wait for a connection.
     public var readQueueLimit = 1_024
+    /// Cases are made of so many alerts, the newest. It must be the same on all nodes.
+    public var alertsInCases = 200_000
     /// The server cancels a query or look-up that takes longer.
     public var readTimeoutMilliseconds = 10_000
     /// For an expired partition with more rows, digests and snapshots under way are given up.

@@ -22,6 +22,7 @@ struct NodeBackend: GatewayBackend, NodePart {
     let alertService: AlertService
     let access: any AccessBackend
     let backtests: any BacktestBackend
+    var suggestions: any SuggestionBackend { core.suggestions }
     let identity: BootClaimDriver.Outcome
     let administrator: ClusterAdministrator
     let departure: Departure
@@ -48,6 +49,7 @@ struct NodeBackend: GatewayBackend, NodePart {
     var nowMicroseconds: Int64 { coordinator.clock.now }
     var ledger: any LedgerBackend { coordinator }
     var alerts: any AlertBackend { alertService }
+    var cases: any CaseBackend { CaseService(coordinator) }
     var payments: any PaymentBackend { coordinator.payments }
     var labels: any LabelBackend { coordinator.labels }
     var imports: any ImportBackend { coordinator.imports }

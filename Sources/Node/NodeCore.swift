@@ -23,6 +23,7 @@ final class NodeCore: Sendable {
     let coordinator: Coordinator
     let access: AccessService
     let backtests: BacktestService
+    let suggestions: SuggestionService
     private let log: RaftLog
 
     init(
@@ -72,6 +73,7 @@ final class NodeCore: Sendable {
             options: configuration.coordinatorOptions(as: identity.node, in: directory), logger: logger,
             onFailure: { end.fail($0) })
         (access, backtests) = (AccessService(coordinator), BacktestService(coordinator))
+        suggestions = SuggestionService(coordinator)
         var recalled = fold.index
         while recalled < recovered.lastIndex {
             let entries = try log.entries(from: recalled.next, through: recovered.lastIndex, maxBytes: 8 << 20)
@@ -134,6 +136,7 @@ final class NodeCore: Sendable {
 
     func stop() async {
         backtests.stop()
+        suggestions.stop()
         coordinator.stop()
         await replica.stop()
     }

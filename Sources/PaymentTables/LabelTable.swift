@@ -19,7 +19,7 @@ public final class LabelTable {
 
     public convenience init(path: String, options: ReadingOptions) throws(TableError) {
         var options = options
-        options.mapping.file.maximumBytes = Self.maximumBytes
+        options.mapping.file.maximumBytes = options.mapping.file.maximumBytes ?? Self.maximumBytes
         try self.init(MappedTable.open(path, options, inLabels: true), options: options)
     }
 

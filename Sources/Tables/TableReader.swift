@@ -35,7 +35,9 @@ public final class TableReader {
         path: String, options: FileOptions = FileOptions(),
         isHeader: @escaping ([String]) throws(TableError) -> Void
     ) throws(TableError) {
-        try self.init(UnpackedFile(RawFile(path: path), options: options), isHeader: isHeader)
+        let raw: RawFile
+        if let content = options.content { raw = try RawFile(content, named: path) } else { raw = try RawFile(path: path) }
+        try self.init(UnpackedFile(raw, options: options), isHeader: isHeader)
     }
 
     /// Reads the rows of a query.

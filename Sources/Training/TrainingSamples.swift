@@ -51,11 +51,11 @@ public struct TrainingSamples: Sendable {
         labelTimes.append(.max)
     }
 
-    /// Labels a payment. Labels of payments outside the window are ignored.
-    public mutating func label(_ number: Int, _ verdict: Verdict, atMicroseconds time: Int64 = 0) {
+    /// Labels a payment, or takes its label back. Labels of payments outside the window are ignored.
+    public mutating func label(_ number: Int, _ verdict: Verdict?, atMicroseconds time: Int64 = 0) {
         guard let row = rowByNumber[number] else { return }
-        labels[row] = verdict == .fraud ? .fraud : .genuine
-        labelTimes[row] = time
+        labels[row] = verdict == nil ? .unknown : verdict == .fraud ? .fraud : .genuine
+        labelTimes[row] = verdict == nil ? .max : time
     }
 
     func rows(labelledAfter time: Int64) -> [Int] {

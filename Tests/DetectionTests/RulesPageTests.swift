@@ -54,10 +54,19 @@ import Testing
         }
     }
 
-    @Test func everyFeatureIsNamed() {
+    @Test func everyWordOfTheEditorIsExplainedAndEveryFeatureCompiles() throws {
+        for word in RuleWord.builtIn {
+            #expect(!word.meaning.isEmpty, "\(word.name)")
+            if word.kind == .feature { _ = try RuleProgram(yaml: ruleText("known(\(word.name))")) }
+        }
+    }
+
+    @Test func everyFeatureHasTheMeaningThatTheEditorShows() {
+        let rows = page.split(separator: "\n")
         // Those of IP addresses and networks differ from a device's only in their first word.
         for feature in Feature.allCases.prefix(while: { $0 != .ipPayments }) {
-            #expect(page.contains("| `\(feature.name)` |"), "\(feature.name)")
+            let row = rows.last { $0.hasPrefix("| `\(feature.name)` |") } ?? ""
+            #expect(row.contains("| \(feature.meaning)"), "\(feature.name)")
         }
     }
 }

@@ -12,6 +12,7 @@ import Testing
     @Test func anOrdinaryPaymentFiresNothing() {
         #expect(rules.outcome(ordinary) == .none)
         #expect(rules.outcome(context()) == .none, "nor does a user of whom nothing is known")
+        #expect(RuleProgram.standardText.contains("reason: the customer is on the list of blocked customers"))
     }
 
     /// A known user's usual payment at a usual merchant.

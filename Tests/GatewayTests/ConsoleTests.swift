@@ -7,7 +7,7 @@ struct ConsoleTests {
     private static let folder = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
         .deletingLastPathComponent().appending(path: "console").path()
 
-    @Test("Every file of its folder is served as it is, for 200 KB in all")
+    @Test("Every file of its folder is served as it is, for 300 KB in all")
     func files() async throws {
         let names = try FileManager.default.subpathsOfDirectory(atPath: Self.folder)
         #expect(names.contains("index.html"))
@@ -24,7 +24,7 @@ struct ConsoleTests {
                 #expect(response.headers["content-type"]?.hasPrefix(expected) == true, "\(name)")
             }
         }
-        #expect(bytes <= 200_000)
+        #expect(bytes <= 300_000)
     }
 
     @Test("The page is at /console/, may load its own files alone, and is sent again only after a change")

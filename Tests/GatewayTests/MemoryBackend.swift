@@ -112,6 +112,7 @@ final class MemoryBackend: GatewayBackend, LedgerBackend, PaymentBackend, Counte
     var alerts: any AlertBackend { self }
     var rules: any RuleBackend { self }
     var backtests: any BacktestBackend { self }
+    var suggestions: any SuggestionBackend { self }
     var counters: any CounterBackend { self }
     var lists: any ListBackend { self }
     var models: any ModelBackend { self }
@@ -330,7 +331,7 @@ final class MemoryBackend: GatewayBackend, LedgerBackend, PaymentBackend, Counte
         let outcomes = state.withLock { state in
             labels.map { label -> LabelOutcome in
                 if state.unknownTransactions.contains(label.id) { return .unknownTransaction }
-                let before = state.verdicts.updateValue(label.verdict, forKey: label.id)
+                let before = exchange(&state.verdicts[label.id], with: label.verdict)
                 return before == nil ? .accepted : before == label.verdict ? .unchanged : .changed
             }
         }
@@ -387,6 +388,18 @@ final class MemoryBackend: GatewayBackend, LedgerBackend, PaymentBackend, Counte
 
     func report(_ reports: [OutcomeReport], by author: Author) -> Committed<[ReportResult]> {
         Committed(reports.map { _ in .accepted }, index: 1)
+    }
+
+    func scan(_ query: TransactionQuery, _: PaymentSieve) -> (Page<TransactionView, TransactionCursor>, ScanProgress) {
+        (state.withLock { $0.page }, ScanProgress(transactions: 0, reached: nil))
+    }
+
+    func totals(_ query: TransactionQuery) -> ActivityTotals {
+        ActivityTotals(totals: [], scanned: ScanProgress(transactions: 0, reached: nil), nextCursor: nil)
+    }
+
+    func busiest(_ query: TransactionQuery) -> BusiestOrigins {
+        BusiestOrigins(devices: [], addresses: [], scanned: ScanProgress(transactions: 0, reached: nil))
     }
 
     func activity(per step: Activity.Step, consistency: ReadConsistency) async throws(BackendError) -> ActivityAnswer {
@@ -452,6 +465,13 @@ final class MemoryBackend: GatewayBackend, LedgerBackend, PaymentBackend, Counte
         return Self.backtest(.failed)
     }
 
+    func backtestPayments(
+        _ id: String, group: String, label: BacktestListing.Label?
+    ) async throws(BackendError) -> BacktestListing {
+        _ = try await backtest(id)
+        return BacktestListing()
+    }
+
     func cancelBacktest(_ id: String) async throws(BackendError) -> BacktestStatus {
         try note(.cancelBacktest(id))
         return Self.backtest(.cancelled)
@@ -470,6 +490,11 @@ final class MemoryBackend: GatewayBackend, LedgerBackend, PaymentBackend, Counte
         var list = Self.list
         list.entry = Self.entry
         return [list]
+    }
+
+    func blocks(_ query: BlockQuery, offset: Int, limit: Int, consistency: ReadConsistency) -> BlockPage {
+        state.withLock { $0.lastConsistency = consistency }
+        return BlockPage(blocks: [BlockView(id: "device-1f", kind: "device", Self.entry)], total: 1, nextOffset: nil)
     }
 
     static let entry = ListPage.Entry(
@@ -589,4 +614,10 @@ final class MemoryBackend: GatewayBackend, LedgerBackend, PaymentBackend, Counte
                 microseconds: 1_763_819_100_000_000, kind: .membership, term: 7, index: 12, detail: "node 4 was added"),
         ])
     }
+}
+
+extension MemoryBackend: SuggestionBackend {
+    func suggestionStatus() -> SuggestionStatus { SuggestionStatus() }
+    func startSuggestions(from: Int64?, to: Int64?) async throws(BackendError) -> SuggestionStatus { .init() }
+    func cancelSuggestions() {}
 }

@@ -160,6 +160,8 @@ struct ReadTests {
             ("consistency=eventual", "consistency"), ("user_id=", "user_id"), ("user=u", "user"),
             ("limit=1&limit=2", "limit"), ("merchant=", "merchant"), ("merchant_id=", "merchant_id"),
             ("device_id=", "device_id"), ("ip=10.0.0", "ip"), ("ip=%3A%3A1%00", "ip"),
+            ("contains=+", "contains"), ("rule=a%00", "rule"), ("label=bad", "label"), ("kind=gift", "kind"),
+            ("country=Atlantis", "country"), ("field=", "field"), ("min_amount=2&max_amount=1", "max_amount"),
         ])
     func badParameters(query: String, field: String) async throws {
         try await TestGateway.run { gateway in

@@ -20,18 +20,27 @@ struct RoleTests {
     private static let labels: Set = ["POST /transactions/{id}/label", "POST /labels"]
     private static let viewer: Set = [
         "GET /transactions", "GET /transactions/{id}", "GET /merchants/{id}/profile", "GET /activity",
+        "GET /activity/totals",
+        "GET /cases", "GET /cases/{id}",
         "GET /alerts", "GET /alerts/budget", "GET /alerts/counts", "GET /alerts/statistics", "GET /alerts/{id}",
         "GET /rules", "GET /rules/history", "POST /rules/validate", "GET /rules/backtest", "GET /rules/backtest/{id}",
+        "GET /rules/backtest/{id}/payments",
         "GET /lists", "GET /models", "GET /models/compare", "GET /models/{id}",
-        "GET /models/{id}/artifact", "GET /cluster", "GET /counters",
+        "GET /rules/vocabulary", "GET /models/{id}/artifact", "GET /cluster", "GET /counters",
     ]
     private static let analyst: Set = [
+        "GET /rules/suggestions",
+        "GET /blocks", "POST /blocks", "GET /blocks/setting", "DELETE /transactions/{id}/label",
         "POST /transactions/{id}/label", "POST /labels", "GET /users/{id}/profile", "GET /links",
+        "GET /activity/busiest",
+        "POST /cases/next", "POST /cases/{id}/review",
         "GET /alerts/stream", "POST /alerts/next", "POST /alerts/reviews", "POST /alerts/{id}/review",
         "GET /lists/{name}", "GET /approvals", "GET /approvals/{id}", "GET /export",
     ]
     private static let supervisor: Set = [
-        "GET /audit",
+        "POST /rules/suggestions", "DELETE /rules/suggestions", "POST /rules/suggestions/shadow",
+        "PUT /blocks/setting", "DELETE /blocks/{id}",
+        "GET /audit", "POST /labels/preview", "GET /cluster/backup",
         "PUT /alerts/budget", "PUT /rules", "POST /rules/rollback", "POST /rules/backtest",
         "DELETE /rules/backtest/{id}",
         "PUT /lists/{name}", "DELETE /lists/{name}", "POST /lists/{name}/entries", "DELETE /lists/{name}/entries",
@@ -55,7 +64,7 @@ struct RoleTests {
         "POST /cluster/verify", "GET /cluster/digest/{index}", "GET /cluster/history", "POST /cluster/members",
         "DELETE /cluster/members/{id}", "POST /cluster/replace", "POST /cluster/leader",
         "POST /cluster/upgrade/finish", "POST /cluster/snapshot", "PUT /cluster/maintenance", "POST /cluster/repair",
-        "GET /cluster/backup", "POST /cluster/backup", "POST /cluster/resume",
+        "POST /cluster/backup", "POST /cluster/resume",
     ]
 
     private static func isAllowed(_ role: AccessRole, _ route: String) -> Bool {
@@ -134,7 +143,7 @@ struct RoleTests {
         let parts = route.split(separator: " ").map(String.init)
         // Anything but an id would be a search by reference, which viewers are refused.
         let name =
-            route.contains(" /transactions/") || route.contains(" /alerts/") ? "txn_01JD0000000000000000000000" : "1"
+            route.contains(" /transactions/") || route.contains(" /alerts/") || route.contains(" /cases/") ? "txn_01JD0000000000000000000000" : "1"
         let request = HTTPSRequest(parts[0], parts[1].replacing(/\{\w+\}/, with: name), token: nil, fields: fields)
         return try await HTTPSClient(authorityPath: gateway.material.certificatePath)
             .request(request, to: HTTPSEndpoint(host: "127.0.0.1", port: gateway.port), timeout: .seconds(30))

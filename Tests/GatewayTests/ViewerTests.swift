@@ -55,6 +55,7 @@ struct ViewerTests {
         try await TestGateway.run { gateway in
             for target in [
                 "/transactions?user_id=u", "/transactions?device_id=d", "/transactions?ip=192.0.2.7",
+                "/transactions?contains=u", "/transactions?country=DE", "/transactions?field=card:1",
                 "/alerts?user%5Fid=u", "/lists?contains=u",
             ] {
                 let refusal = try await gateway.request("GET", target, token: .roles([.viewer]))

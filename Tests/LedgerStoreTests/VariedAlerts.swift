@@ -113,7 +113,7 @@ struct VariedAlerts {
         var filter = AlertFilter()
         var conditions: [(Alert) -> Bool] = []
         let like = all[random.next(below: all.count)]
-        filter.order = AlertOrder.allCases[random.next(below: 3)]
+        filter.order = AlertOrder.allCases[random.next(below: 4)]
         func isWanted(_ random: inout SeededRandom) -> Bool { random.next(below: 5) == 0 }
         if isWanted(&random) {
             filter.state = like.standing.state
@@ -178,9 +178,17 @@ struct VariedAlerts {
     /// What a plain look at every alert gives.
     func scan(_ order: AlertOrder, _ passes: (Alert) -> Bool) -> [TransactionID] {
         let found = all.filter(passes)
+        func loss(_ alert: Alert) -> Double {
+            let amount = alert.transaction.amount
+            let event = PaymentEvent(
+                userKey: 1, merchantKey: 1, amountMinor: amount.minorUnits, currency: amount.currency.tag,
+                minorUnitExponent: amount.currency.exponent, occurredAtMicroseconds: 0)
+            return (Double(alert.score) * event.amountEuros * 100).rounded(.toNearestOrEven)
+        }
         return switch order {
         case .newest: found.reversed().map(\.id)
         case .oldest: found.map(\.id)
+        case .expectedLoss: found.sorted { (loss($1), $0.position) < (loss($0), $1.position) }.map(\.id)
         case .score: found.sorted { ($1.score, $0.position) < ($0.score, $1.position) }.map(\.id)
         }
     }

@@ -82,9 +82,9 @@ final class Business {
             leader.takeOutcomes([report], known: stored(id), nowMicroseconds: now, sealer: ledger.sealer))[0]
     }
 
-    func label(_ verdict: Verdict, _ id: TransactionID) throws {
+    func label(_ verdict: Verdict?, _ id: TransactionID, source: String = "test") throws {
         let label = ProposedLabel(
-            id: id, verdict: verdict, source: "test", labelledAtMicroseconds: ProposedLabel.undated)
+            id: id, verdict: verdict, source: source, labelledAtMicroseconds: ProposedLabel.undated)
         _ = try commit(leader.takeLabels([label], known: stored(id), nowMicroseconds: now, sealer: ledger.sealer))
     }
 

@@ -230,6 +230,18 @@ import Testing
             ])
     }
 
+    @Test("Blocks, and a label that is taken back")
+    func blocksAndWithdrawals() throws {
+        let label = LedgerLabel(
+            id: TransactionID(rawValue: 4), userKey: 5, verdict: nil, previous: .fraud, source: "a",
+            labelledAtMicroseconds: 6, judged: JudgedPayment(), body: [7], course: .block)
+        #expect(try LedgerLabel(decoding: label.encoded) == label)
+        #expect(text(label.encoded) == "26d97cc58891d8c0")
+        #expect(BlockSetting.kind.tag == 24 && BlockSetting(analystsMayBlock: true).encoded == [1])
+        let kinds: [BlockKind] = [.user, .device, .ip, .field("a")]
+        #expect(kinds.map(\.list) == ["blocks:user", "blocks:device", "blocks:ip", "blocks:fields.a"])
+    }
+
     @Test("A checkpoint")
     func checkpoint() throws {
         let known = "b17ddb20ef768826"

@@ -111,13 +111,17 @@ import Testing
         func hits(afterPayment id: Int) throws -> [String: UInt64] {
             _ = try ledger.take([ledger.group(ids: [id])], &state)
             state.confirm(at: state.applied.next)
-            return Dictionary(uniqueKeysWithValues: ledger.judge.hits.map { ($0.key.rule, $0.value) })
+            return Dictionary(uniqueKeysWithValues: (state.hitsByRule ?? [:]).map { ($0.key.rule, $0.value) })
         }
         #expect(try hits(afterPayment: 1) == ["always": 1])
         let key = ledger.blindIndex.index("u1", in: .user)
         let value = ListedValue(key: key, keys: [key], sealed: [1])
         try change(.putList(name: "blocked", kind: .user, description: "", values: [value]), &state, &log)
         #expect(try hits(afterPayment: 2) == ["always": 2, "listed": 1])
+        #expect(try LedgerState(decoding: state.encode()[...], configuration: configuration).control == state.control)
+        try change(.putRules(text: rules + "\n", comment: "", restores: nil, expecting: nil), &state, &log)
+        #expect(state.hitsByRule == [:])
+        #expect(try hits(afterPayment: 3) == ["always": 1, "listed": 1])
     }
 
     @Test func `batches make no difference to what is said`() throws {

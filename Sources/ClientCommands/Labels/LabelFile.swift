@@ -1,5 +1,4 @@
 package import API
-import Basics
 package import PaymentTables
 import Tables
 
@@ -33,19 +32,7 @@ package struct LabelFile {
             }
         }
         try table.read { label in
-            var json = JSONWriter()
-            json.object { json in
-                // An import stores the id of a row as its reference.
-                if let id = label.id, PaymentRow.isClusterID(id.utf8) {
-                    json.field("transaction_id", id)
-                } else {
-                    json.field("reference", label.reference ?? label.id ?? "")
-                }
-                json.field("label", label.isFraud ? "fraud" : "legitimate")
-                if let source = label.source { json.field("source", source) }
-                if let time = label.microseconds { json.field("labelled_at", RFC3339.text(time)) }
-            }
-            lines += json.bytes + [UInt8(ascii: "\n")]
+            lines += label.jsonLine
             numbers.append(label.line)
         }
         try table.invalid.finish(options.notice)

@@ -8,7 +8,7 @@ struct RulesCommand: AsyncParsableCommand {
         abstract: "Read, change and try the rules.",
         subcommands: [
             RulesGetCommand.self, RulesPutCommand.self, RulesValidateCommand.self, RulesHistoryCommand.self,
-            RulesRollbackCommand.self, RulesBacktestCommand.self,
+            RulesRollbackCommand.self, RulesBacktestCommand.self, RulesSuggestCommand.self,
         ])
 
     /// The YAML of a file, in which the cluster accepts at most 256 KiB.

@@ -158,6 +158,9 @@ extension AdministrationRequest {
     }
 
     static func backtest(_ id: String) -> Self { get("/rules/backtest/\(HTTPSRequest.escaped(id))") }
+    static func backtestPayments(_ id: String, group: String) -> Self {
+        get("/rules/backtest/\(HTTPSRequest.escaped(id))/payments" + query([("group", group)]))
+    }
     static func cancelBacktest(_ id: String) -> Self { delete("/rules/backtest/\(HTTPSRequest.escaped(id))") }
 }
 

@@ -16,6 +16,26 @@ extension Feature {
         return "\(description.subject): \(description.unit.text(Double(value)))"
     }
 
+    /// For people who write rules. The feature's row in docs/rules.md begins with it.
+    package var meaning: String {
+        Self.descriptions[Int(rawValue)].subject.replacing("user", with: "customer")
+            .replacing("that time", with: "time since the last payment")
+    }
+
+    /// What follows the meaning, unless the value is a plain number.
+    var unitNote: String {
+        let unit = Self.descriptions[Int(rawValue)].unit
+        return switch unit {
+        case .number: ""
+        case .amount: ", in approximate euros"
+        case .times: ", as a multiple"
+        case .share: ", 0 to 1"
+        case .weekday: ", 0 to 6"
+        case .flag: ", yes or no"
+        case .deviations, .seconds, .hours, .days: ", in \(unit)"
+        }
+    }
+
     private typealias Description = (name: String, unit: FeatureUnit, subject: String)
 
     /// In the order of the cases.

@@ -68,7 +68,8 @@ public final class Detector {
     /// Adds a payment to the batch. `history` has the user's tokens before it, including those of the batch.
     public func stage(_ event: PaymentEvent, _ observation: Observation, history: TokenSequence) {
         let (context, doubt) = rules.context(for: event, observation, lists: lists)
-        let outcome = rules.evaluate(context, phase: .beforeModel)
+        var outcome = rules.evaluate(context, phase: .beforeModel)
+        if !lists.blocks.isEmpty { lists.blocks.overrule(&outcome, of: event) }
         staged.append(
             Staged(event: event, observation: observation, history: history, outcome: outcome, doubt: doubt))
         guard let heldModel else { return }
@@ -178,7 +179,7 @@ public final class Detector {
         if let doubt = payment.pointee.doubt { reasons.append(doubt) }
         return Assessment(
             decision: decision, score: scores?.probability ?? Float(outcome.points), reasons: reasons, scores: scores,
-            shadowHits: outcome.shadowHits, choice: choice)
+            shadowHits: outcome.shadowHits, choice: choice, fired: outcome.fired)
     }
 
     private func scores(at position: Int) -> Assessment.Scores? {

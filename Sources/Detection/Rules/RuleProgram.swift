@@ -206,6 +206,7 @@ extension RuleProgram {
         _ compiled: CompiledRule, _ machine: RuleMachine, _ context: borrowing RuleContext, _ outcome: inout RuleOutcome
     ) {
         let rule = rules[compiled.position]
+        outcome.fired.insert(compiled.position)
         guard rule.mode != .shadow else {
             if outcome.shadowHits.count < RuleOutcome.maximumReasons {
                 outcome.shadowHits.append(ShadowHit(rule: rule.id, points: rule.points, decision: rule.decision))
@@ -254,6 +255,8 @@ public struct RuleOutcome: Sendable, Equatable {
     public internal(set) var reasons: [Reason]
     /// The rules in shadow mode that fired, by priority; at most `maximumReasons`.
     public internal(set) var shadowHits: [ShadowHit]
+    /// All of them, also those without a place above.
+    public internal(set) var fired = FiredRules()
 
     public static let maximumReasons = 16
 
@@ -277,6 +280,7 @@ public struct RuleOutcome: Sendable, Equatable {
     /// Combines the results of both phases.
     public func combined(with later: RuleOutcome) -> RuleOutcome {
         var all = self
+        all.fired.formUnion(later.fired)
         all.points = 1 - (1 - points) * (1 - later.points)
         let laterDecides = isOutranked(by: later.decision, later.priority)
         if laterDecides {
@@ -291,7 +295,7 @@ public struct RuleOutcome: Sendable, Equatable {
 
     /// The decision with the highest priority counts. At equal priority an approval outranks a block, a block a review,
     /// and a review a challenge.
-    fileprivate func isOutranked(by other: Decision?, _ otherPriority: Int) -> Bool {
+    func isOutranked(by other: Decision?, _ otherPriority: Int) -> Bool {
         guard let other else { return false }
         guard let decision else { return true }
         func weight(_ decision: Decision) -> Int { [.challenge, .review, .block, .approve].firstIndex(of: decision)! }

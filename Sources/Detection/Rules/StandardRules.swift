@@ -4,11 +4,17 @@ extension RuleProgram {
     /// The rules of a new cluster. docs/rules.md describes how to change them.
     public static let standard = compiled(standardText)
     /// The numbers are sensible defaults, not fitted to a data set.
-    public static let standardText = firstText + attacksText
+    public static let standardText = (firstText + attacksText).split(separator: "\n", omittingEmptySubsequences: false)
+        .map { reworded(String($0)) }.joined(separator: "\n")
 
     public static func standard(in version: ClusterVersion) -> RuleProgram { version < .v0_3 ? first : standard }
 
     private static let first = compiled(firstText)
+
+    /// Since version 0.3 reasons say "customer", as those of the model do. Names such as `device_users` stay.
+    private static func reworded(_ line: String) -> String {
+        line.hasPrefix("    reason:") ? line.replacing(" user", with: " customer") : line
+    }
 
     private static func compiled(_ text: String) -> RuleProgram {
         do {

@@ -17,7 +17,7 @@ final class DetectionMetrics: Sendable {
         for (name, help) in [
             ("redoubt_labels_total", "Labels that this node was sent, by verdict and outcome."),
             ("redoubt_rules_version", "The version of the rules that is active; 0: those that the program ships."),
-            ("redoubt_rule_hits", "How often a rule has fired since this node judges, by rule and mode."),
+            ("redoubt_rule_hits", "How often a rule has fired since the rules changed, by rule and mode."),
             ("redoubt_counter_cells", "The cells of all counters of the active rules."),
             ("redoubt_counters_inexact", "Counters that may lack events of a window that ends now."),
             ("redoubt_models", "Models that the cluster keeps."),
@@ -42,7 +42,8 @@ final class DetectionMetrics: Sendable {
 
     func count(_ statuses: [LabelStatus], of labels: [ProposedLabel]) {
         for (label, status) in zip(labels, statuses) {
-            registry.counter("redoubt_labels_total", [("verdict", label.verdict.name), ("outcome", status.rawValue)])
+            let verdict = label.verdict?.name ?? "none"
+            registry.counter("redoubt_labels_total", [("verdict", verdict), ("outcome", status.rawValue)])
                 .increment(by: Int64(1))
         }
     }

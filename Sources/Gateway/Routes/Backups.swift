@@ -2,11 +2,15 @@ public import API
 public import Coordinator
 import HTTPTypes
 import NIOHTTP1
+import Security
 public import Services
 
 extension Route {
     static let backups: [Route] = [
-        Route(.GET, "/cluster/backup", .operator) { r, _ in try .json(try await r.backend.backupStatus()) },
+        Route(.GET, "/cluster/backup", .supervisor) {
+            let status = try await $0.backend.backupStatus()
+            return try .json($1.principal.may(.operator) ? status : status.withoutTarget)
+        },
         Route(.POST, "/cluster/backup", .operator, keeps: .reply) {
             $0.note("make a full backup", $1)
             return try .json(try await $0.backend.requestBackup(), .accepted)
@@ -16,6 +20,18 @@ extension Route {
             return try .json(try await $0.backend.backups.resume(author: $1.author))
         },
     ]
+}
+
+extension BackupStatus {
+    /// The cause of a failure may quote the target, or the id of its key.
+    fileprivate var withoutTarget: BackupStatus {
+        func masked(_ job: Job) -> Job {
+            var job = job
+            if job.failure != nil { job.failure = "an operator can see why" }
+            return job
+        }
+        return BackupStatus(target: "***", node: node, log: masked(log), full: masked(full), test: masked(test))
+    }
 }
 
 public protocol BackupBackend: Sendable {

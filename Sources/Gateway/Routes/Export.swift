@@ -144,7 +144,7 @@ private struct ExportRows {
         case .result(.forestScore): write(score: view.scores.scores.model?.forest)
         case .result(.transformerScore): write(score: view.scores.scores.model?.transformer)
         case .result(.probability): write(score: view.scores.scores.model?.probability)
-        case .result(.label): write(view.label?.verdict.name)
+        case .result(.label): write(view.label?.verdict?.name)
         case .result(.labelSource): write(view.label?.source)
         case .result(.labelledAt): write(time: view.label?.labelledAtMicroseconds)
         }

@@ -11,6 +11,7 @@ extension Route {
         Route(.POST, "/transactions/{id}/label", .reporter, body: .json(4096)) { try await $0.postLabel($1) },
         Route(.DELETE, "/transactions/{id}/label", .analyst, query: ["source"]) { try await $0.deleteLabel($1) },
         Route(.POST, "/labels", .reporter, body: .lines) { try await $0.postLabels($1) },
+        labelPreview,
         Route(.GET, "/users/{id}/profile", .analyst, query: ["consistency"]) { try await $0.userProfile($1) },
         Route(.GET, "/merchants/{id}/profile", .viewer, query: ["consistency"]) { try await $0.merchantProfile($1) },
     ]

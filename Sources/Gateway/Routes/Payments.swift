@@ -268,7 +268,7 @@ extension JSONWriter {
     }
 
     mutating func writeFields(of label: StoredLabel) {
-        field("label", label.verdict.name)
+        field("label", nullable: label.verdict?.name)
         field("source", label.source)
         field("labelled_at", time: label.labelledAtMicroseconds)
         field("log_index", label.logIndex.rawValue)

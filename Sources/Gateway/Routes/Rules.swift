@@ -11,6 +11,7 @@ extension Route {
     static let rules: [Route] = [
         Route(.GET, "/rules", .viewer, query: ["version", "consistency"]) { try await $0.rules($1) },
         Route(.PUT, "/rules", .supervisor, query: ["comment"], body: .rules) { try await $0.putRules($1) },
+        vocabulary,
         Route(.GET, "/rules/history", .viewer, query: ["consistency"]) {
             try .json(try await $0.backend.rules.ruleHistory(consistency: try $1.query.consistency()))
         },
@@ -22,6 +23,9 @@ extension Route {
         },
         Route(.GET, "/rules/backtest/{id}", .viewer) {
             try .json(try await $0.backend.backtests.backtest(String($1.parameter)))
+        },
+        Route(.GET, "/rules/backtest/{id}/payments", .viewer, query: ["group", "label"]) {
+            try await $0.backtestPayments($1)
         },
         Route(.DELETE, "/rules/backtest/{id}", .supervisor, keeps: .reply) {
             try $1.checkPreconditionWithoutTag()
@@ -40,6 +44,9 @@ extension RuleService: RuleBackend {}
 public protocol BacktestBackend: Sendable {
     func startBacktest(_ request: BacktestRequest) async throws(BackendError) -> BacktestStatus
     func allBacktests() async -> BacktestList
+    func backtestPayments(
+        _ id: String, group: String, label: BacktestListing.Label?
+    ) async throws(BackendError) -> BacktestListing
     func backtest(_ id: String) async throws(BackendError) -> BacktestStatus
     func cancelBacktest(_ id: String) async throws(BackendError) -> BacktestStatus
 }
@@ -97,10 +104,11 @@ extension Responder {
         var body = RuleRequest()
         try body.read(request) { _, _ in }
         let program = try RuleService.program(try body.requiredText())
-        return try .json(
-            RuleValidation(
-                rules: program.rules.count, live: program.rules.count { $0.mode == .live },
-                shadow: program.rules.count { $0.mode == .shadow }, fingerprint: program.fingerprint))
+        var answer = RuleValidation(
+            rules: program.rules.count, live: program.rules.count { $0.mode == .live },
+            shadow: program.rules.count { $0.mode == .shadow }, fingerprint: program.fingerprint)
+        answer.declared = try RuleWord.declared(in: program.text).map { Vocabulary.Word($0) }
+        return try .json(answer)
     }
 
     func postBacktest(_ request: Request) async throws -> Reply {

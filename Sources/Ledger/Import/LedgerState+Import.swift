@@ -103,6 +103,7 @@ extension LedgerState {
             control.reports.note(new)
         }
         control.reports.note(records, judge.models)
+        control.countHits(of: records)
         timeMicroseconds = time
         return LedgerImport(records: records, labels: labels, models: judge.models)
     }
@@ -128,6 +129,7 @@ extension LedgerState {
             }
         }
         control.reports.note(batch.records, batch.models)
+        control.countHits(of: batch.records)
         let ownTimes = batch.records.map { LedgerImport.acceptance(of: $0.occurredAtMicroseconds, at: time) }
         control.budgets.note(
             batch.records, events, by: batch.models, control.registry.alertTerms(at: time, ownTimes: ownTimes))

@@ -19,7 +19,9 @@ public final class Judge {
     private(set) var merchantNames: BlindIndex?
     /// Which models judge. A model that this program can't use does not, and rules alone decide.
     public private(set) var models = JudgingModels.none
-    /// How often each rule fired since rules or models changed or the thread began to judge.
+    /// Whether records name their rules, so that the state counts the hits.
+    private var namesRules = false
+    /// Before version 0.3: how often each rule fired since rules or models changed or the thread began to judge.
     public private(set) var hits: [RuleHitKey: UInt64] = [:]
     /// Hears what could not be used of the registry, in words.
     private let onFault: (String) -> Void
@@ -43,6 +45,7 @@ public final class Judge {
 
     /// Judges by this registry from now on. Costs next to nothing if it has not changed.
     public func adopt(_ registry: DetectionRegistry) {
+        namesRules = registry.version >= .v0_3
         guard registry.identity !== identity else { return }
         identity = registry.identity
         merchantNames = registry.valueLists.lists.contains { $0.kind == .merchant } ? blindIndex : nil
@@ -87,10 +90,10 @@ public final class Judge {
         }
         var judged: [Judged] = []
         live.assessStaged(&budgets.active, terms) { assessment in
-            count(assessment)
-            let scores = RecordScores(
+            var scores = RecordScores(
                 model: assessment.scores,
                 shadow: beside.isEmpty ? nil : beside[judged.count], choice: assessment.choice)
+            if namesRules { scores.fired = assessment.fired } else { count(assessment) }
             let decision = ScoredDecision(
                 decision: assessment.decision, score: assessment.score, reasons: json(of: assessment))
             judged.append((assessment, decision, scores))

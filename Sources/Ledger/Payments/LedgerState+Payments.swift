@@ -46,6 +46,7 @@ extension LedgerState {
             (outcomes, news) = admission.conclude(groups, drafts, &state, &undo)
             let records = news.flatMap(\.records)
             state.control.reports.note(records, judge.models)
+            state.control.countHits(of: records)
             state.control.activity?.note(records, at: time)
             state.timeMicroseconds = time
             return !news.isEmpty

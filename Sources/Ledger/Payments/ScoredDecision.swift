@@ -26,6 +26,8 @@ public struct RecordScores: Sendable, Equatable {
     public var shadow: ShadowScore?
     /// Nil if the payment did not compete for the alert budget.
     public var choice: AlertChoice?
+    /// From version 0.3 on. Like the choice, only the log has it.
+    public var fired = FiredRules()
 
     public struct ShadowScore: Sendable, Equatable {
         /// 0...1, calibrated.
@@ -89,11 +91,15 @@ extension RecordScores: ByteCodable {
     // Since version 0.2.
     private static let hasChoice: UInt8 = 4
     private static let hasShadowChoice: UInt8 = 8
+    // Since version 0.3.
+    private static let hasFired: UInt8 = 16
 
     public func encode(into writer: inout ByteWriter) {
-        writer.write(
+        let flags: UInt8 =
             (model == nil ? 0 : Self.hasModel) | (shadow == nil ? 0 : Self.hasShadow)
-                | (choice == nil ? 0 : Self.hasChoice) | (shadow?.choice == nil ? 0 : Self.hasShadowChoice))
+            | (choice == nil ? 0 : Self.hasChoice) | (shadow?.choice == nil ? 0 : Self.hasShadowChoice)
+        let isQuiet = fired.isEmpty
+        writer.write(isQuiet ? flags : flags | Self.hasFired)
         if let model {
             writer.write(model.rules)
             writer.write(model.forest)
@@ -106,12 +112,13 @@ extension RecordScores: ByteCodable {
         }
         choice?.encode(into: &writer)
         shadow?.choice?.encode(into: &writer)
+        if !isQuiet { fired.encode(into: &writer) }
     }
 
     public init(from reader: inout ByteReader) throws(MalformedBytes) {
         let start = reader.offset
         let flags = try reader.read(UInt8.self)
-        guard flags < 16, flags & (Self.hasShadow | Self.hasShadowChoice) != Self.hasShadowChoice else {
+        guard flags < 32, flags & (Self.hasShadow | Self.hasShadowChoice) != Self.hasShadowChoice else {
             throw MalformedBytes(offset: start, reason: "unknown flags of scores")
         }
         if flags & Self.hasModel != 0 {
@@ -125,6 +132,7 @@ extension RecordScores: ByteCodable {
         }
         if flags & Self.hasChoice != 0 { choice = try AlertChoice(from: &reader) }
         if flags & Self.hasShadowChoice != 0 { shadow?.choice = try AlertChoice(from: &reader) }
+        if flags & Self.hasFired != 0 { fired = try FiredRules(from: &reader) }
     }
 }
 

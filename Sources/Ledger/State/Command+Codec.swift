@@ -16,7 +16,7 @@ extension Command {
         /// of earlier versions of the program.
         case observedTransactions = 6
         case reviews = 8
-        /// As `observedTransactions`, with scores although no model judged: the rules' points competed for the budget.
+        /// As `observedTransactions`, with scores although no model judged: rules fired, or the budget chose.
         case chosenTransactions = 11
         case audit = 12
         case `import` = 15
@@ -35,7 +35,9 @@ extension Command {
         }
         switch self {
         case .transactions(_, let groups, let models):
-            let isChosen = models == .none && groups.contains { $0.records.contains { $0.scores.choice != nil } }
+            let isChosen =
+                models == .none
+                && groups.contains { $0.records.contains { $0.scores.choice != nil || !$0.scores.fired.isEmpty } }
             let form = RecordForm(
                 isObserved: groups.allSatisfy { $0.records.allSatisfy { $0.token != nil } },
                 isScored: models != .none || isChosen)

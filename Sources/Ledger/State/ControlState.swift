@@ -21,6 +21,7 @@ public struct ControlState: Sendable, Equatable {
     /// What payments are judged by.
     public internal(set) var registry = DetectionRegistry()
     var reports = ModelReports()
+    var ruleHits = RuleHits()
     /// Nil before the first step.
     public internal(set) var training: TrainingNote?
     /// Kept while the registry has an alert limit.
@@ -61,6 +62,7 @@ public struct ControlState: Sendable, Equatable {
             Part(.v0_3, { $0.budgets.shadow.encodeAdditions(into: &$1) }) {
                 try $0.budgets.shadow.decodeAdditions(from: &$1)
             },
+            Part(.v0_3, \.ruleHits),
             Part(.v0_3, \.analystsMayBlock),
         ]
     }

@@ -220,6 +220,7 @@ public struct LedgerState: Sendable {
             if let key = group.key { _ = insert(key, time, .settled(index)) }
         }
         control.reports.note(records, models)
+        control.countHits(of: records)
         control.activity?.note(records, at: time)
         control.budgets.note(records, events, by: models, control.registry.alertTerms(at: time))
     }

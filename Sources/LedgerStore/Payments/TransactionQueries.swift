@@ -44,13 +44,14 @@ public struct StoredScores: Equatable, Sendable {
 
 /// A label as the database holds it.
 public struct StoredLabel: Equatable, Sendable {
-    public let verdict: Verdict
+    /// Nil if it takes a label back; never in `StoredTransaction.label`.
+    public let verdict: Verdict?
     public let source: String
     public let labelledAtMicroseconds: Int64
     /// The log entry that carried it.
     public let logIndex: LogIndex
 
-    public init(verdict: Verdict, source: String, labelledAtMicroseconds: Int64, logIndex: LogIndex) {
+    public init(verdict: Verdict?, source: String, labelledAtMicroseconds: Int64, logIndex: LogIndex) {
         self.verdict = verdict
         self.source = source
         self.labelledAtMicroseconds = labelledAtMicroseconds
@@ -256,11 +257,12 @@ extension LedgerStore {
                 """
                 SELECT applied_index, NULL::uuid, NULL::int8, NULL::bytea, NULL::decision, NULL::int8, NULL::int8,
                     NULL::decision, NULL::verdict, NULL::text, NULL::text, NULL::int4, NULL::uuid, NULL::timestamptz,
-                    NULL::text, NULL::text FROM ledger
+                    NULL::text, NULL::text, NULL::verdict, NULL::text, NULL::timestamptz, NULL::text FROM ledger
                 UNION ALL SELECT NULL, t.id, t.user_key, t.body, t.decision, t.model_id, t.shadow_model_id,
                     t.shadow_decision, n.verdict, a.state::text, a.assignee, a.revision, a.last_review, n.labelled_at,
-                    o.outcome, o.code
-                    FROM transactions t \(Self.attachments) LEFT JOIN alerts a ON a.id = t.id WHERE t.id = ANY($1)
+                    o.outcome, o.code, r.verdict, r.source, r.labelled_at, n.source
+                    FROM transactions t \(Self.attachments) \(Self.newestReport)
+                    LEFT JOIN alerts a ON a.id = t.id WHERE t.id = ANY($1)
                 """, [.uuidArray(ids.map(\.rawValue))])
             var known = KnownPayments()
             for row in 0..<result.rowCount {
@@ -279,6 +281,12 @@ extension LedgerStore {
                     verdict: try result.optional(row, 8, result.verdict),
                     alert: result.isNull(row, 9) ? nil : try AlertStanding(result, row, 9))
                 (payment.decision, payment.outcome) = try (result.decision(row, 4), result.outcome(row, 14, of: id))
+                if !result.isNull(row, 17) {
+                    try payment.sources.note(
+                        result.optional(row, 16, result.verdict), source: result.text(row, 17),
+                        at: result.timestamp(row, 18))
+                }
+                if !result.isNull(row, 19) { payment.sources.newest = try result.text(row, 19) }
                 known.payments[id] = payment
                 known.labelledAtMicroseconds[id] = try result.optional(row, 13, result.timestamp)
             }
@@ -406,7 +414,7 @@ extension StoredLabel {
     /// Verdict, source, time and entry, from `column` on.
     init(_ result: PostgresResult, _ row: Int, _ column: Int) throws(PostgresError) {
         self.init(
-            verdict: try result.verdict(row, column), source: try result.text(row, column + 1),
+            verdict: try result.optional(row, column, result.verdict), source: try result.text(row, column + 1),
             labelledAtMicroseconds: try result.timestamp(row, column + 2), logIndex: try result.index(row, column + 3))
     }
 }

@@ -145,6 +145,8 @@ extension PostgresConnection {
             searchable AS (
                 DELETE FROM alert_search s USING gone g
                 WHERE (s.created_at, s.log_index, s.position) = (g.created_at, g.log_index, g.position)),
+            -- A new version of this row shows `CaseIndex` that payments are gone.
+            noted AS (UPDATE background_steps SET done = done WHERE name = 'alert_search' AND is_finished),
             reported AS (DELETE FROM outcomes WHERE \(isMeant("transaction_id"))),
             named AS (DELETE FROM payment_references WHERE \(isMeant("transaction_id"))),
             reviewed AS (DELETE FROM alert_reviews WHERE \(isMeant("transaction_id")))

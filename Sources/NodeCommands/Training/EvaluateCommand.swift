@@ -1,9 +1,11 @@
+import API
 import ArgumentParser
 import ClientCommands
 import DataCommands
 import Detection
 import Foundation
 import PaymentTables
+import Services
 import Training
 
 struct EvaluateCommand: AsyncParsableCommand {
@@ -64,6 +66,11 @@ struct EvaluateCommand: AsyncParsableCommand {
             valueName: "dir|seed"))
     var life: String?
 
+    @Option(
+        name: .long,
+        help: ArgumentHelp("Propose rules against the frauds in a file or folder that get through.", valueName: "path"))
+    var suggest: String?
+
     @OptionGroup var lifeOptions: LifeOptions
     @OptionGroup(title: "Files") var tables: TableOptions
     @OptionGroup var rules: RulesOption
@@ -84,7 +91,12 @@ struct EvaluateCommand: AsyncParsableCommand {
 
     func validate() throws {
         let kinds = [data != nil, forest != nil, generated != nil, life != nil].count { $0 }
-        guard kinds == 1 else { throw ValidationError("Give one of --data, --forest, --generated and --life.") }
+        guard kinds == (suggest == nil ? 1 : 0) else {
+            throw ValidationError("Give one of --data, --forest, --generated, --life and --suggest.")
+        }
+        if suggest != nil, history || seeds != nil || (scores ?? curves) != nil {
+            throw ValidationError("--history, --seeds, --scores and --curves don't go with --suggest.")
+        }
         try check("--seeds", seeds, in: 1...100)
         try check("--delay", delay, in: 0...365)
         if data != nil {
@@ -120,6 +132,8 @@ struct EvaluateCommand: AsyncParsableCommand {
         if let life {
             try format.print(
                 try lifeOptions.run(life, delay: delay, try tables.reading(), program, curves: curves, scores: scores))
+        } else if let suggest {
+            try suggestRules(suggest, program)
         } else if let forest {
             try evaluateForest(forest)
         } else if let generated {
@@ -162,6 +176,19 @@ struct EvaluateCommand: AsyncParsableCommand {
             EvaluationReport(
                 result, windows: windows, usesHistory: history, alertShare: options.alertShare,
                 seconds: (ContinuousClock.now - began).seconds))
+    }
+
+    private func suggestRules(_ path: String, _ program: RuleProgram) throws {
+        var progress = ProgressLine()
+        let files = PaymentFiles(labelDelayDays: delay, options: try tables.reading(), rules: program)
+        let payments = try files.read(path) { progress.show(fraction: $0, "reading \($1)") }
+        let found = try RuleSuggestions.of(payments, rules: program, model: .shipped) {
+            progress.show(fraction: $0, "searching")
+        }
+        progress.finish()
+        var status = SuggestionStatus()
+        status.finish(with: found)
+        try format.print(status)
     }
 
     private func evaluateForest(_ path: String) throws {

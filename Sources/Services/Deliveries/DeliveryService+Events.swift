@@ -31,7 +31,7 @@ public enum EventView: Sendable {
         }
         return switch self {
         case .alert(let alert): admits(alert.transaction, nil)
-        case .label(let change): admits(change.transaction, change.label.verdict)
+        case .label(let change): admits(change.transaction, change.label.verdict ?? change.previous)
         }
     }
 }

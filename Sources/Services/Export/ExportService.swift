@@ -19,7 +19,7 @@ public struct ExportService: LedgerService {
         func matches(_ wanted: String?, _ text: String?) -> Bool { wanted == nil || wanted == text?.inNormalForm }
         var views: [TransactionView] = []
         for stored in page.transactions where query.decision ?? stored.decision == stored.decision {
-            if let label = query.label, label.rawValue != stored.label?.verdict.name ?? "unlabelled" { continue }
+            if let label = query.label, label.rawValue != stored.label?.verdict?.name ?? "unlabelled" { continue }
             let view = try view(stored)
             let payment = view.transaction
             if matches(user, view.customer), matches(merchant, payment.merchant),

@@ -198,7 +198,7 @@ public struct PrivacyService: LedgerService {
         case nil:
             export.profile = try await coordinator.labels.userProfile(userID, consistency: .linearizable)
             if let hold = try await coordinator.control().privacy.hold(of: keys) { export.hold = try view(hold) }
-            export.lists = try await coordinator.lists.lists(containing: userID, kind: .user)
+            export.lists = try await coordinator.lists.lists(ofUser: userID)
         case .payments(let after): query.after = after
         case .deadLetters(let after):
             position = after

@@ -18,6 +18,9 @@ public enum DetectionChange: Sendable, Equatable, CustomStringConvertible {
     case addToList(String, entries: [String], reason: String? = nil, until: Int64? = nil)
     case removeFromList(String, entries: [String])
     case deleteList(String)
+    /// Changes nothing if the value is blocked for as long already.
+    case block(BlockKind, value: String, reason: String, until: Int64)
+    case liftBlock(BlockID)
     /// Stores a model on every node without using it.
     case pushModel([UInt8])
     case activateModel(ModelID)
@@ -42,6 +45,8 @@ public enum DetectionChange: Sendable, Equatable, CustomStringConvertible {
         case .addToList(let name, let entries, _, _): "add \(entries.count) to the list \(name)"
         case .removeFromList(let name, let entries): "remove \(entries.count) from the list \(name)"
         case .deleteList(let name): "delete the list \(name)"
+        case .block(let kind, _, _, let until): "block one \(kind.noun) until \(RFC3339.text(until))"
+        case .liftBlock(let id): "lift the block of one \(id.kind.noun)"
         case .pushModel(let artifact): "push a model of \(artifact.count) bytes"
         case .activateModel(let id): "activate the model \(id)"
         case .shadowModel(let id?): "run the model \(id) in the shadow"
@@ -144,6 +149,10 @@ public struct RegistryService: LedgerService {
                 .removeFromList(name: name, keys: try lists.ownKeys(entries, in: try await lists.storedList(name))), nil
             )
         case .deleteList(let name): return (.deleteList(name: name), nil)
+        case .block(let kind, let value, let reason, let until):
+            let details = lists.details(reason: reason, until: until)
+            return (.addToList(name: kind.list, values: [try lists.blockedValue(value, kind)], details: details), nil)
+        case .liftBlock(let id): return (.removeFromList(name: id.kind.list, keys: [id.key]), nil)
         case .pushModel(let artifact):
             let id = try ModelService.modelID(of: artifact)
             return (.putModel(id: id, artifact: artifact), id)
@@ -173,7 +182,7 @@ public struct RegistryService: LedgerService {
         case .modelChanged: .conflict(code: .modelChanged, detail: "\(refusal)")
         case .modelInUse: .conflict(code: .modelInUse, detail: "\(refusal)")
         case .tooManyModels: .conflict(code: .tooManyModels, detail: "\(refusal)")
-        case .tooManyLists, .tooManyValues: .conflict(code: .tooManyLists, detail: "\(refusal)")
+        case .tooManyLists, .tooManyValues, .tooManyBlockedFields: .conflict(code: .tooManyLists, detail: "\(refusal)")
         case .listKindDiffers: .conflict(code: .listKindDiffers, detail: "\(refusal)")
         case .unknownList(let name): .notFound(what: "list \"\(name)\"")
         case .unknownModel(let id): .notFound(what: "model \(id)")

@@ -15,8 +15,9 @@ public struct RuleService: LedgerService {
         let found = try await ruleVersions(consistency).first { version == nil ? $0.active : $0.version == version }
         guard var found else { throw .notFound(what: "rules version \(version ?? 0)") }
         if found.active {
-            found.hits = try await coordinator.read { _, judge in
-                judge.hits.map { RuleVersion.Hits(rule: $0.rule, shadow: $0.isShadow, hits: $1) }
+            found.hits = try await coordinator.read { state, judge in
+                let hits = state.hitsByRule ?? judge.hits
+                return hits.map { RuleVersion.Hits(rule: $0.rule, shadow: $0.isShadow, hits: $1) }
                     .sorted { $0.rule < $1.rule }
             }
         }

@@ -10,6 +10,8 @@ public struct FileOptions: Sendable {
     public var encoding: String?
     /// The sheet of a workbook.
     public var sheet: String?
+    /// The file itself. Its path is then only a name for messages, and what it unpacks to stays in memory.
+    public var content: [UInt8]?
     /// Counted after unpacking.
     public var maximumBytes: Int?
     /// A pipe is first copied to a `TemporaryFile`, so that it can be read twice.

@@ -25,9 +25,17 @@ final class RawFile {
         copy = nil
     }
 
+    init(_ bytes: [UInt8], named name: String) throws(TableError) {
+        let copy = try TemporaryFile(inMemory: bytes)
+        path = name
+        descriptor = copy.descriptor
+        size = copy.size
+        self.copy = copy
+    }
+
     /// Copies a stream to a temporary file.
-    init(copying stream: UnpackedBytes) throws(TableError) {
-        let copy = try TemporaryFile()
+    init(copying stream: UnpackedBytes, inMemory: Bool = false) throws(TableError) {
+        let copy = try inMemory ? TemporaryFile(inMemory: []) : TemporaryFile()
         var piece = [UInt8](repeating: 0, count: 256 << 10)
         while case let count = try stream.read(into: &piece), count > 0 {
             guard copy.size < Self.maximumCopyBytes else {

@@ -1,3 +1,4 @@
+import CArchive
 import Glibc
 
 /// A file without a name in `$TMPDIR` or /var/tmp. Only this user can read it, and it is gone with the object or the process.
@@ -17,6 +18,16 @@ public final class TemporaryFile {
         _ = fcntl(descriptor, F_SETFD, FD_CLOEXEC)
         self.descriptor = descriptor
         self.folder = folder
+    }
+
+    /// One that is in memory only.
+    init(inMemory bytes: [UInt8]) throws(TableError) {
+        let closesOnExec: UInt32 = 1
+        let descriptor = memfd_create("redoubt", closesOnExec)
+        guard descriptor >= 0 else { throw Self.failure("made", in: "memory") }
+        self.descriptor = descriptor
+        folder = "memory"
+        try bytes.withUnsafeBufferPointer { bytes throws(TableError) in try self.append(UnsafeRawBufferPointer(bytes)) }
     }
 
     deinit { close(descriptor) }

@@ -27,7 +27,7 @@ struct UnpackedFile {
             let kind = try FileSignature(stream.head, path: path)
             // These are not read in order.
             if [.zip, .tar, .parquet].contains(kind), supply !== cursor || cursor.file.size == nil {
-                cursor = RawFile.Cursor(try RawFile(copying: stream))
+                cursor = RawFile.Cursor(try RawFile(copying: stream, inMemory: options.content != nil))
             }
             var found: Content?
             switch kind {

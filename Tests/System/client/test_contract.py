@@ -20,8 +20,8 @@ from redoubt import _alerts, _payments
 Schema = dict[str, Any]
 NOW = datetime(2026, 3, 10, tzinfo=timezone.utc)
 # The client has a method for each route below these paths, except for those that `Client.request` is good enough for.
-PATHS = ("/transactions", "/labels", "/outcomes", "/alerts", "/counters")
-LEFT_OUT = {"GET /alerts/statistics", "PUT /alerts/budget"}
+PATHS = ("/transactions", "/labels", "/outcomes", "/alerts", "/cases", "/counters")
+LEFT_OUT = {"POST /labels/preview", "GET /alerts/statistics", "PUT /alerts/budget"}
 RENAMED = {"since": "from", "before": "to", "page_size": "limit"}
 # For each method: its route, the status that it asks for, and the field of the answer that it returns.
 METHODS = {
@@ -33,11 +33,16 @@ METHODS = {
     "payments.get": ("GET /transactions/{id}", "200", ""),
     "payments.list": ("GET /transactions", "200", "transactions"),
     "labels.add": ("POST /transactions/{id}/label", "200", ""),
+    "labels.withdraw": ("DELETE /transactions/{id}/label", "200", ""),
     "labels.add_many": ("POST /labels", "200", "results"),
     "labels.stream": ("GET /alerts/stream", "200", ""),
     "outcomes.add": ("POST /transactions/{id}/outcome", "200", ""),
     "outcomes.add_many": ("POST /outcomes", "200", "results"),
     "counters.status": ("GET /counters", "200", "counters"),
+    "cases.get": ("GET /cases/{id}", "200", ""),
+    "cases.list": ("GET /cases", "200", "cases"),
+    "cases.take_next": ("POST /cases/next", "200", ""),
+    "cases.review": ("POST /cases/{id}/review", "200", ""),
     "alerts.get": ("GET /alerts/{id}", "200", ""),
     "alerts.budget": ("GET /alerts/budget", "200", ""),
     "alerts.counts": ("GET /alerts/counts", "200", ""),
@@ -162,6 +167,8 @@ def argument_for(name: str, hint: Any) -> Any:
         return {"name": "value"}
     if isinstance(hint, type) and dataclasses.is_dataclass(hint):
         return hint(**{key: argument_for(key, one) for key, one in get_type_hints(hint).items() if key[0] != "_"})
+    if hint is bool:
+        return True
     return {str: "1.0" if name == "after" else ID, int: 1, float: 0.5, Decimal: Decimal(1), datetime: NOW}[hint]
 
 
@@ -235,6 +242,10 @@ class Contract(MockTest):
         if kind not in contents:
             return
         document, schema = seen.lines[0], contents[kind]["schema"]
+        if name == "cases.review":
+            yield from (f"{name}: only one side has {key}" for key in set(document) ^ set(schema["properties"]))
+            yield from compare(f"{name}(action)", hints["action"], schema["properties"]["action"])
+            return
         model = SENT[name.split(".")[0]]
         if name == "alerts.review_many":
             document, schema = document["reviews"][0], schema["properties"]["reviews"]
@@ -258,7 +269,7 @@ class Contract(MockTest):
 
     def test_the_client_agrees_with_openapi_yaml(self) -> None:
         client = self.client()
-        resources = (*SENT, "counters")
+        resources = (*SENT, "cases", "counters")
         methods = {f"{one}.{name}" for one in resources for name in dir(getattr(client, one)) if name[0] != "_"}
         self.assertEqual(methods, set(METHODS))
         self.assertEqual(self.differences(self.spec), [])

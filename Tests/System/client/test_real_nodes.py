@@ -19,6 +19,7 @@ from typing import Any
 from unittest import mock
 
 import redoubt
+from case_checks import check_analysts, check_verdicts
 from clusters import ClusterTest
 from mock_nodes import ID, payment
 from programs import PROGRAM, REPOSITORY, only_full
@@ -119,6 +120,8 @@ class RealNodes(ClusterTest):
         while alerts.take_next():
             pass
         self.assertEqual(alerts.counts().open, 0)
+        check_verdicts(self, self.nodes, self.client)
+        check_analysts(self, self.nodes, self.client)
 
     def signers(self, secrets: dict[str, str]) -> tuple[list[str], list[str]]:
         """The secrets that sign an alert now: for the library of Standard Webhooks, and in the header of 0.1."""

@@ -85,6 +85,7 @@ class SafetyTests(ConsoleTest):
 
             desk = self.watched(Desk(self.browser, self.office.url, token))
             self.check_text(desk, name, "queue", merchant=name)
+            self.check_text(desk, name, "payments", contains=name)
             for place in (f"payments/{alert}", f"payments/{other}", "overview", "lists", f"lists/{kept}", "rules"):
                 self.check_text(desk, name, place)
             for kind in ("customers", "merchants", "merchant-names", "devices"):

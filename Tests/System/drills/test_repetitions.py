@@ -12,6 +12,7 @@ from waiting import eventually
 
 CHANGES_NOTHING = {
     "POST /import/matches",
+    "POST /labels/preview",
     "POST /rules/validate",
     "POST /retention/dry-run",
     "POST /console/session",
@@ -81,9 +82,41 @@ class Repetitions(ClusterTest):
         self.make("POST /transactions/{id}/outcome", "order-1", body={"outcome": "declined", "outcome_code": "51"})
         names = [{"transaction_id": payment}, {"reference": "order-1"}, {"reference": "order-2"}]
         self.make("POST /outcomes", body=[name | {"outcome": "authorised"} for name in names])
+        case = self.nodes.ask("GET", f"/cases/{given}")
+        self.make("POST /cases/{id}/review", given, body={"action": "reopen", "alerts": case["scope"]["alerts"]})
+        self.make("POST /cases/next")
         self.make("PUT /alerts/budget", body={"alerts_per_day": 5})
         self.make("PUT /alerts/budget", body={"thresholds": True})
         self.make("DELETE /rules/backtest/{id}", self.make("POST /rules/backtest", body=RULES % "tried")["id"])
+        self.make("POST /rules/suggestions")
+        self.make("DELETE /rules/suggestions")
+        self.make("POST /rules/suggestions/shadow", body={"when": "count_1h >= 400"})
+
+    def blocks_and_verdicts(self):
+        ann, ask = self.nodes.token("ann", "analyst"), self.nodes.ask
+        block = {"kind": "fields.card", "value": "c1", "reason": "a card test"}
+        self.assertEqual(self.send("POST", "/blocks", block, "early", token=ann)[0], 403)
+        self.make("PUT /blocks/setting", body={"analysts_may_block": True})
+        for wrong in ({"kind": "ip"}, {"kind": "card"}, {"value": " "}, {"until": "2020-01-01T00:00:00Z"}):
+            self.assertEqual(self.send("POST", "/blocks", block | wrong, "wrong")[0], 422, wrong)
+        self.make("POST /blocks", body=block, token=ann)
+        self.assertFalse(self.make("POST /blocks", body=block | {"days": 1}, token=ann)["changed"])
+        self.make("PUT /blocks/setting", body={"analysts_may_block": False})
+        paid = PAYMENT | {"user_id": "cy", "reference": "order-9", "fields": {"card": "c1"}}
+        payment = self.make("POST /transactions", body=paid)["transaction_id"]
+        path = f"/transactions/{payment}"
+        self.assertEqual(ask("GET", path)["reasons"][0]["code"], "blocked_by_hand")
+        self.make("DELETE /blocks/{id}", ask("GET", "/blocks")["blocks"][0]["id"])
+
+        self.make("POST /alerts/{id}/review", payment, body={"action": "confirm"})
+        self.make("DELETE /transactions/{id}/label", payment)
+        self.assertIsNone(ask("GET", path).get("label"))
+        self.assertEqual(ask("GET", f"/alerts/{payment}")["state"], "open")
+        self.make("POST /alerts/{id}/review", payment, body={"action": "dismiss"})
+        late = {"label": "fraud", "source": "chargeback", "labelled_at": "2024-06-10T10:00:00Z"}
+        self.assertTrue(self.make("POST /transactions/{id}/label", payment, body=late)["outdated"])
+        self.make("POST /alerts/{id}/review", payment, body={"action": "assign", "assignee": "bob"})
+        self.assertEqual(ask("GET", path)["label"]["source"], "chargeback")
 
     def lists_and_models(self):
         self.make("PUT /lists/{name}", "gone", body={"kind": "device"})
@@ -179,6 +212,7 @@ class Repetitions(ClusterTest):
     def test_every_change_takes_effect_once_and_gets_its_first_answer(self):
         self.nodes, self.made = self.start("--kafka", "mock", deliveries=DELIVERIES), []
         self.payments_and_alerts()
+        self.blocks_and_verdicts()
         self.lists_and_models()
         self.access_and_privacy()
         self.operations()
@@ -201,6 +235,8 @@ class Repetitions(ClusterTest):
 
 def lasting(route, answer):
     """Without what says that a request is repeated, and what shows the present."""
+    if route == "POST /cases/next":
+        return answer["id"]
     if "review" in route:
         return [{k: v for k, v in one.items() if k not in SAYS_SO} for one in answer.get("results", [answer])]
     passing = {

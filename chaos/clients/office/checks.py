@@ -33,6 +33,9 @@ def _customer(clerk: Clerk, customer: Customer) -> Iterator[str]:
     alerts = _ids(clerk, "/alerts", f"merchant={customer.merchant}")
     if alerts != [one.id for one in customer.payments if one.has_alert and one.id in stored]:
         yield f"a search for the alerts of {customer.name} finds {alerts}"
+    cases = [one["id"] for one in clerk.pages("/cases", "cases", f"single_blocks=true&merchant={customer.merchant}")]
+    if cases != alerts:
+        yield f"{customer.name} has the alerts {alerts} and the cases {cases}"
     if not customer.is_erased:
         login = {"kind": "login", "fields": {"card": customer.name}}
         counts = clerk.ask("POST /transactions", body=login, query="dry_run=true").body["reasons"][0]["text"]

@@ -119,7 +119,7 @@ class Alerts(Resource[Mode]):
         since: datetime | None = None,
         before: datetime | None = None,
         older_than_minutes: int | None = None,
-        sort: Literal["newest", "oldest", "score"] | None = None,
+        sort: Literal["newest", "oldest", "score", "expected_loss"] | None = None,
         page_size: int | None = None,
         consistency: Consistency | None = None,
     ) -> tuple[Request, str, type[Alert]]:

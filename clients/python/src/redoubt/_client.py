@@ -12,6 +12,7 @@ from typing import Any, ClassVar, Literal, TypeVar
 
 from ._alerts import Alerts
 from ._calls import Cluster, Request, Token
+from ._cases import Cases
 from ._codec import encode
 from ._counters import Counters
 from ._io import Asyncio, Blocking
@@ -90,6 +91,10 @@ class _Client(Resource[Mode]):
     @property
     def alerts(self) -> Alerts[Mode]:
         return Alerts(self._cluster)
+
+    @property
+    def cases(self) -> Cases[Mode]:
+        return Cases(self._cluster)
 
     def with_options(self: Self, *, timeout: float | None = None, attempt_timeout: float | None = None) -> Self:
         """A client with other time limits and the same connections."""

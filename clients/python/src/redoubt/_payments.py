@@ -6,8 +6,9 @@ import builtins
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 from dataclasses import replace
 from datetime import datetime
+from decimal import Decimal
 from functools import partial
-from typing import Any, TypeVar, overload
+from typing import Any, Literal, TypeVar, overload
 
 from ._calls import Cluster, Request, segment
 from ._codec import decode, encode, fields_of
@@ -18,6 +19,7 @@ from .models import (
     Consistency,
     Decision,
     DryRun,
+    Kind,
     Label,
     LabelReceipt,
     LabelResult,
@@ -130,6 +132,15 @@ class Payments(Resource[Mode]):
         ip: str | None = None,
         reference: str | int | None = None,
         decision: Decision | None = None,
+        contains: str | None = None,
+        field: str | None = None,
+        label: Literal["fraud", "legitimate", "none"] | None = None,
+        rule: str | None = None,
+        kind: Kind | None = None,
+        country: str | None = None,
+        currency: str | None = None,
+        min_amount: Decimal | int | None = None,
+        max_amount: Decimal | int | None = None,
         since: datetime | None = None,
         before: datetime | None = None,
         page_size: int | None = None,
@@ -144,6 +155,15 @@ class Payments(Resource[Mode]):
             "ip": ip,
             "reference": reference,
             "decision": decision,
+            "contains": contains,
+            "field": field,
+            "label": label,
+            "rule": rule,
+            "kind": kind,
+            "country": country,
+            "currency": currency,
+            "min_amount": min_amount,
+            "max_amount": max_amount,
             "from": since,
             "to": before,
             "limit": page_size,
@@ -193,6 +213,15 @@ class Labels(Resource[Mode]):
         """Each label counts by itself: check the `status` of each result."""
         key = key_or_new(idempotency_key)
         return await _report_many(self._cluster, "/labels", labels, LabelResult, batch_size, key)
+
+    @operation
+    async def withdraw(
+        self, transaction_id: str | int, *, source: str | None = None, idempotency_key: str | None = None
+    ) -> LabelReceipt:
+        """Takes back an analyst's verdict, or the label of `source`. A chargeback beneath a verdict counts again."""
+        path, key = f"/transactions/{segment(transaction_id)}/label", key_or_new(idempotency_key)
+        request = Request("DELETE", path, {"source": source}, {"Idempotency-Key": key})
+        return await self._cluster.call(request, partial(decode, LabelReceipt))
 
     @overload
     def stream(self: Labels[Blocking], *, after: str | None = None) -> LabelStream: ...

@@ -289,6 +289,80 @@ class Alert:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
+class CaseAmount:
+    """A sum in one currency."""
+
+    amount: Decimal
+    currency: str
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class CaseLink:
+    """What several alerts of a case share."""
+
+    kind: Literal["user", "device", "ip", "card"]
+    value: str
+    alerts: int
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class CaseMember:
+    """An alert as it was read."""
+
+    id: str
+    revision: int
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class CaseScope:
+    """What a review can cover, up to 10,000 alerts and as many approved payments."""
+
+    alerts: tuple[CaseMember, ...]
+    payments: tuple[str, ...]
+    complete: bool
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Case:
+    """Alerts that belong together. It has the id of the first one."""
+
+    id: str
+    state: AlertState
+    assignee: str | None
+    first_at: datetime
+    last_at: datetime
+    alert_count: int
+    blocked_count: int
+    customer_count: int
+    score: float
+    amounts: tuple[CaseAmount, ...]
+    expected_loss_eur: float
+    links: tuple[CaseLink, ...]
+    link_count: int
+    alert: Alert
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class CaseDetail(Case):
+    """A case with its first alerts, and the first approved payments that belong to it."""
+
+    alerts: tuple[Alert, ...]
+    payments: tuple[StoredPayment, ...]
+    payment_amounts: tuple[CaseAmount, ...]
+    scope: CaseScope
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class CaseReceipt:
+    """What a review of a case has covered."""
+
+    id: str
+    alerts: int
+    payments: int
+    skipped: tuple[str, ...]
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
 class StoredReview:
     revision: int
     reviewed_at: datetime
@@ -367,7 +441,8 @@ class LabelEvent:
 
     id: str
     position: str
-    label: LabelValue
+    label: LabelValue | None
+    """None if the label was taken back."""
     previous: LabelValue | None
     source: str
     labelled_at: datetime
