@@ -117,6 +117,9 @@ export function parse(text) {
   })
 }
 
+/** Options for a change that is sent until a node answers, and has its effect once. */
+export const once = headers => ({ repeat: true, headers: { ...headers, 'Idempotency-Key': crypto.randomUUID() } })
+
 export const get = async (path, query, signal) => (await call('GET', path, { query, signal })).data
 
 /** A path with values that may contain anything. */

@@ -2,6 +2,7 @@
 
 import { call, get, path } from './api.js'
 import { amount, count, h, loaded, name, number, percent, table, time } from './dom.js'
+import { hint } from './forms.js'
 import { customerLink, customerOf, decisions, hasMoney } from './payments.js'
 
 const day = 86_400_000
@@ -43,7 +44,6 @@ export async function backtest(rules, box, signal) {
 }
 
 const button = (text, onclick, more) => h('button', { type: 'button', onclick, ...more }, text)
-const quiet = (...text) => h('p', { class: 'quiet' }, text)
 
 function periods(run) {
   const field = (title, key) => {
@@ -89,7 +89,7 @@ function impact({ groups, days, first_at, last_at, alerts_before, alerts_after }
   const [stopped, released, approved] = of('stopped', 'released', 'approved')
   const part = (title, rows, note) => {
     const shown = rows.filter(row => row.per_day || ['stopped', 'fired'].includes(row.effect))
-    return shown.length > 0 && [h('h3', null, title), figures(title, shown, place, signal), note && quiet(note)]
+    return shown.length > 0 && [h('h3', null, title), figures(title, shown, place, signal), note && hint(note)]
   }
   const rule = id => {
     const rows = groups.filter(group => group.rule === id)
@@ -111,7 +111,7 @@ function impact({ groups, days, first_at, last_at, alerts_before, alerts_after }
       h('strong', null, `Alerts a day: ${number(alerts_after / days)}`),
       ` instead of ${number(alerts_before / days)}.`,
     ),
-    quiet(time(first_at), ' to ', time(last_at), ', against the decisions of the time. A figure opens its payments.'),
+    hint(time(first_at), ' to ', time(last_at), ', against the decisions of the time. A figure opens its payments.'),
     part('The whole change', of('stopped', 'released', 'switched'), 'To stop is to block, review or challenge.'),
     [...new Set(groups.flatMap(group => group.rule ?? []))].map(rule),
     part(
@@ -137,7 +137,7 @@ function figures(title, groups, place, signal) {
       list.replaceChildren(open ? loaded(signal, load, found => listed(about, found)) : '')
     }
     const figure = button(number(group[label].payments), toggle, { title: about, 'aria-expanded': 'false' })
-    return [figure, quiet(money(group[label]))]
+    return [figure, hint(money(group[label]))]
   }
   const row = group => [
     effects[group.effect],
@@ -156,7 +156,7 @@ function listed(about, { payments, not_listed }) {
     [...new Set([decisions[one.stored], decisions[one.candidate]])].join(' → '),
   ]
   return [
-    quiet(`${about}, the largest first.`, not_listed > 0 && ` Not listed: ${number(not_listed)} smaller or deleted.`),
+    hint(`${about}, the largest first.`, not_listed > 0 && ` Not listed: ${number(not_listed)} smaller or deleted.`),
     payments.length > 0 && table(about, ['Time', 'Customer', 'Amount', 'Label', 'Decision'], payments.map(row)),
   ]
 }

@@ -1,6 +1,6 @@
 // Blocks of customers, devices, IP addresses and values of own fields. A kind is user, device, ip or fields.NAME.
 
-import { get, path } from './api.js'
+import { get, once, path } from './api.js'
 import { count, h, loaded, name, number, sheet, table, time } from './dom.js'
 import { ask, change, notify } from './messages.js'
 import { isSupervisor, may } from './session.js'
@@ -8,7 +8,6 @@ import { isSupervisor, may } from './session.js'
 const noun = kind => ({ user: 'customer', device: 'device', ip: 'IP address' })[kind] ?? kind.slice('fields.'.length)
 const textOf = value => String(value?.rawJSON ?? value ?? '')
 const usualReason = 'Suspected fraud'
-const once = () => ({ repeat: true, headers: { 'Idempotency-Key': crypto.randomUUID() } })
 
 /** The buttons of a page share one request. */
 let setting

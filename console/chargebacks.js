@@ -1,6 +1,6 @@
 // A file of labels. A node reads it, and nothing is stored until somebody has seen what it says.
 
-import { call } from './api.js'
+import { call, once } from './api.js'
 import { count, facts, h, loaded, name, number, sheet, table, time } from './dom.js'
 import { button, choice, download, field, form, hint } from './forms.js'
 import { change } from './messages.js'
@@ -54,7 +54,7 @@ function preview({ data: { notes, rows } }) {
   async function store({ target }) {
     target.disabled = true
     const body = ready.map(row => JSON.stringify(row, ['transaction_id', 'label', 'source', 'labelled_at'])).join('\n')
-    const answer = await change('POST', '/labels', body, { headers: { 'Content-Type': 'application/x-ndjson' } })
+    const answer = await change('POST', '/labels', body, once({ 'Content-Type': 'application/x-ndjson' }))
     target.disabled = false
     if (!answer) return
     for (const { line, status, outdated, errors } of answer.results) {

@@ -24,7 +24,7 @@ import {
 } from './payments.js'
 import { reasons } from './reasons.js'
 import { changes, claimNext, copyStanding, isDecided, isMine, perform, reopen } from './reviews.js'
-import { session } from './session.js'
+import { verdictSource } from './session.js'
 
 export const pageOf = item => `#/${item.summary ? 'cases' : 'payments'}/${item.id}`
 
@@ -214,9 +214,7 @@ function heading(alert, act) {
 
 /** For payments without an alert: what was missed teaches the engine. */
 function labelButtons(payment) {
-  // As a verdict, which can be taken back. A source has at most 64 bytes.
-  const author = `review:${session.subject}`
-  const source = author.slice(0, new TextEncoder().encodeInto(author, new Uint8Array(64)).read)
+  const source = verdictSource()
   const button = (value, text) =>
     h(
       'button',

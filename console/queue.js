@@ -368,24 +368,29 @@ export function show(main, { query, signal }) {
     showCurrent()
   }
 
-  const refresh = consistency => load(consistency).then(showCounts)
+  const refresh = () => load().then(() => showCounts())
 
   let isDue = false
+  /** New alerts alone change only the number of open cases, and each count is a read in the audit log. */
+  let isReviewed = false
   let isPausing = false
   /** An attack brings many alerts a second. The reading includes all that this page has seen or done. */
-  async function refreshSoon() {
+  async function refreshSoon(isAfterReview = true) {
     isDue = true
+    isReviewed ||= isAfterReview
     if (isPausing) return
     isPausing = true
     while (isDue && !signal.aborted) {
-      isDue = false
-      await refresh('linearizable')
+      const wasReviewed = isReviewed
+      isDue = isReviewed = false
+      await load('linearizable')
+      await showCounts(wasReviewed ? undefined : ['open'])
       await new Promise(resolve => setTimeout(resolve, 2000))
     }
     isPausing = false
   }
 
-  async function showCounts() {
+  async function showCounts(ids = Object.keys(views)) {
     const asked = query
     const { decision, single_blocks } = caseConditions(query)
     const total = async id => [
@@ -393,7 +398,7 @@ export function show(main, { query, signal }) {
       (await get('/cases', { decision, single_blocks, ...whose(id), limit: 1 }, signal)).total,
     ]
     const counting = isGrouped()
-      ? Promise.all(Object.keys(views).map(total)).then(Object.fromEntries)
+      ? Promise.all(ids.map(total)).then(Object.fromEntries)
       : get('/alerts/counts', { decision: conditions(query).decision }, signal)
     const now = await counting.catch(() => ({}))
     if (asked !== query) return
@@ -414,7 +419,7 @@ export function show(main, { query, signal }) {
     }
     stream.addEventListener('alert', ({ data }) => {
       const alert = parse(data)
-      if (isGrouped() && !isDecided({ state })) refreshSoon()
+      if (isGrouped() && !isDecided({ state })) refreshSoon(false)
       if (alerts.has(alert.id) || !isHere(alert) || !matches(alert, query)) return
       // It comes with its case.
       if (isGrouped() && [...alerts.values()].some(item => isHere(item) && areTied(item, alert))) return

@@ -1,6 +1,6 @@
 // What analysts do with alerts and cases. Others work on them too, so each review names the revision that was seen.
 
-import { call, get, path } from './api.js'
+import { call, get, once, path } from './api.js'
 import { block } from './block.js'
 import { itemOf, lacksCases, ties, wholeCase } from './cases.js'
 import { count, h, name } from './dom.js'
@@ -26,8 +26,7 @@ export const copyStanding = (from, to) => {
   for (const key of ['state', 'assignee', 'revision', 'reviews', 'isWaiting']) if (key in from) to[key] = from[key]
 }
 
-const post = (path, options) =>
-  call('POST', path, { ...options, headers: { 'Idempotency-Key': crypto.randomUUID() }, repeat: true })
+const post = (path, options) => call('POST', path, { ...options, ...once() })
 
 /** The reviews that one request may have. */
 const limit = 500

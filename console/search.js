@@ -1,10 +1,11 @@
 // Finds payments by the filters in the page's address, and labels them together.
 
-import { get } from './api.js'
+import { get, once } from './api.js'
 import { count, h, loaded, number, replace, time } from './dom.js'
+import { go } from './forms.js'
 import { ask, change, notify } from './messages.js'
 import { decisions, events, money, nounFor, paymentTable, summary } from './payments.js'
-import { session } from './session.js'
+import { verdictSource } from './session.js'
 
 const sum = { type: 'number', min: 0, step: 'any' }
 const moment = { type: 'datetime-local', max: '9999-01-01T00:00' }
@@ -55,9 +56,7 @@ export function filterForm(query, without) {
     const values = [...new FormData(event.target)]
       .filter(([, text]) => text.trim())
       .map(([key, text]) => [key, filters[key][1] === moment ? new Date(text).toJSON() : text.trim()])
-    const next = `${place}?${new URLSearchParams(values)}`
-    if (next === location.hash) dispatchEvent(new Event('hashchange'))
-    else location.hash = next
+    go(Object.fromEntries(values))
   }
   return h(
     'form',
@@ -119,6 +118,8 @@ export function paymentList(conditions, signal, { without, above } = {}) {
     return list.length % pageSize === 0
   }
   const box = h('div')
+  // Without a filter the list has everybody's payments.
+  const isChosen = Object.values(conditions).some(Boolean)
   let isPart
   const draw = () => {
     const title = `${isFromStart ? (isPart ? 'The newest ' : '') : 'The next '}${count(list.length, nounFor(list))}`
@@ -129,7 +130,7 @@ export function paymentList(conditions, signal, { without, above } = {}) {
         'p',
         { class: 'buttons' },
         `${title}: ${summary(list, without === 'customer')}.`,
-        h('button', { type: 'button', id: 'label-all', onclick }, `Label ${number(list.length)} …`),
+        isChosen && h('button', { type: 'button', id: 'label-all', onclick }, `Label ${number(list.length)} …`),
       ),
       above?.(list) ?? '',
       paymentTable('Payments', list, { without }),
@@ -158,12 +159,9 @@ async function labelAll(list) {
     ],
   )
   if (!label) return
-  // As a verdict, which can be taken back. A source has at most 64 bytes.
-  const author = `review:${session.subject}`
-  const source = author.slice(0, new TextEncoder().encodeInto(author, new Uint8Array(64)).read)
+  const source = verdictSource()
   const lines = list.map(({ transaction_id }) => JSON.stringify({ transaction_id, label, source }))
-  const headers = { 'Content-Type': 'application/x-ndjson', 'Idempotency-Key': crypto.randomUUID() }
-  const answer = await change('POST', '/labels', lines.join('\n'), { headers, repeat: true })
+  const answer = await change('POST', '/labels', lines.join('\n'), once({ 'Content-Type': 'application/x-ndjson' }))
   if (!answer) return
   const isTaken = ({ status, outdated }) => !outdated && ['accepted', 'changed', 'unchanged'].includes(status)
   const taken = answer.results.filter(isTaken)

@@ -9,6 +9,12 @@ export const may = role => ranks.slice(ranks.indexOf(role)).some(rank => session
 export const isSupervisor = () => may('supervisor')
 export const isOperator = () => may('operator')
 
+/** Makes a label a verdict, which can be taken back. A source has at most 64 bytes. */
+export function verdictSource() {
+  const source = `review:${session.subject}`
+  return source.slice(0, new TextEncoder().encodeInto(source, new Uint8Array(64)).read)
+}
+
 let running
 
 /** Asks for a token until the server accepts one. */

@@ -26,7 +26,9 @@ export async function askVerdict(items, action) {
   }
   const approved = new Set(items.flatMap(item => item.scope?.payments ?? [])).size
   const withApproved = h('input', { type: 'checkbox', checked: true })
-  const boxes = offers.map((_, i) => h('input', { type: 'checkbox', checked: i === 0 }))
+  // The first one, unless another covers far more alerts.
+  const widest = offers.reduce((best, offer) => (offer.alerts > 2 * best.alerts ? offer : best), offers[0])
+  const boxes = offers.map(offer => h('input', { type: 'checkbox', checked: offer === widest }))
   const days = h(
     'select',
     null,

@@ -141,7 +141,11 @@ struct RequestAudit: Sendable {
     }
 
     private func kind(of request: Request) -> AuditRecord.Kind? {
-        let kind = request.route?.auditKind
+        guard let kind = request.route?.auditKind else { return nil }
+        // The console checks rules while somebody types. That changes nothing, and shows nothing that is stored.
+        if request.route?.path == "/rules/validate", request.head.headers.contains(name: ConsoleSession.header) {
+            return nil
+        }
         // An export is recorded even where other reads are not.
         return kind == .read && !recorder.recordsReads && request.route?.path != "/export" ? nil : kind
     }

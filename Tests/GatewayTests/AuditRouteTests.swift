@@ -72,6 +72,15 @@ struct AuditRouteTests {
         }
     }
 
+    @Test("The console's checks of rules leave no record")
+    func typing() async throws {
+        try await TestGateway.run { gateway in
+            let headers = ["Redoubt-Console: 1", "Content-Type: application/yaml"]
+            _ = try await gateway.request("POST", "/rules/validate", headers: headers, body: Array("rul".utf8))
+            #expect(await gateway.backend.newRecords().isEmpty)
+        }
+    }
+
     @Test("A look names the customers that it shows or asks for, and never in plain text")
     func customers() async throws {
         try await TestGateway.run { gateway in

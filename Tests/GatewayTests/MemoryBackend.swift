@@ -443,6 +443,8 @@ final class MemoryBackend: GatewayBackend, LedgerBackend, PaymentBackend, Counte
             ])
     }
 
+    func ownHits() -> [RuleVersion.Hits] { [.init(rule: "velocity", shadow: false, hits: 5)] }
+
     func ruleHistory(consistency: ReadConsistency) async throws(BackendError) -> RuleHistory {
         RuleHistory(versions: [try await rules(version: 4, consistency: consistency)])
     }

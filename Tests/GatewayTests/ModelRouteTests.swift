@@ -131,7 +131,7 @@ struct ModelRouteTests {
             stock(gateway)
             let text = try await gateway.request("GET", "/metrics", token: .none).text
             for line in [
-                "redoubt_rules_version 4", #"redoubt_rule_hits{mode="live",rule="velocity"} 12"#, "redoubt_models 2",
+                "redoubt_rules_version 4", #"redoubt_rule_hits{mode="live",rule="velocity"} 5"#, "redoubt_models 2",
                 #"redoubt_model_state{model="\#(Self.id)",state="active"} 1"#,
                 #"redoubt_model_labelled{model="\#(Self.id)",outcome="true_positive"} 0"#, "redoubt_lists 1",
                 "redoubt_list_entries 2",

@@ -143,7 +143,8 @@ struct RoleTests {
         let parts = route.split(separator: " ").map(String.init)
         // Anything but an id would be a search by reference, which viewers are refused.
         let name =
-            route.contains(" /transactions/") || route.contains(" /alerts/") || route.contains(" /cases/") ? "txn_01JD0000000000000000000000" : "1"
+            route.contains(" /transactions/") || route.contains(" /alerts/") || route.contains(" /cases/")
+            ? "txn_01JD0000000000000000000000" : "1"
         let request = HTTPSRequest(parts[0], parts[1].replacing(/\{\w+\}/, with: name), token: nil, fields: fields)
         return try await HTTPSClient(authorityPath: gateway.material.certificatePath)
             .request(request, to: HTTPSEndpoint(host: "127.0.0.1", port: gateway.port), timeout: .seconds(30))

@@ -17,7 +17,7 @@ final class DetectionMetrics: Sendable {
         for (name, help) in [
             ("redoubt_labels_total", "Labels that this node was sent, by verdict and outcome."),
             ("redoubt_rules_version", "The version of the rules that is active; 0: those that the program ships."),
-            ("redoubt_rule_hits", "How often a rule has fired since the rules changed, by rule and mode."),
+            ("redoubt_rule_hits", "How often a rule has fired since this node judges, by rule and mode."),
             ("redoubt_counter_cells", "The cells of all counters of the active rules."),
             ("redoubt_counters_inexact", "Counters that may lack events of a window that ends now."),
             ("redoubt_models", "Models that the cluster keeps."),
@@ -63,7 +63,7 @@ final class DetectionMetrics: Sendable {
         // A node that is stopping, or is no member, does not answer.
         if let rules = try? await backend.rules.rules(version: nil, consistency: .local) {
             set("redoubt_rules_version", rules.version)
-            for hits in rules.hits ?? [] {
+            for hits in (try? await backend.rules.ownHits()) ?? [] {
                 set("redoubt_rule_hits", hits.hits, [("rule", hits.rule), ("mode", hits.shadow ? "shadow" : "live")])
             }
         }

@@ -24,12 +24,12 @@ extension Route {
         Route(.GET, "/rules/backtest/{id}", .viewer) {
             try .json(try await $0.backend.backtests.backtest(String($1.parameter)))
         },
-        Route(.GET, "/rules/backtest/{id}/payments", .viewer, query: ["group", "label"]) {
-            try await $0.backtestPayments($1)
-        },
         Route(.DELETE, "/rules/backtest/{id}", .supervisor, keeps: .reply) {
             try $1.checkPreconditionWithoutTag()
             return try .json(try await $0.backend.backtests.cancelBacktest(String($1.parameter)))
+        },
+        Route(.GET, "/rules/backtest/{id}/payments", .viewer, query: ["group", "label"]) {
+            try await $0.backtestPayments($1)
         },
     ]
 }
@@ -37,6 +37,7 @@ extension Route {
 public protocol RuleBackend: Sendable {
     func rules(version: UInt64?, consistency: ReadConsistency) async throws(BackendError) -> RuleVersion
     func ruleHistory(consistency: ReadConsistency) async throws(BackendError) -> RuleHistory
+    func ownHits() async throws(BackendError) -> [RuleVersion.Hits]
 }
 
 extension RuleService: RuleBackend {}

@@ -2,6 +2,7 @@ public import API
 import Basics
 public import Coordinator
 import Detection
+import HTTPTypes
 import Ledger
 import NIOCore
 import NIOHTTP1

@@ -3,6 +3,7 @@ import Basics
 public import Coordinator
 public import Detection
 import Ledger
+import LedgerStore
 import Security
 
 /// Names a block without its value, which may be personal or erased.
@@ -61,6 +62,23 @@ extension ListService {
         }
         guard let key, let entry = list[key] else { return [] }
         return [entry]
+    }
+
+    /// Throws for an own field that nothing knows: a block with a misspelled name would stop nothing.
+    func checkKnown(_ kind: BlockKind) async throws(BackendError) {
+        guard case .field(let name) = kind else { return }
+        let registry = try await coordinator.registry.current().registry
+        if registry.list(kind.list) != nil || registry.program.fields.contains(where: { $0.name == name }) { return }
+        var query = TransactionQuery(TransactionFilter())
+        query.limit = 1
+        var sieve = PaymentSieve()
+        sieve.fieldName = name
+        let (page, scanned) = try await coordinator.payments.scan(query, sieve)
+        guard page.records.isEmpty else { return }
+        let reason =
+            "names a field that none of the newest \(scanned.transactions) payments has; "
+            + "check its spelling, or declare it in the rules"
+        throw .invalid([InvalidField(field: "kind", reason: reason)])
     }
 
     /// The value as the log stores it. Throws if no payment can have it.

@@ -150,6 +150,8 @@ public struct RegistryService: LedgerService {
             )
         case .deleteList(let name): return (.deleteList(name: name), nil)
         case .block(let kind, let value, let reason, let until):
+            try await coordinator.require(.v0_3, for: "blocks")
+            try await lists.checkKnown(kind)
             let details = lists.details(reason: reason, until: until)
             return (.addToList(name: kind.list, values: [try lists.blockedValue(value, kind)], details: details), nil)
         case .liftBlock(let id): return (.removeFromList(name: id.kind.list, keys: [id.key]), nil)

@@ -15,13 +15,18 @@ public struct RuleService: LedgerService {
         let found = try await ruleVersions(consistency).first { version == nil ? $0.active : $0.version == version }
         guard var found else { throw .notFound(what: "rules version \(version ?? 0)") }
         if found.active {
-            found.hits = try await coordinator.read { state, judge in
-                let hits = state.hitsByRule ?? judge.hits
-                return hits.map { RuleVersion.Hits(rule: $0.rule, shadow: $0.isShadow, hits: $1) }
-                    .sorted { $0.rule < $1.rule }
-            }
+            found.hits = try await coordinator.read { state, judge in Self.listed(state.hitsByRule ?? judge.hits) }
         }
         return found
+    }
+
+    /// Among the payments that this node has scored as leader.
+    public func ownHits() async throws(BackendError) -> [RuleVersion.Hits] {
+        try await coordinator.read { _, judge in Self.listed(judge.hits) }
+    }
+
+    private static func listed(_ hits: [RuleHitKey: UInt64]) -> [RuleVersion.Hits] {
+        hits.map { RuleVersion.Hits(rule: $0.rule, shadow: $0.isShadow, hits: $1) }.sorted { $0.rule < $1.rule }
     }
 
     /// Newest first, without the texts.

@@ -1,6 +1,7 @@
 """A new counter gets the stored payments, and a backtest repeats what it decided."""
 
 import json
+import re
 
 from clusters import ClusterTest
 from programs import PROGRAM
@@ -66,6 +67,9 @@ class Counters(ClusterTest):
         for user, label in (("ada", "fraud"), ("ada", "legitimate"), ("eve", "fraud")):
             cluster.ask("POST", f"/transactions/order-{user}/label", json.dumps({"label": label}))
         cluster.digest()
+        metrics = "".join(str(cluster.request("GET", "/metrics", None, {}, node)[1]) for node in (1, 2, 3))
+        own = re.findall(r'redoubt_rule_hits{mode="shadow",rule="watched"} (\d+)', metrics)
+        self.assertIn(sum(map(int, own)), range(3, 7), "only the node that scores a payment counts it")
         rules = self.folder / "large.yaml"
         rules.write_text(RULES + "  - {id: large, when: amount > 500, decision: block}\n")
         run = cluster.redoubt("rules", "backtest", rules, "--node", 1)

@@ -97,6 +97,10 @@ class Repetitions(ClusterTest):
         block = {"kind": "fields.card", "value": "c1", "reason": "a card test"}
         self.assertEqual(self.send("POST", "/blocks", block, "early", token=ann)[0], 403)
         self.make("PUT /blocks/setting", body={"analysts_may_block": True})
+        self.assertEqual(self.send("POST", "/blocks", block | {"kind": "fields.crad"}, "misspelled")[0], 422)
+        self.make(
+            "POST /transactions", body=PAYMENT | {"user_id": "di", "reference": "order-8", "fields": {"card": "c0"}}
+        )
         for wrong in ({"kind": "ip"}, {"kind": "card"}, {"value": " "}, {"until": "2020-01-01T00:00:00Z"}):
             self.assertEqual(self.send("POST", "/blocks", block | wrong, "wrong")[0], 422, wrong)
         self.make("POST /blocks", body=block, token=ann)
