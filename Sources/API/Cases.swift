@@ -36,7 +36,7 @@ public struct CaseSummary: Codable, Equatable, Sendable {
     public init(id: String, state: String, assignee: String?, firstAt: String, lastAt: String) {
         self.id = id
         self.state = state
-        self.assignee = assignee
+        _assignee = Nullable(wrappedValue: assignee)
         self.firstAt = firstAt
         self.lastAt = lastAt
     }

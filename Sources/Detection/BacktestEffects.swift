@@ -53,14 +53,18 @@ public struct BacktestEffects: Sendable {
     }
 
     /// The length of the period, and at least 1.
-    public var days: Double { max(1, Double(period.map { $0.upperBound - $0.lowerBound } ?? 0) / 86_400e6) }
+    public var days: Double {
+        guard let period else { return 1 }
+        return max(1, Double(period.upperBound - period.lowerBound) / 86_400e6)
+    }
 
     /// - Parameter reasons: the codes of the stored reasons. Only some changed decisions need them.
     public mutating func note(
         _ now: Assessment, of event: PaymentEvent, _ then: Past, reasons: () throws -> [String]
     ) rethrows {
         let time = then.atMicroseconds
-        period = min(period?.lowerBound ?? time, time)...max(period?.upperBound ?? time, time)
+        let known: ClosedRange<Int64> = period ?? (time...time)
+        period = min(known.lowerBound, time)...max(known.upperBound, time)
         if then.decision.isAlert { alertsBefore += 1 }
         if now.decision.isAlert { alertsAfter += 1 }
         let payment = BacktestGroup.Payment(
@@ -92,7 +96,7 @@ public struct BacktestEffects: Sendable {
         }
         for rule in fired {
             var own = payment
-            let isOverruled = now.reasons.first?.code == "blocked_by_hand" || live.contains(where: rule.yields(to:))
+            let isOverruled = now.reasons.contains(where: \.isOfBlock) || live.contains(where: rule.yields(to:))
             if rule.mode == .shadow, let decision = rule.decision, !isOverruled {
                 own.decision = decision
                 if wasApproved != (decision == .approve), !causes.contains(rule.id) { add(own, effect, of: rule.id) }
@@ -121,7 +125,8 @@ public struct BacktestEffects: Sendable {
         guard now.choice != nil, then.decision == .approve || then.decision == .review, live.count == before.count,
             live.allSatisfy({ before.contains(where: $0.acts(like:)) })
         else { return false }
-        let points = 1 - live.reduce(1.0) { $0 * (1 - $1.points) }
+        var points = 0.0
+        for rule in live { points = 1 - (1 - points) * (1 - rule.points) }
         guard (points >= then.rules.blockPoints) == (points >= (candidate ?? then.rules).blockPoints) else {
             return false
         }

@@ -36,7 +36,11 @@ public final class TableReader {
         isHeader: @escaping ([String]) throws(TableError) -> Void
     ) throws(TableError) {
         let raw: RawFile
-        if let content = options.content { raw = try RawFile(content, named: path) } else { raw = try RawFile(path: path) }
+        if let content = options.content {
+            raw = try RawFile(content, named: path)
+        } else {
+            raw = try RawFile(path: path)
+        }
         try self.init(UnpackedFile(raw, options: options), isHeader: isHeader)
     }
 

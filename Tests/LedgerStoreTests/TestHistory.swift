@@ -51,10 +51,12 @@ final class TestHistory {
         append(taken.command)
     }
 
-    func label(_ numbers: [Int], _ verdict: Verdict, known: KnownPayments) throws -> [LabelOutcome] {
+    func label(_ numbers: [Int], _ verdict: Verdict?, source: String = "test", known: KnownPayments) throws
+        -> [LabelOutcome]
+    {
         let labels = numbers.map {
             ProposedLabel(
-                id: TestCommands.id($0), verdict: verdict, source: "test", labelledAtMicroseconds: TestCommands.start)
+                id: TestCommands.id($0), verdict: verdict, source: source, labelledAtMicroseconds: TestCommands.start)
         }
         let taken = try state.takeLabels(labels, known: known, nowMicroseconds: 0, sealer: sealer)
         append(taken.command)
@@ -82,6 +84,11 @@ final class TestHistory {
             id: id, fingerprint: blindIndex.fingerprint(of: body),
             userKey: blindIndex.index(transaction.userID, in: .user),
             occurredAtMicroseconds: transaction.occurredAtMicroseconds, body: sealed)
+    }
+
+    func user(_ number: Int) -> ListedValue {
+        let key = blindIndex.index("u\(number)", in: .user)
+        return ListedValue(key: key, keys: [key], sealed: [1])
     }
 
     /// A merchant of the payments, as lists have it.

@@ -31,6 +31,7 @@ import Testing
         let (decision, reasons) = try business.tell(words)
         #expect(decision == .block && reasons.contains("blocked_by_hand") && !reasons.contains(value))
         #expect(try business.tell("device_id=d2 ip=192.0.2.1 .other=eve@example.org").decision == .approve)
+        #expect(business.ledger.judge.hits.keys.map(\.rule) == ["fine"])
         #expect(business.leader.registry.listNames.isEmpty)
         try business.change(try #require(business.leader.registry.removalOfEnded(at: newYear + 7 * Self.day)))
         #expect(try business.tell(words).decision == .approve)

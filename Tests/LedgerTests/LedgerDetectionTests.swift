@@ -111,6 +111,7 @@ import Testing
         func hits(afterPayment id: Int) throws -> [String: UInt64] {
             _ = try ledger.take([ledger.group(ids: [id])], &state)
             state.confirm(at: state.applied.next)
+            #expect(state.hitsByRule == ledger.judge.hits)
             return Dictionary(uniqueKeysWithValues: (state.hitsByRule ?? [:]).map { ($0.key.rule, $0.value) })
         }
         #expect(try hits(afterPayment: 1) == ["always": 1])

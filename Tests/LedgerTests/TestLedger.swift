@@ -122,7 +122,7 @@ struct TestDatabase {
                 guard let before = known[review.id] else { continue }
                 known[review.id] = KnownPayment(
                     userKey: before.userKey, body: before.body, judged: before.judged,
-                    verdict: review.label?.verdict ?? before.verdict, alert: review.standing)
+                    verdict: review.label == nil ? before.verdict : review.label?.verdict, alert: review.standing)
             }
         case .import(let time, let batch):
             let group = LedgerGroup(key: nil, records: batch.records)

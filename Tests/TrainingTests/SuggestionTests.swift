@@ -9,11 +9,12 @@ struct SuggestionTests {
     private func suggest(
         type: String = "text", rules: String = "[]", customer: (Int) -> Int = { $0 }, isFraud: (Int) -> Bool
     ) throws -> RuleSuggestions {
-        let payments = (0..<4_000).map { number in
+        let payments = (0..<4_000).map { (number: Int) -> LabelledPayment in
+            let time: Int64 = 20_000 * CalendarDay.microseconds + Int64(number) * 432_000_000
             var event = PaymentEvent(
                 userKey: UInt64(customer(number) + 1), merchantKey: 0, amountMinor: number % 4 == 0 ? 50_000 : 2_000,
                 currency: CurrencyTag("EUR")!, minorUnitExponent: 2,
-                occurredAtMicroseconds: 20_000 * CalendarDay.microseconds + Int64(number) * 432_000_000)
+                occurredAtMicroseconds: time)
             event.texts = PaymentFiles.texts([], OwnFields([.init("shipping", number % 10 == 0 ? "Locker" : "home")]))
             return LabelledPayment(event: event, isFraud: isFraud(number), labelledAtMicroseconds: nil)
         }
@@ -34,14 +35,15 @@ struct SuggestionTests {
     @Test("Nothing is proposed where nothing holds up, and the result says why")
     func nothing() throws {
         var random = SeededRandom(seed: 1)
-        let results = try [
-            "random labels": suggest { _ in random.next(below: 20) == 0 },
-            "a pattern that ends": suggest { $0 % 20 == ($0 < 2_400 ? 0 : 1) },
-            "one later customer": suggest(
-                customer: { $0 >= 2_400 && $0 % 20 == 0 ? 0 : $0 }, isFraud: { $0 % 20 == 0 }),
-            "one day": suggest { $0 < 100 },
-            "stopped frauds": suggest(rules: "[{id: high, when: amount > 99, decision: block}]") { $0 % 20 == 0 },
-        ]
+        func isPattern(_ number: Int) -> Bool { number.isMultiple(of: 20) }
+        var results: [String: RuleSuggestions] = [:]
+        results["random labels"] = try suggest { _ in random.next(below: 20) == 0 }
+        results["a pattern that ends"] = try suggest { isPattern($0 < 2_400 ? $0 : $0 - 1) }
+        results["one later customer"] = try suggest(
+            customer: { $0 >= 2_400 && isPattern($0) ? 0 : $0 }, isFraud: isPattern)
+        results["one day"] = try suggest { $0 < 100 }
+        results["stopped frauds"] = try suggest(
+            rules: "[{id: high, when: amount > 99, decision: block}]", isFraud: isPattern)
         for (name, found) in results { #expect(found.proposals.isEmpty && found.reason != nil, "\(name)") }
     }
 

@@ -66,6 +66,13 @@ public enum BlockKind: Sendable, Equatable {
     }
 }
 
+extension Reason {
+    fileprivate static let block = (code: "blocked_by_hand", beginning: "blocked by hand: the ")
+
+    /// A rule from before version 0.3 may have the same code.
+    package var isOfBlock: Bool { code == Self.block.code && text.hasPrefix(Self.block.beginning) }
+}
+
 /// The values whose events are blocked, whatever the rules say.
 package struct Blocks: Sendable, Equatable {
     private struct Group: Sendable, Equatable {
@@ -101,9 +108,9 @@ package struct Blocks: Sendable, Equatable {
         outcome.decision = .block
         outcome.priority = .max
         // Reasons are stored in plain text, so this has neither the value nor the block's own reason.
-        let text = "blocked by hand: the " + nouns.prefix(3).joined(separator: ", the ")
+        let text = Reason.block.beginning + nouns.prefix(3).joined(separator: ", the ")
         let more = nouns.count > 3 ? " and \(nouns.count - 3) more" : ""
-        outcome.reasons.insert(Reason(code: "blocked_by_hand", text: text + more, points: 1), at: 0)
+        outcome.reasons.insert(Reason(code: Reason.block.code, text: text + more, points: 1), at: 0)
         if outcome.reasons.count > RuleOutcome.maximumReasons { outcome.reasons.removeLast() }
     }
 

@@ -6,9 +6,12 @@ public struct FiredRules: Sendable, Equatable {
 
     public init() {}
 
-    public var isEmpty: Bool { bits[0] | bits[1] | bits[2] | bits[3] == 0 }
+    public var isEmpty: Bool { bits == SIMD4<UInt64>.zero }
 
-    mutating func insert(_ position: Int) { bits[position >> 6] |= 1 << UInt64(position & 63) }
+    mutating func insert(_ position: Int) {
+        let (word, bit) = position.quotientAndRemainder(dividingBy: 64)
+        bits[word] |= UInt64(1) << bit
+    }
 
     mutating func formUnion(_ other: FiredRules) { bits |= other.bits }
 

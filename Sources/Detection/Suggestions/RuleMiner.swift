@@ -69,7 +69,8 @@ struct RuleMiner {
             var best: Rule?
             for condition in column.conditions {
                 let found = frauds[condition.bins].reduce(0, +)
-                let score = found / (found + Double(good[condition.bins].reduce(0, +)) * goodWeight + handicap)
+                let others: Int = good[condition.bins].reduce(0, +)
+                let score: Double = found / (found + Double(others) * goodWeight + handicap)
                 guard found >= Self.minimumFrauds, score > best?.score ?? rule.score else { continue }
                 // A tighter limit replaces the one before.
                 let kept = rule.steps.filter {

@@ -66,16 +66,18 @@ struct SuggestionTrial {
         var taken: UInt16 = 0
         for place in results.indices.sorted(by: { (merits[$0], $1) > (merits[$1], $0) }) {
             var result = results[place]
-            let own = frauds.filter { $0.rules >> place & 1 == 1 }
+            let bit: UInt16 = 1 << place
+            let own = frauds.filter { $0.rules & bit != 0 }
+            let new: Int = own.count(where: { $0.rules & taken == 0 })
             result.customers = Set(own.map(\.customer)).count
             // The frauds of one customer are one piece of evidence, but every good payment counts against the rule.
             let luck = Self.probability(
                 ofAtLeast: result.customers, in: result.customers + result.good.payments, chance)
             guard result.precision >= needed, result.customers >= Self.minimumCustomers,
                 luck * Double(results.count) <= Self.significance,
-                2 * own.count(where: { $0.rules & taken == 0 }) > own.count
+                2 * new > own.count
             else { continue }
-            taken |= 1 << place
+            taken |= bit
             chosen.append(result)
         }
         return Array(chosen.prefix(Self.maximumProposals))
@@ -85,8 +87,10 @@ struct SuggestionTrial {
     private static func probability(ofAtLeast successes: Int, in trials: Int, _ chance: Double) -> Double {
         guard chance > 0, Double(successes) > Double(trials) * chance else { return 1 }
         var (logTerm, sum) = (Double(trials) * log(1 - chance), 0.0)
+        let odds: Double = chance / (1 - chance)
         for count in 1...trials {
-            logTerm += log(Double(trials - count + 1) / Double(count) * chance / (1 - chance))
+            let ways = Double(trials - count + 1) / Double(count)
+            logTerm += log(ways * odds)
             if count >= successes { sum += exp(logTerm) }
         }
         return sum

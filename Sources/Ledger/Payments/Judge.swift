@@ -21,7 +21,7 @@ public final class Judge {
     public private(set) var models = JudgingModels.none
     /// Whether records name their rules, so that the state counts the hits.
     private var namesRules = false
-    /// Before version 0.3: how often each rule fired since rules or models changed or the thread began to judge.
+    /// How often each rule fired since rules or models changed or the thread began to judge.
     public private(set) var hits: [RuleHitKey: UInt64] = [:]
     /// Hears what could not be used of the registry, in words.
     private let onFault: (String) -> Void
@@ -90,10 +90,11 @@ public final class Judge {
         }
         var judged: [Judged] = []
         live.assessStaged(&budgets.active, terms) { assessment in
+            count(assessment)
             var scores = RecordScores(
                 model: assessment.scores,
                 shadow: beside.isEmpty ? nil : beside[judged.count], choice: assessment.choice)
-            if namesRules { scores.fired = assessment.fired } else { count(assessment) }
+            if namesRules { scores.fired = assessment.fired }
             let decision = ScoredDecision(
                 decision: assessment.decision, score: assessment.score, reasons: json(of: assessment))
             judged.append((assessment, decision, scores))
@@ -124,6 +125,7 @@ public final class Judge {
 
     private func count(_ assessment: Assessment) {
         for reason in assessment.reasons where !reason.code.hasPrefix("no_") && !reason.code.hasPrefix("model_") {
+            if reason.isOfBlock { continue }
             hits[RuleHitKey(rule: reason.code, isShadow: false), default: 0] += 1
         }
         for hit in assessment.shadowHits { hits[RuleHitKey(rule: hit.rule, isShadow: true), default: 0] += 1 }

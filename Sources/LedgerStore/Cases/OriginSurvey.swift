@@ -35,18 +35,20 @@ struct OriginSurvey {
             for key in alert.payment.keys where key.isOrigin { byOrigin[key, default: []].append(alert) }
         }
         // A device says more than an address, which neighbours share.
-        let origins = byOrigin.filter { key, own in
-            key.kind == .device
-                || Set(own.map(\.payment.user)).count >= 3
-                    && own.contains { $0.payment.device == 0 || $0.payment.device != own[0].payment.device }
-        }.sorted { ($1.value.count, $0.key.value) < ($0.value.count, $1.key.value) }
+        let telling: [CaseKey: [CaseAlert]] = byOrigin.filter { key, own in
+            if key.kind == .device { return true }
+            let (users, devices) = (Set(own.map(\.payment.user)), Set(own.map(\.payment.device)))
+            return users.count >= 3 && (devices.count > 1 || devices.contains(0))
+        }
+        let origins = telling.sorted { ($1.value.count, $0.key.value) < ($0.value.count, $1.key.value) }
         var found: [TransactionID: CasePayment] = [:]
         for (key, own) in origins.prefix(Self.maximumOrigins) {
             guard let (earlier, during) = try approved(key, around: own, days: 90, through: nil) else { continue }
             let regulars = Set(earlier.map(\.user))
             let (suspects, merchants) = (Set(own.map(\.payment.user)), Set(own.map(\.payment.merchant)))
             let euros = own.map(\.payment.euros).sorted()
-            let amounts = (euros[0] / 2)...(euros[euros.count - 1] * 2)
+            let (least, most) = (euros[0], euros[euros.count - 1])
+            let amounts: ClosedRange<Double> = (least / 2)...(most * 2)
             for payment in during where !regulars.contains(payment.user) {
                 let isAlike = suspects.count >= 3 && merchants.contains(payment.merchant) && amounts ~= payment.euros
                 if isAlike || key.kind == .device && suspects.contains(payment.user) { found[payment.id] = payment }
@@ -63,7 +65,8 @@ struct OriginSurvey {
     ) throws -> (earlier: [CasePayment], during: [CasePayment])? {
         let times = alerts.map(\.payment.time).sorted()
         let start = times[0] - CasePayment.hour
-        let span = (start - days * Self.day)...(times[times.count - 1] + CasePayment.hour)
+        let end = times[times.count - 1] + CasePayment.hour
+        let span: ClosedRange<Int64> = (start - days * Self.day)...end
         let search = try openBlocks(key, span)
         // A failure shows at the next statement.
         defer { _ = try? connection.query("CLOSE origins") }
