@@ -88,8 +88,9 @@ class Lived(ImportTest):
         self.command = ["import", str(self.folder / "past.csv"), "--labels", str(corrected), "--batch", "100"]
 
     def ready(self) -> Cluster:
+        """No budget: it treats payments that are posted late apart. `ImportTests` sets the clock, and has one."""
         cluster = self.up(**SETTINGS)
-        cluster.redoubt("budget", "set", "--per-thousand", 40)
+        cluster.redoubt("budget", "set", "--thresholds")
         return cluster
 
     @only_full
