@@ -491,7 +491,7 @@ paths:
                   labels: { type: integer, description: Labels that took effect. }
                   unchanged_labels:
                     type: integer
-                    description: Labels whose payment has this verdict already, or a label that is not older.
+                    description: Labels that were left out. Their payment has them already, or a label that is not older, such as an analyst's verdict.
                   unknown_labels: { type: integer, description: Labels of payments that the cluster does not have. }
                   log_index: { type: integer }
         "400": { $ref: "#/components/responses/Problem" }
@@ -511,7 +511,8 @@ paths:
       summary: Finds the rows of an import that the cluster has already, and changes nothing. Role operator.
       description: >-
         One JSON object on each line, with transaction_ids (1 to 8) and occurred_at, and optionally reference, user_id,
-        kind, and amount with currency. At most 4,096 lines and 8 MiB. A line is known if a stored payment has one of its
+        kind, and amount with currency. A line with a reference needs no ids.
+        At most 4,096 lines and 8 MiB. A line is known if a stored payment has one of its
         ids; the first such id counts. Otherwise it is known if the payment with its reference has the same kind, amount
         and currency, a time within 48 hours, and the same customer or none on one side. The read is linearizable. A 409
         until an upgrade from 0.2 is finished.

@@ -1,5 +1,4 @@
 public import Detection
-import Glibc
 public import Tables
 
 /// Reads payments and other events from a table in any format, and says how it reads them.
@@ -136,10 +135,7 @@ public final class PaymentTable {
         payment.deviceID = value(.deviceID, row, "is no id of a device") {
             isGuessed(.deviceID) && Self.looksLikeWords($0) ? nil : $0
         }
-        payment.ip = value(.ip, row, "is no IPv4 or IPv6 address") { text in
-            var address = in6_addr()
-            return inet_pton(AF_INET, text, &address) == 1 || inet_pton(AF_INET6, text, &address) == 1 ? text : nil
-        }
+        payment.ip = value(.ip, row, "is no IPv4 or IPv6 address") { $0.isIPAddress ? $0 : nil }
         payment.country = value(.country, row, "is no country of ISO 3166, such as US, USA, 840 or United States") {
             Country.meant(by: Array($0.utf8))
         }

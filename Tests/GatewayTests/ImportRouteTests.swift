@@ -41,13 +41,15 @@ struct ImportRouteTests {
             let (path, id) = ("/import/matches", #""txn_01M81SQC8H8X8K5QQMCF2Z6QTR""#)
             let least = #""transaction_ids":[\#(id)],"occurred_at":\#(Self.time)"#
             let full = #"{\#(least),"reference":7,"user_id":"ada","amount":1.5,"currency":"EUR","kind":"refund"}"#
-            let answer = try await post(gateway, [full, "{\(least)}"], to: path)
+            let named = #"{"reference":"r","occurred_at":\#(Self.time)}"#
+            let answer = try await post(gateway, [full, "{\(least)}", named], to: path)
             #expect(answer.text.hasPrefix(#"{"known":[],"taken_references":[]}"#))
             let nine = [String](repeating: id, count: 9).joined(separator: ",")
             for (line, field) in [
                 (full.replacing(id, with: ""), "transaction_ids"), (full.replacing(id, with: nine), "transaction_ids"),
                 (full.replacing(id, with: "7"), "transaction_ids"), (full.replacing("EUR", with: "JPY"), "amount"),
                 (full.replacing(Self.time, with: "null"), "occurred_at"), (full.replacing("refund", with: "x"), "kind"),
+                (#"{"occurred_at":\#(Self.time)}"#, "transaction_ids"),
                 (#"{\#(least),"amount":"1"}"#, "currency"), (#"{\#(least),"merchant":"m"}"#, "merchant"),
             ] {
                 let response = try await post(gateway, [full, line], to: path)

@@ -130,9 +130,11 @@ struct ImportCommand: AsyncParsableCommand {
     /// Reads everything, and throws all problems together.
     private func plan(for target: ImportTarget, _ client: ClusterClient?) async throws -> ImportPlan {
         var failures: [String] = []
-        let plan = try await ImportPlan(try read(for: target, &failures), for: target) { body in
+        let ask: ReferenceScout.Ask = { [deadline] body in
             try await Self.deliver(.importMatches(body), to: client!, seconds: deadline)
         }
+        let plan = try await ImportPlan(
+            try read(for: target, ReferenceScout(ask: ask), &failures), for: target, ask: ask)
         for line in plan.warnings.lines { StandardError.line("Warning: " + line) }
         for source in plan.sources {
             do { try source.invalid.finish(StandardError.line) } catch { failures.append("\(error)") }
@@ -145,7 +147,9 @@ struct ImportCommand: AsyncParsableCommand {
         return plan
     }
 
-    private func read(for target: ImportTarget, _ failures: inout [String]) throws -> ImportRows {
+    private func read(for target: ImportTarget, _ scout: ReferenceScout, _ failures: inout [String]) throws
+        -> ImportRows
+    {
         for path in files { _ = try ReplaySource.size(of: path) }
         var options = try tables.reading()
         (options.labels, options.keepsOtherColumns) = (noLabels ? .ignored : .optional, true)
@@ -154,7 +158,8 @@ struct ImportCommand: AsyncParsableCommand {
         forLabels.mapping = options.mapping.forLabels(
             over: try labelsMapping.map { try ColumnMapping(path: $0) } ?? ColumnMapping())
         try forLabels.mapping.add(columns: labelsColumn, constants: labelsConstant)
-        let rows = ImportRows(for: target, labelDelayMicroseconds: labelDelay.map { Int64($0 * 86_400_000_000) })
+        let rows = ImportRows(
+            for: target, scout: scout, labelDelayMicroseconds: labelDelay.map { Int64($0 * 86_400_000_000) })
         func attempt(_ work: () throws -> Void, _ explain: (String) -> String = { $0 }) {
             do { try work() } catch { failures.append(explain("\(error)")) }
         }

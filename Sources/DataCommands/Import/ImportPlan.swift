@@ -27,12 +27,14 @@ final class ImportPlan {
     /// Rows that are newer than all that the cluster has can only find their references taken. They come in random order,
     /// so only so many are asked about, unless one is.
     private var spotChecks = 1_000
+    private var areScoutedFree = false
 
     var lines: Int { sorted.count }
 
     /// - Parameter ask: posts to `/import/matches`.
     init(_ rows: ImportRows, for target: ImportTarget, ask: ([UInt8]) async throws -> ImportMatches) async throws {
         (sources, self.target, labelsNotKnown) = (rows.sources, target, rows.labelsNotKnown)
+        areScoutedFree = try await rows.scout.areAllFree()
         var progress = ProgressLine()
         defer { progress.finish() }
         var (done, part) = (0, [(payment: StagedPayment, isNew: Bool)]())
@@ -111,7 +113,7 @@ final class ImportPlan {
         guard let newest = target.newest, !payment.isIDGiven else { return false }
         if payment.microseconds <= newest || !payment.earlierIDs.isEmpty || payment.isRefundTotal { return true }
         guard !payment.reference.isEmpty else { return false }
-        if payment.microseconds <= newest + StagedPayment.sameTimeMicroseconds { return true }
+        if target.isJustAfterNewest(payment.microseconds) { return !(payment.isScouted && areScoutedFree) }
         spotChecks -= 1
         return spotChecks >= 0
     }

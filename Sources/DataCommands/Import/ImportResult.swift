@@ -31,8 +31,11 @@ struct ImportResult: CommandResult {
     var text: String {
         var lines = ["\(payments) payments and \(labels) labels imported in \(seconds.rounded(places: 1)) s."]
         if labels + unchangedLabels > 0 { lines.append("Labels that say fraud: \(frauds).") }
-        if duplicates + unchangedLabels > 0 {
-            lines.append("The cluster had \(duplicates) payments and \(unchangedLabels) labels already.")
+        if duplicates > 0 { lines.append("The cluster had \(duplicates) payments already.") }
+        if unchangedLabels > 0 {
+            lines.append(
+                "Left out: \(unchangedLabels) labels whose payments have that label already, or another that is not older, "
+                    + "such as an analyst's verdict.")
         }
         if invalid > 0 { lines.append("Left out: \(invalid) invalid rows.") }
         if unknownLabels > 0 { lines.append("Left out: \(unknownLabels) labels of unknown payments.") }

@@ -23,6 +23,7 @@ final class ImportRows {
     private static let hash = SipHash(key: Array("redoubt's import".utf8))
 
     let sorted = DiskSort()
+    let scout: ReferenceScout
     private(set) var sources: [Source] = []
     private var separate: [Name: [StagedLabel]] = [:]
     /// The payments that they have met.
@@ -36,7 +37,8 @@ final class ImportRows {
     private let now = wallClockMicroseconds()
     private var writer = ByteWriter()
 
-    init(for target: ImportTarget, labelDelayMicroseconds: Int64?) {
+    init(for target: ImportTarget, scout: ReferenceScout, labelDelayMicroseconds: Int64?) {
+        self.scout = scout
         (self.target, labelDelay) = (target, labelDelayMicroseconds)
     }
 
@@ -128,6 +130,9 @@ final class ImportRows {
             payment.earlierIDs = [row.idInReplay]
         }
         try label(&payment, read, hasTimes: table.has(.labelledAt))
+        if given == nil, !payment.reference.isEmpty, target.isJustAfterNewest(row.microseconds) {
+            payment.isScouted = scout.add(payment)
+        }
         payment.cells = Array(table.invalid.cells(cells).utf8)
         return payment
     }

@@ -29,6 +29,8 @@ struct StagedPayment: ByteCodable {
     var labels: [StagedLabel] = []
     /// A separate label names it.
     var isNamedByLabel = false
+    /// The `ReferenceScout` asks about its reference.
+    var isScouted = false
     /// For the file of invalid rows.
     var cells: [UInt8] = []
 
@@ -46,6 +48,7 @@ struct StagedPayment: ByteCodable {
         writer.writeString(reference)
         writer.write(
             UInt8((isIDGiven ? 1 : 0) | (mustBeUnique ? 2 : 0)) | (isPaid ? 4 : 0) | (isNamedByLabel ? 8 : 0))
+        isScouted.encode(into: &writer)
         for value in [Int(microseconds), source, line, number] { writer.write(value) }
         for block in [essentials, details, cells] { writer.writeBlock(block) }
         writer.writeArray(earlierIDs)
@@ -58,6 +61,7 @@ struct StagedPayment: ByteCodable {
         (isIDGiven, mustBeUnique, isPaid, isNamedByLabel) = (
             flags & 1 > 0, flags & 2 > 0, flags & 4 > 0, flags & 8 > 0
         )
+        isScouted = try Bool(from: &reader)
         (microseconds, source, line, number) = try (reader.read(), reader.read(), reader.read(), reader.read())
         (essentials, details, cells) = try (
             Array(reader.readBlock()), Array(reader.readBlock()), Array(reader.readBlock())

@@ -3,7 +3,6 @@ import Basics
 import Detection
 import Ledger
 import PaymentTables
-import Security
 import Tables
 
 extension PaymentRow {
@@ -72,12 +71,7 @@ extension PaymentRow {
         if let outcomeCode { json.field("outcome_code", outcomeCode) }
         guard !fields.isEmpty else { return }
         json.name("fields")
-        json.object { json in
-            for field in fields {
-                json.name(dynamic: field.name)
-                if field.form == .text { json.string(field.value) } else { json.json(Array(field.value.utf8)) }
-            }
-        }
+        OwnFields.write(fields, into: &json)
     }
 
     /// Versions before 0.3 need a location, and find the country only there.
@@ -88,7 +82,6 @@ extension PaymentRow {
 }
 
 extension RowSpelling {
-    /// The time, then 80 bits of the SHA-256 of the parts.
     var id: TransactionID {
         var content: [UInt8] = []
         content.reserveCapacity(128)
@@ -97,9 +90,7 @@ extension RowSpelling {
             content.append(UInt8(ascii: ","))
         }
         content.removeLast()
-        let digest = SHA256Digest(of: content).bytes
-        let time = UInt128(UInt64(max(microseconds, 0) / 1_000) & 0xFFFF_FFFF_FFFF)
-        return TransactionID(rawValue: digest[..<10].reduce(time) { $0 << 8 | UInt128($1) })
+        return TransactionID.derived(milliseconds: microseconds / 1_000, content: content)
     }
 
     /// Its own id, and those of the usual other spellings: the file may have been saved again since it was imported.

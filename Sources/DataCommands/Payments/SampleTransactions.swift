@@ -1,7 +1,7 @@
 import Basics
 import HTTPSClient
+import Ledger
 package import NIOCore
-import Security
 
 /// Small random payments for load.
 package struct SampleTransactions {
@@ -52,20 +52,15 @@ package struct SampleTransactions {
 }
 
 extension ClientTransactionID {
-    /// The id that belongs to this content: its time, then 80 bits of the content's SHA-256.
+    /// The id that belongs to this content.
     package static func text(milliseconds: Int64, content: [UInt8]) -> String {
-        let digest = SHA256Digest(of: content).bytes
-        return text(milliseconds: milliseconds, bits: digest[..<10].reduce(0) { $0 << 8 | UInt128($1) })
+        TransactionID.derived(milliseconds: milliseconds, content: content).description
     }
 
     /// An id that nothing else has.
     package static func random() -> String {
-        text(milliseconds: wallClockMicroseconds() / 1_000, bits: .random(in: 0...(.max)))
-    }
-
-    private static func text(milliseconds: Int64, bits: UInt128) -> String {
         var buffer = ByteBuffer()
-        write(milliseconds: milliseconds, bits: bits, into: &buffer)
+        write(milliseconds: wallClockMicroseconds() / 1_000, bits: .random(in: 0...(.max)), into: &buffer)
         return String(buffer: buffer)
     }
 }

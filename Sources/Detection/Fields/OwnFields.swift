@@ -78,13 +78,18 @@ public struct OwnFields: Sendable, Equatable {
     /// As a JSON object.
     public var json: [UInt8] {
         var json = JSONWriter(capacity: 2 * bytes.count)
+        Self.write(all, into: &json)
+        return json.bytes
+    }
+
+    /// As a JSON object, in their order.
+    package static func write(_ fields: [Field], into json: inout JSONWriter) {
         json.object { json in
-            for field in all {
+            for field in fields {
                 json.name(dynamic: field.name)
                 if field.form == .text { json.string(field.value) } else { json.json(Array(field.value.utf8)) }
             }
         }
-        return json.bytes
     }
 
     /// Letters of ASCII, digits and _, so that a rule can name it.

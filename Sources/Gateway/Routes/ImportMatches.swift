@@ -31,7 +31,8 @@ extension Responder {
 
 extension DocumentFields {
     fileprivate mutating func candidate(line: Int) -> ImportCandidate? {
-        let texts = names("transaction_ids", count: 1...8, maxLength: 128) ?? []
+        let needsIDs = isPresent("transaction_ids") || !isPresent("reference")
+        let texts: [String] = needsIDs ? names("transaction_ids", count: 1...8, maxLength: 128) ?? [] : []
         let ids = texts.compactMap { TransactionID($0) }
         if ids.count < texts.count { note("transaction_ids", "must each be \"txn_\" and a ULID of 26 characters") }
         if !isPresent("occurred_at") { note("occurred_at", "is required") }

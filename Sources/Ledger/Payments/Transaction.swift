@@ -1,5 +1,4 @@
 public import Detection
-import Glibc
 
 /// One payment or other event as a client describes it.
 public struct Transaction: Sendable, Equatable {
@@ -103,12 +102,7 @@ extension Transaction {
     }
 
     /// Whether the text is an IPv4 or IPv6 address.
-    public static func isAddress(_ text: String) -> Bool {
-        // The longest text of an address is 45 bytes; C would stop reading at a zero byte.
-        guard text.utf8.count <= 45, !text.utf8.contains(0) else { return false }
-        var address = in6_addr()
-        return inet_pton(AF_INET, text, &address) == 1 || inet_pton(AF_INET6, text, &address) == 1
-    }
+    public static func isAddress(_ text: String) -> Bool { text.isIPAddress }
 }
 
 /// What is wrong with one field of a transaction, in words for its sender.

@@ -85,21 +85,9 @@ public struct ImportService: LedgerService {
         }
     }
 
-    /// What the location may have been before the payment's country was added to it.
-    private static func towns(of payment: Transaction) -> [String] {
-        guard let country = payment.country else { return [] }
-        let location = payment.location
-        for comma in location.ranges(of: ", ").reversed()
-        where Country.meant(by: Array(location[comma.upperBound...].utf8)) == country {
-            let town = Country.withCapitalCode(String(location[..<comma.lowerBound]))
-            return town == "unknown" ? [town, ""] : [town]
-        }
-        return []
-    }
-
     /// The other fingerprints that the cluster may have for this payment. An export gives the time of a payment that came
     /// without one, and an outcome that came later. The import of version 0.2 ignored newer columns, and added a table's
-    /// country to the location. The command still does that, also for a payment that came live.
+    /// country to the location.
     private func earlierFingerprints(of payment: Transaction, _ record: ProposedRecord) -> [UInt64] {
         var pending = payment
         (pending.outcome, pending.outcomeCode) = (nil, nil)
@@ -110,13 +98,7 @@ public struct ImportService: LedgerService {
         if let country = old.country { joined.location += ", \(country)" }
         (old.country, joined.country) = (nil, nil)
         var seen: Set = [record.fingerprint]
-        var forms = [(payment, false), (pending, true), (pending, false), (old, true), (joined, true)]
-        for town in Self.towns(of: payment) {
-            for var form in [payment, pending] {
-                form.location = town
-                forms += [(form, true), (form, false)]
-            }
-        }
+        let forms = [(payment, false), (pending, true), (pending, false), (old, true), (joined, true)]
         return forms.map { form, hasTime in
             ProposedRecord(
                 form, id: record.id, body: TransactionBody.encode(form, blindIndex), sealed: [],

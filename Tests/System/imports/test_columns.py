@@ -45,6 +45,13 @@ class Columns(ReadingTest):
             self.assertIn(words, self.said)
         self.assertRegex(self.said, "(?s)1 amounts are in EUR.*'mobile' is no id")
 
+    def test_an_address_does_not_end_at_a_zero_byte(self):
+        row = {"timestamp": "2025-01-02", "customer_id": "a", "amount": 5}
+        rows = [row | {"ip": "192.0.2.1\0x"}, row | {"ip": "2001:db8::1"}]
+        lines = self.lines(write_lines(self.folder / "a.ndjson", rows), "--column=ip=ip", "--skip-invalid")
+        self.assertEqual(values(lines, "ip"), [("2001:db8::1",)])
+        self.assertIn("is no IPv4 or IPv6 address", self.said)
+
     def test_options_and_a_mapping_file_say_the_same(self):
         rows = [
             "День;Час;Кто;Сумма;Итог;Вид",

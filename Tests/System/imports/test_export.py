@@ -138,6 +138,19 @@ class Export(ImportTest):
         references = [row["reference"] for row in exported(cluster, "--user=zed")]
         self.assertEqual((len(references), references.count(None)), (4001, 1))
 
+        # A row that is a day newer than all payments may still be one of them. The last one is in a second request.
+        for last, counts in ((30_000, "2002 .*labels.$"), (10_000, "2001 .*has 1 rows already")):
+            rows = [f"{name},2025-01-03,zed,1" for name in [*range(20_000, 22_001), last]]
+            file.write_text("\n".join(["id,date,user_id,amount", *rows]))
+            done = subprocess.run(
+                [PROGRAM, "import", "--check", file],
+                env=cluster.environment,
+                capture_output=True,
+                text=True,
+                check=True,
+            )
+            self.assertRegex(done.stderr, f"(?m)^To import: {counts}")
+
     def check_filters(self, cluster: Cluster, rows: list[Any]) -> None:
         noon, end = datetime(2024, 1, 1, 12, tzinfo=UTC), datetime(2024, 1, 2, tzinfo=UTC)
         shop = MERCHANTS[2]
@@ -284,6 +297,8 @@ class Export(ImportTest):
         labels.write_text("Reference,label,labelled_at\nr3,fraud,2024-02-01\nr9,fraud,2024-02-01\n")
         result = cluster.redoubt("import", "--labels", labels)
         self.assertEqual((result["labels"] + result["unchanged_labels"], result["unknown_labels"]), (1, 1))
+        labels.write_text("Reference,label,labelled_at\nr 1/a,legitimate,2024-02-01\n")
+        self.assertRegex(cluster.run(PROGRAM, "import", "--labels", labels), "Left out: 1 labels whose .* not older")
         self.assertRegex(cluster.run(PROGRAM, "counters"), r"\ncards +90m +\d+ +\d+ +0 +(exact|filling)")
         self.assertRegex(cluster.run(PROGRAM, "rules", "backtest"), r"NOW CHALLENGE.*\n.*\nchallenge +0 +1 ")
 
