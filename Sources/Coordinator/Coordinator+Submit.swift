@@ -23,8 +23,8 @@ extension Coordinator {
         _ transactions: [SubmittedTransaction], key: IdempotencyKey? = nil, mayRepeat: Bool = true
     ) async throws(BackendError) {
         func mistyped(_ rules: RuleProgram, except stored: Set<Int> = []) -> [InvalidField] {
-            let faults = transactions.enumerated().filter { !stored.contains($0.offset) }.flatMap { place, submitted in
-                submitted.transaction.faults(against: rules).map { fault in
+            let faults = transactions.indices.filter { !stored.contains($0) }.flatMap { place in
+                transactions[place].transaction.faults(against: rules).map { fault in
                     transactions.count == 1
                         ? fault
                         : InvalidField(field: fault.field, reason: "of transaction \(place + 1) \(fault.reason)")
@@ -44,7 +44,7 @@ extension Coordinator {
         func unreadable(in version: ClusterVersion) -> [InvalidField] {
             transactions.flatMap { $0.transaction.unreadableFields(in: version) }
         }
-        if unreadable(in: clusterVersion).isEmpty { return }
+        if clusterVersion == .latest || unreadable(in: clusterVersion).isEmpty { return }
         let fields = unreadable(in: try await currentVersion())
         guard fields.isEmpty else { throw .invalid(fields) }
     }
@@ -76,6 +76,9 @@ extension Coordinator {
             return references[place].flatMap { known.keys[$0] } != nil
         }
     }
+
+    /// The numbers of this node and of the leader; nil while it knows no leader.
+    public var leadership: (node: UInt64, leader: UInt64)? { forwarder.leader.map { (node.number, $0.number) } }
 
     /// As far as this node has folded the log.
     public var activeRules: RuleProgram { known { $0.registry.program } }

@@ -49,6 +49,8 @@ package final class LeaderForwarder: Sendable {
         self.deliver = deliver
     }
 
+    var leader: NodeID? { queues.withLock { $0.leader } }
+
     /// The number of proposals that wait for an answer.
     package var depth: Int { queues.withLock { $0.count } }
 
@@ -114,9 +116,10 @@ package final class LeaderForwarder: Sendable {
             return queues.refused(batch, refusal)
         }
         switch reply {
-        case .committed(let index, var outcome):
+        case .committed(let index, let outcome):
+            var start = 0
             for request in final {
-                let own = outcome.removeFirst(for: request.proposal)
+                let own = outcome.part(for: request.proposal, from: &start)
                 request.answer(
                     own.map { .success((index, $0)) }
                         ?? .failure(.internal("the leader answered too few parts of a request")))

@@ -155,13 +155,14 @@ extension Proposal {
 }
 
 extension ProposalOutcome {
-    /// Removes and returns the answer to `proposal` from the front of the answer to a merged proposal. Nil if the rest
-    /// is too short or of another kind.
-    package mutating func removeFirst(for proposal: Proposal) -> ProposalOutcome? {
+    /// The answer to `proposal` within the answer to a merged proposal. Moves `start` past it. Nil if the rest is too short
+    /// or of another kind.
+    func part(for proposal: Proposal, from start: inout Int) -> ProposalOutcome? {
         func split<Part>(_ all: [Part], _ count: Int, _ make: ([Part]) -> Self) -> Self? {
-            guard all.count >= count else { return nil }
-            self = make(Array(all.dropFirst(count)))
-            return make(Array(all.prefix(count)))
+            let range = start..<start + count
+            guard range.upperBound <= all.count else { return nil }
+            start = range.upperBound
+            return make(Array(all[range]))
         }
         return switch (proposal, self) {
         case (.groups(let own), .groups(let all)): split(all, own.count, Self.groups)

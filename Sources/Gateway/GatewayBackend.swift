@@ -96,6 +96,8 @@ public protocol LedgerBackend: Sendable {
     /// As far as this node has folded the log.
     var clusterVersion: ClusterVersion { get }
     func currentVersion() async throws(BackendError) -> ClusterVersion
+    /// The numbers of this node and of the leader; nil while it knows no leader. Every reply reads this.
+    var leadership: (node: UInt64, leader: UInt64)? { get }
 
     func recognise(_ author: Author) async throws(BackendError) -> Author
     func keep(_ memo: [UInt8], for author: Author) async throws(BackendError)

@@ -6,7 +6,9 @@ struct Preferences {
 
     /// - Parameter list: the values of all `Prefer` fields, separated by commas.
     init(_ list: String?) {
-        guard let list else { return }
+        // What nearly all clients send needs no parsing.
+        wait = list == "wait"
+        guard !wait, let list else { return }
         for preference in Self.elements(of: list) {
             // Parameters follow after a semicolon. Spaces may surround the equals sign.
             let text = preference.prefix { $0 != ";" }.filter { $0 != " " && $0 != "\t" }

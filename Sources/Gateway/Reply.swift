@@ -66,13 +66,20 @@ extension Reply {
     /// - Parameters:
     ///   - date: the value of the `Date` field.
     ///   - connection: the value of the `Connection` field, if there is one.
-    func encode(into buffer: inout ByteBuffer, isHead: Bool, date: String, connection: String?) {
+    func encode(
+        into buffer: inout ByteBuffer, isHead: Bool, date: String, connection: String?,
+        leadership: (node: UInt64, leader: UInt64)?
+    ) {
         buffer.writeStaticString("HTTP/1.1 ")
         buffer.writeString(String(status.code))
         buffer.writeStaticString(" ")
         buffer.writeString(status.reasonPhrase)
         for field in fields { Self.encode(field.name.rawName, field.value, into: &buffer) }
         Self.encode("Date", date, into: &buffer)
+        if let leadership {
+            Self.encode("Redoubt-Node", String(leadership.node), into: &buffer)
+            Self.encode("Redoubt-Leader", String(leadership.leader), into: &buffer)
+        }
         if let connection { Self.encode("connection", connection, into: &buffer) }
         buffer.writeStaticString("\r\n\r\n")
         if !isHead { buffer.writeImmutableBuffer(body) }

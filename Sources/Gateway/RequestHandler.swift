@@ -252,7 +252,8 @@ final class RequestHandler: ChannelDuplexHandler, RemovableChannelHandler {
         var buffer = context.channel.allocator.buffer(capacity: reply.encodedBytes)
         reply.encode(
             into: &buffer, isHead: head.method == .HEAD, date: responder.date.text,
-            connection: isKeptAlive ? (head.version == .http1_0 ? "keep-alive" : nil) : "close")
+            connection: isKeptAlive ? (head.version == .http1_0 ? "keep-alive" : nil) : "close",
+            leadership: responder.ledger.leadership)
         context.writeAndFlush(wrapOutboundOut(buffer), promise: nil)
     }
 

@@ -214,9 +214,11 @@ extension Sequencer {
     private func replies(
         to proposals: [QueuedProposal], _ outcome: ProposalOutcome
     ) -> [(reply: Reply, outcome: ProposalOutcome)] {
-        var rest = outcome
+        var start = 0
         return proposals.map { proposal in
-            guard let own = rest.removeFirst(for: proposal.proposal) else { preconditionFailure("an outcome for each") }
+            guard let own = outcome.part(for: proposal.proposal, from: &start) else {
+                preconditionFailure("an outcome for each")
+            }
             return (proposal.reply, own)
         }
     }

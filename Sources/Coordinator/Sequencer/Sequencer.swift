@@ -21,7 +21,7 @@ package final class Sequencer: @unchecked Sendable {
         /// only after an entry with at least `recordsThatGather` records, and while less than `bytesThatHurry` bytes
         /// wait.
         package var gatherMilliseconds = 2
-        package var recordsThatGather = 4
+        package var recordsThatGather = 8
         package var bytesThatHurry = 256 << 10
         /// After a fold, a follower lets further commits gather for so long, unless somebody waits for them.
         package var foldMilliseconds = 10
@@ -75,6 +75,13 @@ package final class Sequencer: @unchecked Sendable {
         var isStopped = false
         /// The inputs for which the thread need not wake now.
         var defers = (commits: false, proposals: false)
+
+        /// Those before any other input.
+        mutating func takeFirstProposals() -> [Input] {
+            let count = inputs.prefix(while: { if case .proposal = $0 { true } else { false } }).count
+            defer { inputs.removeFirst(count) }
+            return Array(inputs[..<count])
+        }
 
         func isUrgent(_ input: Input) -> Bool {
             switch input {
@@ -329,6 +336,8 @@ package final class Sequencer: @unchecked Sendable {
                 }
                 try handle(input)
             }
+            // The answers of a commit release this node's next batch, which would otherwise miss the next entry.
+            for input in inbox.withLock({ $0.takeFirstProposals() }) { try handle(input) }
             try takeWaiting()
         } catch {
             onFailure(error)

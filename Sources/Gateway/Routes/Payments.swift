@@ -158,9 +158,12 @@ extension Responder {
     }
 
     private func waited(_ json: JSONWriter) -> Reply {
-        var reply = Reply(.ok, json.bytes)
-        reply.fields[.preferenceApplied] = "wait"
-        return reply
+        Reply(
+            .ok,
+            completeFields: [
+                .contentType: Reply.json, .cacheControl: "no-store", .contentLength: String(json.bytes.count),
+                .preferenceApplied: "wait",
+            ], body: ByteBuffer(bytes: json.bytes))
     }
 
     func transaction(_ request: Request) async throws -> Reply {
@@ -243,13 +246,7 @@ extension JSONWriter {
 
     fileprivate mutating func write(_ decision: ScoredDecision?, about transaction: Transaction) {
         write(decision)
-        if let reasons = decision?.reasons {
-            // Without a model one of the reasons is "no_model". Those of a duplicate have PostgreSQL's spaces.
-            let isAlone = [#""code":"no_model""#, #""code": "no_model""#].contains {
-                reasons.firstRange(of: Array($0.utf8)) != nil
-            }
-            field("engine", isAlone ? "rules" : "hybrid")
-        }
+        if let decision { field("engine", decision.isByRulesAlone ? "rules" : "hybrid") }
         field("country", nullable: transaction[.country])
         if let reference = transaction.reference { field("reference", reference) }
     }

@@ -15,6 +15,20 @@ public struct ScoredDecision: Sendable, Equatable {
         self.score = score
         self.reasons = reasons
     }
+
+    /// Whether one of the reasons is "no_model". Stored ones have PostgreSQL's spaces.
+    public var isByRulesAlone: Bool { mentions(#""code":"no_model""#) || mentions(#""code": "no_model""#) }
+
+    /// `firstRange(of:)` is not specialised for bytes, and would cost as much as the rest of a request.
+    private func mentions(_ text: StaticString) -> Bool {
+        let (start, length) = (text.utf8Start, text.utf8CodeUnitCount)
+        return reasons.withUnsafeBufferPointer { bytes -> Bool in
+            for place in stride(from: 0, through: bytes.count - length, by: 1) where bytes[place] == start[0] {
+                if memcmp(bytes.baseAddress! + place, start, length) == 0 { return true }
+            }
+            return false
+        }
+    }
 }
 
 /// What the engines said of one payment, beside the final score. Only where a model judged, live or in

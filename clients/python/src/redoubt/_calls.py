@@ -167,7 +167,7 @@ class _Call(Generic[Value]):
 
     async def run(self) -> Value:
         nodes = self.cluster.nodes
-        due = dict.fromkeys(nodes.in_order(), 0.0)
+        due = dict.fromkeys(nodes.in_order(self.request.is_ingest), 0.0)
         counts = dict.fromkeys(due, 0)
         failures: dict[Node, Exception] = {}
         last: Exception | None = None
@@ -246,6 +246,7 @@ class _Call(Generic[Value]):
         if parser.status >= 300 or self.is_stream:
             self.retry_after = _retry_after(parser.headers.get("retry-after", ""))
             raise _problem(parser.status, bytes(body))
+        self.cluster.nodes.served(node, parser.headers)
         try:
             if parser.status == 204:
                 return self.read(None)

@@ -49,7 +49,7 @@ class Cases(Resource[Mode]):
         note: str | None = None,
         idempotency_key: str | None = None,
     ) -> CaseReceipt:
-        """Covers these alerts and approved payments of the case's `scope`. Raises `ConflictError` if one has changed."""
+        """Covers these alerts and approved payments of the case's `scope`. Raises `ConflictError` if one changed."""
         members = [fields_of(one) for one in alerts]
         fields = {"action": action, "alerts": members, "payments": [*payments], "assignee": assignee, "note": note}
         body = encode({name: value for name, value in fields.items() if value is not None})

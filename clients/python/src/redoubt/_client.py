@@ -46,6 +46,7 @@ class _Client(Resource[Mode]):
         timeout: float = 30,
         attempt_timeout: float = 10,
         max_connections: int = 64,
+        prefer_leader: bool = True,
     ) -> None:
         """Connects to nothing yet.
 
@@ -57,6 +58,7 @@ class _Client(Resource[Mode]):
             timeout: Seconds for a request with all its attempts.
             attempt_timeout: Seconds after which a silent node is left for the next.
             max_connections: Calls at the same time. Others wait.
+            prefer_leader: Post payments and outcomes to the node that the answers name as the leader.
         """
         urls = os.environ.get("REDOUBT_URLS", "") if urls is None else urls
         if not (urls := urls.split() if isinstance(urls, str) else urls):
@@ -70,6 +72,7 @@ class _Client(Resource[Mode]):
         if max_connections < 1:
             raise ValueError("max_connections must be at least 1")
         nodes = Nodes(self._mode, urls, _trust(cacert), max_connections)
+        nodes.prefers_leader = prefer_leader
         super().__init__(Cluster(nodes, token, ingest_token, timeout, attempt_timeout))
 
     @property

@@ -6,7 +6,7 @@ import random
 import ssl
 import time
 from collections import deque
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import NamedTuple
 from urllib.parse import urlsplit
@@ -17,6 +17,8 @@ from .errors import ConfigurationError
 CONNECT_SECONDS = 3
 # Firewalls forget idle connections without a word.
 IDLE_SECONDS = 60
+# The others may reach a leader that this client can't.
+AVOID_SECONDS = 300
 
 
 class Node(NamedTuple):
@@ -69,12 +71,19 @@ class Pool:
 
 
 class Nodes:
-    """A client stays with one node until that fails. Clients begin at random nodes, which spreads the load."""
+    """A client stays with one node until that fails. Clients begin at random nodes, which spreads the load.
+
+    Payments go to the leader, which saves a round trip between nodes.
+    """
 
     def __init__(self, mode: type[Blocking | Asyncio], urls: Sequence[str], trust: ssl.SSLContext, size: int) -> None:
         self.mode = mode
         self.all = list(dict.fromkeys(map(Node.at, urls)))
         self.preferred = random.choice(self.all)
+        self.prefers_leader = True
+        self._leader: str | None = None
+        self._numbers: dict[Node, str] = {}
+        self._avoided_until: dict[Node, float] = {}
         self._trust = trust
         self._size = size
         self._pools: dict[object, Pool] = {}
@@ -89,10 +98,31 @@ class Nodes:
                     left.close()
         return pool
 
-    def in_order(self) -> list[Node]:
+    def in_order(self, is_ingest: bool = False) -> list[Node]:
         first = self.all.index(self.preferred)
-        return self.all[first:] + self.all[:first]
+        nodes = self.all[first:] + self.all[:first]
+        if is_ingest and self.prefers_leader and (leader := self._leader):
+            now = time.monotonic()
+            usable = [node for node in nodes if self._avoided_until.get(node, now) <= now]
+            known = [node for node in usable if self._numbers.get(node) == leader]
+            # A node that has not answered yet may be the leader.
+            if best := known or [node for node in usable if node not in self._numbers]:
+                nodes.remove(best[0])
+                nodes.insert(0, best[0])
+        return nodes
+
+    def served(self, node: Node, headers: Mapping[str, str]) -> None:
+        self._leader = headers.get("redoubt-leader")
+        if number := headers.get("redoubt-node"):
+            self._numbers[node] = number
+            self._avoided_until.pop(node, None)
+        else:
+            # An older version, which may be upgraded later.
+            self._avoided_until[node] = time.monotonic() + AVOID_SECONDS
 
     def leave(self, node: Node) -> None:
+        self._avoided_until[node] = time.monotonic() + AVOID_SECONDS
+        # It may come back as another member.
+        self._numbers.pop(node, None)
         if self.preferred == node:
             self.preferred = self.all[(self.all.index(node) + 1) % len(self.all)]
