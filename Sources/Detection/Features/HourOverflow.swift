@@ -8,6 +8,7 @@ enum HourOverflow {
 
 extension UserState {
     /// The payment that leaves `recent` when this one is folded; nil if there is none, or no late payment will need it.
+    @inline(__always)
     func overflow(by event: borrowing PaymentEvent, euros: Double) -> Contribution? {
         let now = event.occurredAtMicroseconds
         guard recent.isFull, now - recent[0].at < HourOverflow.reach else { return nil }

@@ -1,4 +1,4 @@
-/// The content of a `MerchantProfile`. It has a fixed size.
+/// The content of a `MerchantProfile`. It has a fixed size. `MerchantPatch` must restore all that a payment changes.
 struct MerchantState: Sendable {
     var count: Int64 = 0
     var firstAt: Int64 = 0

@@ -22,6 +22,9 @@ extension Profiles {
     public struct Undo: Sendable {
         var user: GenerationalMap<UInt64, UserProfile>.Undo?
         var merchant: GenerationalMap<UInt64, MerchantProfile>.Undo?
+        /// In the place of the two above, for profiles that were changed in place.
+        var userPatch: UserPatch?
+        var merchantPatch: MerchantPatch?
         var amount: AmountDistribution.Undo?
         var overflow: Counter.Undo?
         var origins: Origins.Undo?
@@ -42,7 +45,7 @@ extension Profiles {
         learn(event, foldAttempt(event, token ?? observe(event).token, &undo), decision)
     }
 
-    /// As `fold`, but can be undone. Copies the profiles.
+    /// As `fold`, but can be undone.
     public mutating func foldUndoably(_ event: PaymentEvent, _ token: Token? = nil) -> Undo {
         var undo: Undo? = Undo()
         learn(event, foldAttempt(event, token ?? observe(event).token, &undo), .approve)
@@ -80,7 +83,8 @@ extension Profiles {
         var (isHigh, isNewPayee, isCrowd) = (false, false, false)
         var leaving: Contribution?
         if event.userKey != 0 {
-            let change = users.change(event.userKey, default: UserProfile(), undoably: undoably) { user in
+            let copiesUser = undoably && !patchUser(before: event, &undo)
+            let change = users.change(event.userKey, default: UserProfile(), undoably: copiesUser) { user in
                 (isHigh, leaving) = (user.state.isHigh(euros: euros), user.state.overflow(by: event, euros: euros))
                 user.state.foldAttempt(event, euros: euros, isHigh: isHigh, token: token, version)
                 if version < .v0_3 { user.state.learn(event) }
@@ -94,7 +98,8 @@ extension Profiles {
                 isProbe: { [amounts] in !mayTeach || amounts?.rank(euros: 3 * euros) ?? 0 >= 0.9 }, &change)
             undo?.origins = change
         }
-        let change = merchants.change(event.merchantKey, default: MerchantProfile(), undoably: undoably) { merchant in
+        let copies = undoably && !patchMerchant(before: event, &undo)
+        let change = merchants.change(event.merchantKey, default: MerchantProfile(), undoably: copies) { merchant in
             merchant.state.foldAttempt(event, isHigh: isHigh)
             isNewPayee = merchant.count == 0
             waits.merchant = version >= .v0_3 && mayTeach && merchant.count < Self.establishedMerchant
@@ -109,6 +114,23 @@ extension Profiles {
         }
         if version >= .v0_3 { foldOverflow(leaving, at: event.occurredAtMicroseconds, &undo) }
         return waits
+    }
+
+    /// False if no patch can undo the payment, as when the profile enters the young generation.
+    private mutating func patchUser(before event: PaymentEvent, _ undo: inout Undo?) -> Bool {
+        guard let place = users.young.find(event.userKey).position,
+            let patch = UserPatch(&users.young.values[place].state, before: event)
+        else { return false }
+        undo?.userPatch = patch
+        return true
+    }
+
+    private mutating func patchMerchant(before event: PaymentEvent, _ undo: inout Undo?) -> Bool {
+        guard let place = merchants.young.find(event.merchantKey).position,
+            let patch = MerchantPatch(&merchants.young.values[place].state, before: event)
+        else { return false }
+        undo?.merchantPatch = patch
+        return true
     }
 
     private mutating func foldOverflow(_ payment: Contribution?, at time: Int64, _ undo: inout Undo?) {
@@ -186,6 +208,8 @@ extension Profiles {
         if let changes = undo.origins { origins.undo(changes) }
         if let merchant = undo.merchant { merchants.undo(merchant) }
         if let user = undo.user { users.undo(user) }
+        if let patch = undo.merchantPatch { merchants.amend(patch.key) { patch.restore(&$0.state) } }
+        if let patch = undo.userPatch { users.amend(patch.key) { patch.restore(&$0.state) } }
         norms = undo.norms ?? norms
     }
 }

@@ -4,6 +4,7 @@ extension UserState {
     static let memory: Int64 = 100
 
     /// The payment's place in `recent`, if it is there as a mere attempt or as a part of the habits.
+    @inline(__always)
     func place(of event: PaymentEvent, isMereAttempt: Bool) -> Int? {
         let (at, euros) = (event.occurredAtMicroseconds, Float(event.amountEuros))
         let mark = Self.merchantMark(event.merchantKey)

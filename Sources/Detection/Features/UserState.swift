@@ -1,6 +1,8 @@
 import Basics
 
-/// The content of a `UserProfile`. It has a fixed size.
+/// The content of a `UserProfile`. It has a fixed size. `UserPatch` must restore all that a payment changes.
+///
+/// Small readers are inlined, because a call from a method that changes the state copies all of it.
 struct UserState: Sendable {
     struct Recent: BitwiseCopyable, Sendable {
         var at: Int64
@@ -64,25 +66,31 @@ struct UserState: Sendable {
 
     static func merchantMark(_ key: UInt64) -> UInt32 { UInt32(truncatingIfNeeded: key ^ key >> 29) & 0xFFF_FFFF }
 
-    func hasPaid(_ mark: UInt32) -> Bool { merchants.firstIndex { $0 == mark } != nil }
+    @inline(__always)
+    func hasPaid(_ mark: UInt32) -> Bool { merchants.withElements { $0.contains(mark) } }
 
     /// The amount as a multiple of the robust mean; nil before the first payment.
+    @inline(__always)
     func ratio(euros: Double) -> Double? {
         guard count > 0 else { return nil }
         return min(euros / max(meanEuros, 0.01), 1e9)
     }
 
+    @inline(__always)
     func isHigh(euros: Double) -> Bool {
         guard count >= UserProfile.highMinimumHistory, let ratio = ratio(euros: euros) else { return false }
         return ratio >= UserProfile.highRatio
     }
 
     /// The position for a new payment in `recent`.
+    @inline(__always)
     func place(of at: Int64) -> Int {
         // Most payments arrive in order, so search from the end. Equal times stay in log order.
-        var position = recent.count
-        while position > 0, recent[position - 1].at > at { position -= 1 }
-        return position
+        recent.withElements { payments -> Int in
+            var position = payments.count
+            while position > 0, payments[position - 1].at > at { position -= 1 }
+            return position
+        }
     }
 }
 

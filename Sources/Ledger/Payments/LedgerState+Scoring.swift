@@ -20,6 +20,7 @@ struct Scoring {
         _ undo: inout LedgerUndo
     ) {
         let event = events[position]
+        if position == 0 { undo.profiles.reserveCapacity(events.count) }
         state.profiles.prefetch(events, from: position)
         prepare(for: event, &state)
         let token = state.profiles.stage(event) { judge.stage(event, $0, history: $1) }
