@@ -19,8 +19,43 @@ struct Cell: Sendable, Equatable {
 /// So a key needs no memory of its own, and its cells are neighbours. Growth and expiry touch one shard at a time, and a
 /// write after a checkpoint copies one page. Equal cells give equal bytes, however the pages fall.
 struct CellTable: Sendable {
+    /// Says enough of its cells to fetch no more memory than they take, and to skip them when others expire.
+    private struct Page: Sendable {
+        var cells: [Cell]
+        var count: Int32
+        /// No cell has an earlier one.
+        var firstTick: Int32
+
+        init(_ cells: [Cell]) {
+            self.cells = cells
+            count = Int32(cells.count)
+            firstTick = cells.reduce(Int32.max) { min($0, $1.tick) }
+        }
+
+        mutating func remove(into removed: inout [Cell], where isMeant: (Cell) -> Bool) {
+            let before = removed.count
+            var first = Int32.max
+            for cell in cells {
+                if isMeant(cell) { removed.append(cell) } else { first = min(first, cell.tick) }
+            }
+            firstTick = first
+            guard removed.count > before else { return }
+            cells.removeAll(where: isMeant)
+            count = Int32(cells.count)
+            // A new array, so that the memory of a busy key becomes free.
+            if cells.capacity > 2 * cells.count + CellTable.pageLength { cells = cells.map(\.self) }
+        }
+
+        /// The array's header, its cells up to a limit, and the room for one more.
+        @inline(__always)
+        static func prefetch(_ page: UnsafePointer<Page>) {
+            let bytes = MemoryLayout<Cell>.stride * (min(Int(page.pointee.count), 30) + 2)
+            prefetchMemory(at: UnsafeRawPointer(page).load(as: UnsafeRawPointer.self), bytes: bytes)
+        }
+    }
+
     private struct Shard: Sendable {
-        var pages: [[Cell]] = [[]]
+        var pages = [Page([])]
         /// Here too, because the array has its own in memory that is seldom in a cache.
         var pageCount = 1
         var count = 0
@@ -39,7 +74,7 @@ struct CellTable: Sendable {
     var shardCount: Int { shards.count }
     var count: Int { shards.reduce(0) { $0 + $1.count } }
     func count(inShard shard: Int) -> Int { shards[shard].count }
-    func cells(inShard shard: Int) -> some Sequence<Cell> { shards[shard].pages.joined() }
+    func cells(inShard shard: Int) -> some Sequence<Cell> { shards[shard].pages.map(\.cells).joined() }
     func shard(of group: UInt64) -> Int { Int(group >> (64 - shardBits)) }
 
     private func page(of group: UInt64, among count: Int) -> Int {
@@ -63,11 +98,9 @@ struct CellTable: Sendable {
                 // The array's header, and the element behind it. A wrong guess would cost only time.
                 let array = UnsafeRawPointer(shard).load(as: UnsafeRawPointer.self)
                 prefetchMemory(at: array)
-                return prefetchMemory(at: array + 32 + 8 * place)
+                return prefetchMemory(at: array + 32 + MemoryLayout<Page>.stride * place)
             }
-            shard.pointee.pages.withUnsafeBytes {
-                prefetchMemory(at: $0.load(fromByteOffset: 8 * place, as: UnsafeRawPointer.self), bytes: 576)
-            }
+            shard.pointee.pages.withUnsafeBufferPointer { Page.prefetch($0.baseAddress! + place) }
         }
     }
 
@@ -75,7 +108,7 @@ struct CellTable: Sendable {
     @inline(__always)
     func forEach(of group: UInt64, in slots: ClosedRange<Int64>, _ body: (Cell) -> Void) {
         let shard = shard(of: group)
-        shards[shard].pages[page(of: group, among: shards[shard].pages.count)].withUnsafeBufferPointer { cells in
+        shards[shard].pages[page(of: group, among: shards[shard].pageCount)].cells.withUnsafeBufferPointer { cells in
             var place = Self.place(of: group, slots.lowerBound, in: cells)
             while place < cells.count, cells[place].group == group, cells[place].slot <= slots.upperBound {
                 body(cells[place])
@@ -87,22 +120,24 @@ struct CellTable: Sendable {
     /// Returns the cell as it was. A cell that is absent equals an empty one.
     @inline(__always)
     mutating func update(_ group: UInt64, _ slot: Int64, _ change: (inout Cell) -> Void) -> Cell {
-        func update(_ cells: inout [Cell]) -> (before: Cell, growth: Int, tick: Int32) {
-            let place = cells.withUnsafeBufferPointer { Self.place(of: group, slot, in: $0) }
-            let exists = place < cells.count && cells[place].group == group && cells[place].slot == slot
-            let before = exists ? cells[place] : Cell(group: group, slot: slot)
+        func update(_ page: inout Page) -> (before: Cell, growth: Int, tick: Int32) {
+            let place = page.cells.withUnsafeBufferPointer { Self.place(of: group, slot, in: $0) }
+            let exists = place < page.cells.count && page.cells[place].group == group && page.cells[place].slot == slot
+            let before = exists ? page.cells[place] : Cell(group: group, slot: slot)
             var cell = before
             change(&cell)
             switch (exists, cell.isEmpty) {
-            case (true, false): cells[place] = cell
-            case (true, true): cells.remove(at: place)
-            case (false, false): cells.insert(cell, at: place)
+            case (true, false): page.cells[place] = cell
+            case (true, true): page.cells.remove(at: place)
+            case (false, false): page.cells.insert(cell, at: place)
             case (false, true): break
             }
-            return (before, (cell.isEmpty ? 0 : 1) - (exists ? 1 : 0), cell.isEmpty ? .max : cell.tick)
+            page.count = Int32(page.cells.count)
+            if !cell.isEmpty { page.firstTick = min(page.firstTick, cell.tick) }
+            return (before, (cell.isEmpty ? 0 : 1) - (exists ? 1 : 0), page.firstTick)
         }
         let shard = shard(of: group)
-        let pages = shards[shard].pages.count
+        let pages = shards[shard].pageCount
         let (before, growth, tick) = update(&shards[shard].pages[page(of: group, among: pages)])
         shards[shard].count += growth
         shards[shard].firstTick = min(shards[shard].firstTick, tick)
@@ -116,24 +151,20 @@ struct CellTable: Sendable {
     mutating func expire(inShard shard: Int, before tick: Int32) -> [Cell] {
         guard shards[shard].firstTick < tick else { return [] }
         shards[shard].firstTick = tick
-        return remove(inShard: shard) { $0.tick < tick }
+        return remove(inShard: shard, through: tick - 1) { $0.tick < tick }
     }
 
     /// Returns the removed cells.
-    mutating func remove(inShard shard: Int, where isMeant: (Cell) -> Bool) -> [Cell] {
+    ///
+    /// - Parameter tick: no later cell is meant.
+    mutating func remove(inShard shard: Int, through tick: Int32 = .max, where isMeant: (Cell) -> Bool) -> [Cell] {
         var removed: [Cell] = []
         shards[shard].pages.withUnsafeMutableBufferPointer { pages in
-            let addresses = UnsafeRawBufferPointer(pages)
-            for place in stride(from: 0, to: min(addresses.count, 256), by: 8) {
-                prefetchMemory(at: addresses.load(fromByteOffset: place, as: UnsafeRawPointer.self), bytes: 256)
+            for place in 0..<min(pages.count, 32) where pages[place].firstTick <= tick {
+                Page.prefetch(pages.baseAddress! + place)
             }
-            for page in pages.indices where pages[page].contains(where: isMeant) {
-                for cell in pages[page] where isMeant(cell) { removed.append(cell) }
-                pages[page].removeAll(where: isMeant)
-                // A new array, so that the memory of a busy key becomes free.
-                if pages[page].capacity > 2 * pages[page].count + Self.pageLength {
-                    pages[page] = pages[page].map(\.self)
-                }
+            for place in pages.indices where pages[place].firstTick <= tick {
+                pages[place].remove(into: &removed, where: isMeant)
             }
         }
         shards[shard].count -= removed.count
@@ -144,20 +175,29 @@ struct CellTable: Sendable {
     private mutating func split(_ shard: Int) {
         let old = shards[shard].pages
         shards[shard].pageCount *= 2
-        shards[shard].pages = old.flatMap { cells in
+        shards[shard].pages = old.flatMap { whole -> [Page] in
+            let cells = whole.cells
             let border = cells.firstIndex { page(of: $0.group, among: 2 * old.count) & 1 == 1 } ?? cells.count
-            return [Array(cells[..<border]), Array(cells[border...])]
+            return [Page(Array(cells[..<border])), Page(Array(cells[border...]))]
         }
     }
 
     /// That of the first cell that is not before this one.
     private static func place(of group: UInt64, _ slot: Int64, in cells: UnsafeBufferPointer<Cell>) -> Int {
-        var (low, high) = (0, cells.count)
-        while low < high {
-            let middle = (low &+ high) >> 1
-            if (cells[middle].group, cells[middle].slot) < (group, slot) { low = middle &+ 1 } else { high = middle }
+        // No slot is negative.
+        func rank(_ group: UInt64, _ slot: Int64) -> UInt128 {
+            UInt128(group) &<< 64 | UInt128(UInt64(bitPattern: slot))
         }
-        return low
+        let wanted = rank(group, slot)
+        var (low, high) = (0, cells.count)
+        while high &- low > 16 {
+            let middle = (low &+ high) >> 1
+            if rank(cells[middle].group, cells[middle].slot) < wanted { low = middle &+ 1 } else { high = middle }
+        }
+        // Counting has no branch to mispredict, and no read waits for another.
+        var found = low
+        for next in low..<high { found &+= rank(cells[next].group, cells[next].slot) < wanted ? 1 : 0 }
+        return found
     }
 }
 
@@ -165,9 +205,9 @@ extension CellTable {
     /// `progress` is called after each page with the size of the writer's content.
     func encode(into writer: inout ByteWriter, progress: (Int) -> Void) {
         writer.write(UInt32(count))
-        for page in shards.lazy.flatMap(\.pages) where !page.isEmpty {
-            ProfileWriter.append(to: &writer, atMost: page.count * MemoryLayout<Cell>.size) { writer in
-                for cell in page {
+        for page in shards.lazy.flatMap(\.pages) where !page.cells.isEmpty {
+            ProfileWriter.append(to: &writer, atMost: page.cells.count * MemoryLayout<Cell>.size) { writer in
+                for cell in page.cells {
                     writer.write(cell.group)
                     writer.write(cell.slot)
                     writer.write(cell.count)

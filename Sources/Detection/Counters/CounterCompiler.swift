@@ -75,7 +75,9 @@ struct CounterCompiler {
             let type = isCondition ? .boolean : try parser.term()
             code = parser.code
             meaning += "\(role): \(parser.meaning)\n"
-            return CounterDefinition.Expression(type: type, code: start..<code.end)
+            return CounterDefinition.Expression(
+                type: type, code: start..<code.end, meaning: RuleNames.fingerprint(parser.meaning.utf8),
+                plain: PlainExpression(start..<code.end, of: code))
         } catch {
             throw RuleDocument.error(scalar, error)
         }

@@ -5,6 +5,9 @@ public final class CounterDefinition: Sendable {
     struct Expression: Sendable {
         let type: RuleType
         let code: Range<Int>
+        /// Equal for equal expressions.
+        let meaning: UInt64
+        let plain: PlainExpression?
     }
 
     /// What becomes known of an event after rules have read its counters.
@@ -49,15 +52,21 @@ public final class CounterDefinition: Sendable {
 
     /// Nil if the event lacks the key.
     func contribution(of context: borrowing RuleContext) -> Contribution? {
-        guard var key = hash(parts.keys[0], context) else { return nil }
+        var hashes = TextHashes()
+        return contribution(of: context, &hashes)
+    }
+
+    /// - Parameter hashes: what other counters have found for this event.
+    func contribution(of context: borrowing RuleContext, _ hashes: inout TextHashes) -> Contribution? {
+        guard var key = hash(parts.keys[0], context, &hashes) else { return nil }
         if parts.keys.count > 1 {
-            guard let other = hash(parts.keys[1], context) else { return nil }
+            guard let other = hash(parts.keys[1], context, &hashes) else { return nil }
             key = shape.key(key, with: other)
         }
         var event = Contribution(key: key, timeMicroseconds: context.event.occurredAtMicroseconds, effect: .nothing)
-        if let reset = parts.reset?.code, code.value(of: reset, context) == 1 {
+        if holds(parts.reset, context) == true {
             event.effect = .resets
-        } else if parts.filter == nil || code.value(of: parts.filter!.code, context) == 1, let value = value(context) {
+        } else if holds(parts.filter, context) != false, let value = value(context, &hashes) {
             (event.value, event.effect) = (value, .counts)
         }
         return event
@@ -70,20 +79,39 @@ public final class CounterDefinition: Sendable {
         return ((isMoney ? value * CurrencyScale.unitsPerEuro(event.currency) : value) * 1e4).rounded() / 1e4
     }
 
-    private func value(_ context: borrowing RuleContext) -> UInt64? {
-        guard let place = parts.value?.code else { return 0 }
-        guard shape.measure != .distinct else { return hash(parts.value!, context) }
-        let number = code.value(of: place, context)
+    /// Nil without a condition.
+    @inline(__always)
+    private func holds(_ condition: Expression?, _ context: borrowing RuleContext) -> Bool? {
+        guard let condition else { return nil }
+        return evaluate(condition, context) == 1
+    }
+
+    @inline(__always)
+    private func evaluate(_ expression: Expression, _ context: borrowing RuleContext) -> Double {
+        if let plain = expression.plain { return plain.value(context) }
+        return code.value(of: expression.code, context)
+    }
+
+    private func value(_ context: borrowing RuleContext, _ hashes: inout TextHashes) -> UInt64? {
+        guard let expression = parts.value else { return 0 }
+        guard shape.measure != .distinct else { return hash(expression, context, &hashes) }
+        let number = evaluate(expression, context)
         guard number.magnitude <= RuleLexer.largestNumber else { return nil }
         return (isMoney ? number / CurrencyScale.unitsPerEuro(context.event.currency) : number).bitPattern
     }
 
-    private func hash(_ expression: borrowing Expression, _ context: borrowing RuleContext) -> UInt64? {
+    private func hash(_ expression: borrowing Expression, _ context: borrowing RuleContext, _ hashes: inout TextHashes)
+        -> UInt64?
+    {
         switch expression.type {
         case .key(let kind):
             let key = context.event.key(kind)
             return key == 0 ? nil : key
-        case .text(let text): return context.event.texts.flatMap(text.key)
+        case .text(let text):
+            if let known = hashes.hash(of: expression.meaning) { return known }
+            guard let key = context.event.texts.flatMap(text.key) else { return nil }
+            hashes.keep(key, of: expression.meaning)
+            return key
         default:
             // Adding zero makes -0 and 0 the same.
             let number = code.value(of: expression.code, context) + 0

@@ -19,11 +19,13 @@ public struct Counters: Sendable {
         public internal(set) var filling: Filling?
 
         /// Events up to this time may be missing; negative if none is.
+        @inline(__always)
         public var missingThroughMicroseconds: Int64 {
             max(counter.missingThroughMicroseconds, filling?.reached.occurredAtMicroseconds ?? -1)
         }
 
         /// Whether it has all events of the window that ends at this time.
+        @inline(__always)
         public func isExact(at time: Int64) -> Bool {
             counter.window(endingAt: time).lowerBound * counter.slotMicroseconds > missingThroughMicroseconds
         }
@@ -101,9 +103,10 @@ public struct Counters: Sendable {
         withUnsafeTemporaryAllocation(of: (own: Contribution?, groups: SIMD2<UInt64>).self, capacity: entries.count) {
             found in
             entries.withUnsafeMutableBufferPointer { [definitions] entries in
+                var hashes = TextHashes()
                 for place in entries.indices {
                     entries[place].counter.advance(to: context.event.occurredAtMicroseconds)
-                    let own = definitions[place].contribution(of: context)
+                    let own = definitions[place].contribution(of: context, &hashes)
                     found[place] = (own, own == nil ? .zero : entries[place].counter.groups(of: own!))
                     entries[place].counter.prefetch(found[place].groups, .shard)
                 }

@@ -33,13 +33,19 @@ public struct OwnFields: Sendable, Equatable {
 
     /// The fields must be within the limits, and their names must differ.
     public init(_ fields: [Field]) {
-        bytes.reserveCapacity(fields.reduce(0) { $0 + 4 + $1.name.utf8.count + $1.value.utf8.count })
-        for var field in fields.sorted(by: { $0.name < $1.name }) {
-            let length = UInt16(field.value.utf8.count)
-            let head = UInt32(UInt8(field.name.utf8.count)) | UInt32(field.form.rawValue) << 8 | UInt32(length) << 16
-            withUnsafeBytes(of: head.littleEndian) { bytes += $0 }
-            field.name.withUTF8 { bytes += $0 }
-            field.value.withUTF8 { bytes += $0 }
+        let size = fields.reduce(0) { $0 + 4 + $1.name.utf8.count + $1.value.utf8.count }
+        bytes = [UInt8](unsafeUninitializedCapacity: size) { target, end in
+            for place in fields.indices.sorted(by: { fields[$0].name < fields[$1].name }) {
+                var field = fields[place]
+                let (name, value) = (field.name.utf8.count, field.value.utf8.count)
+                let head = target.baseAddress! + end
+                (head[0], head[1]) = (UInt8(name), field.form.rawValue)
+                (head[2], head[3]) = (UInt8(value & 0xFF), UInt8(value >> 8))
+                field.name.withUTF8 { if let text = $0.baseAddress { (head + 4).initialize(from: text, count: name) } }
+                let rest = head + 4 + name
+                field.value.withUTF8 { if let text = $0.baseAddress { rest.initialize(from: text, count: value) } }
+                end += 4 + name + value
+            }
         }
     }
 

@@ -86,7 +86,7 @@ struct RuleMachine {
     }
 
     @inline(__always)
-    private static func truth(_ left: Double, _ right: Double, _ holds: (Double, Double) -> Bool) -> Double {
+    static func truth(_ left: Double, _ right: Double, _ holds: (Double, Double) -> Bool) -> Double {
         left.isNaN || right.isNaN ? .nan : holds(left, right) ? 1 : 0
     }
 
@@ -126,7 +126,7 @@ struct RuleMachine {
         return 0
     }
 
-    private static func field(
+    static func field(
         _ operation: RuleInstruction.Operation, _ context: borrowing RuleContext
     ) -> Double {
         switch operation {
@@ -167,6 +167,7 @@ struct RuleMachine {
 
 extension PaymentEvent {
     /// That of the user, the merchant or the device; zero if it has none.
+    @inline(__always)
     func key(_ kind: ListKind) -> UInt64 { kind == .user ? userKey : kind == .merchant ? merchantKey : deviceKey }
 }
 

@@ -22,9 +22,11 @@ public import Security
 public enum TransactionBody {
     /// In the order of the bytes, which is that of `PaymentTexts.Part`.
     private static let strings = PaymentField.texts.filter { $0.row.isFixed || $0.row.flag != 0 }
+    /// For each string; zero if it is always there.
+    private static let stringFlags: [UInt8] = strings.map(\.row.flag)
     private static let knownFlags = strings.reduce(0) { $0 | $1.row.flag }
     private static let hasIP = PaymentField.ip.row.flag
-    private static var hasMerchantID: UInt8 { PaymentField.merchantID.row.flag }
+    private static let hasMerchantID = PaymentField.merchantID.row.flag
 
     /// The transaction must be valid (`validate()` is empty).
     ///
@@ -176,7 +178,7 @@ public enum TransactionBody {
         _ reader: inout ByteReader, _ front: inout Front
     ) throws(MalformedBytes) -> PaymentTexts.Places {
         var places = PaymentTexts.Places(repeating: 0..<0)
-        for (part, field) in strings.enumerated() where field.row.isFixed || front.flags & field.row.flag != 0 {
+        for (part, flag) in stringFlags.enumerated() where front.flags & flag == flag {
             let count = try reader.readStringBytes().count
             if part < places.count { places[part] = reader.offset - count..<reader.offset }
         }
