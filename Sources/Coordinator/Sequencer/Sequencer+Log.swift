@@ -45,7 +45,9 @@ extension Sequencer {
             return confirm(speculation, at: entry.index)
         }
         let (command, answer) = try Command.decodeWithAnswer(entry.payload)
-        try state.fold(command, answer, at: entry.index, sealer: sealer)
+        if let opened = try state.fold(command, answer, at: entry.index, sealer: sealer) {
+            database.offer(opened, at: entry.index)
+        }
         if case .verify = command { digests.compute(state, at: entry.index) }
         noteUnapplied(command.rowCount, at: entry.index)
     }
@@ -53,6 +55,7 @@ extension Sequencer {
     private func confirm(_ speculation: Speculation, at index: LogIndex) {
         if speculation.undo != nil {
             state.confirm(at: index)
+            if let opened = speculation.undo?.opened { database.offer(opened, at: index) }
         } else {
             state.advance(to: index)
             digests.compute(committedFold.state, at: index)

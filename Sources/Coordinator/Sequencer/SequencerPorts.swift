@@ -49,6 +49,13 @@ package protocol LedgerDatabase: Sendable {
     func lookUp(_ question: LookUp, completion: @escaping @Sendable (Result<LookUp.Answer, any Error>) -> Void)
     var appliedIndex: LogIndex { get }
     var state: LedgerStoreState { get }
+    /// Spares it the decryption of a committed entry's payments.
+    func offer(_ bodies: OpenedBodies, at index: LogIndex)
+}
+
+extension LedgerDatabase {
+    /// For a database that reads no bodies.
+    package func offer(_ bodies: OpenedBodies, at index: LogIndex) {}
 }
 
 extension LedgerStore: LedgerDatabase {

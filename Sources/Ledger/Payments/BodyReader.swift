@@ -12,6 +12,8 @@ package struct BodyReader {
     package var arrival: Int64?
     /// Events get their texts.
     package var readsTexts: Bool
+    /// Nil unless `keepBodies` has begun it.
+    private(set) var opened: OpenedBodies?
 
     package init(sealer: Sealer, merchantNames: BlindIndex? = nil, arrival: Int64? = nil, readsTexts: Bool = false) {
         self.readsTexts = readsTexts
@@ -20,8 +22,15 @@ package struct BodyReader {
         self.arrival = arrival
     }
 
+    /// Keeps what it opens from now on, if so many payments are worth it.
+    mutating func keepBodies(ofPayments count: Int, bytes: () -> Int) {
+        if count >= BodyHandover.leastPayments { opened = OpenedBodies(reserving: bytes()) }
+    }
+
     /// The events of all records, in order.
-    package consuming func events(of groups: [LedgerGroup]) throws(LedgerError) -> [PaymentEvent] {
+    package consuming func events(of groups: [LedgerGroup]) throws(LedgerError) -> [PaymentEvent] { try read(groups) }
+
+    mutating func read(_ groups: [LedgerGroup]) throws(LedgerError) -> [PaymentEvent] {
         var events: [PaymentEvent] = []
         events.reserveCapacity(groups.reduce(0) { $0 + $1.records.count })
         for (position, group) in groups.enumerated() {
@@ -72,6 +81,7 @@ package struct BodyReader {
         guard event.userKey == userKey || sealer.blindIndex.customer(of: event, id) == userKey else {
             throw .malformedBody(group: group, id: id, reason: "the body belongs to another user than the record")
         }
+        opened?.append(plain, of: id)
         return arrival.map(event.arrived(at:)) ?? event.withoutChannel
     }
 }

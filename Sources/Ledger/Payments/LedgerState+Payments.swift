@@ -35,6 +35,9 @@ extension LedgerState {
             var admission = Admission(
                 known: KnownInEntry(groups, lookedUp: known, state), time: time, judge: judge, sealer: sealer,
                 bodies: state.bodyReader(sealer, at: time, merchantNames: judge.merchantNames))
+            admission.bodies.keepBodies(ofPayments: groups.reduce(0) { $0 + $1.records.count }) {
+                groups.reduce(0) { sum, group in group.records.reduce(sum) { $0 + $1.body.count } }
+            }
             var drafts: [Admission.Draft] = []
             drafts.reserveCapacity(groups.count)
             for group in groups {
@@ -44,6 +47,7 @@ extension LedgerState {
                 drafts.append(try admission.take(group, at: position, into: &state, &undo))
             }
             (outcomes, news) = admission.conclude(groups, drafts, &state, &undo)
+            undo.opened = admission.bodies.opened
             let records = news.flatMap(\.records)
             state.control.reports.note(records, judge.models)
             state.control.countHits(of: records)

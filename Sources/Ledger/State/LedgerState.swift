@@ -159,20 +159,24 @@ public struct LedgerState: Sendable {
     /// Takes a committed entry in. Nothing may be pending.
     ///
     /// After an error the state is as before; the entry then cannot be folded on any node, and the node must stop.
+    /// - Returns: the bodies of a batch of payments, for the `BodyHandover`.
+    @discardableResult
     public mutating func fold(_ command: Command, _ answer: Answer? = nil, at index: LogIndex, sealer: Sealer)
-        throws(LedgerError)
+        throws(LedgerError) -> OpenedBodies?
     {
         precondition(pendingCount == 0, "proposals are pending; undo them first")
         guard index == applied.next else { throw .outOfOrder(index: index, applied: applied) }
         // Time does not move with a verification, which changes nothing here.
         if case .verify = command {
             applied = index
-            return
+            return nil
         }
         let time = command.timeMicroseconds
         guard time >= timeMicroseconds else { throw .timeWentBack(index: index) }
+        var opened: OpenedBodies?
         switch command {
-        case .transactions(_, let groups, let models): try fold(groups, models, time, at: index, sealer: sealer)
+        case .transactions(_, let groups, let models):
+            opened = try fold(groups, models, time, at: index, sealer: sealer)
         case .labels(_, let labels): try fold(labels, time, at: index, sealer: sealer)
         case .outcomes(_, let outcomes): try fold(outcomes, time, at: index, sealer: sealer)
         case .import(_, let batch): try fold(batch, time, at: index, sealer: sealer)
@@ -186,13 +190,17 @@ public struct LedgerState: Sendable {
         timeMicroseconds = time
         if let answer { _ = remember(answer, at: index) }
         applied = index
+        return opened
     }
 
     private mutating func fold(
         _ groups: [LedgerGroup], _ models: JudgingModels, _ time: Int64, at index: LogIndex, sealer: Sealer
-    ) throws(LedgerError) {
+    ) throws(LedgerError) -> OpenedBodies? {
+        var bodies = bodyReader(sealer, at: time)
+        let records = groups.flatMap(\.records)
+        bodies.keepBodies(ofPayments: records.count) { records.reduce(0) { $0 + $1.body.count } }
         // All that can fail comes before the first change that `refuse` does not take back.
-        let events = try bodyReader(sealer, at: time).events(of: groups)
+        let events = try bodies.read(groups)
         let (streams, count, stamps) = (control.streams, control.transactionCount, ids.stamps)
         var inserted: [GenerationalMap<TransactionID, UInt64>.Undo] = []
         func refuse(_ error: LedgerError) -> LedgerError {
@@ -206,7 +214,6 @@ public struct LedgerState: Sendable {
             }
             control.streams.advance(source)
         }
-        let records = groups.flatMap(\.records)
         for record in records { ids.map.prefetch(record.id) }
         for record in records {
             guard ids[record.id] == nil else { throw refuse(.repeatedID(index: index, id: record.id)) }
@@ -223,6 +230,7 @@ public struct LedgerState: Sendable {
         control.countHits(of: records)
         control.activity?.note(records, at: time)
         control.budgets.note(records, events, by: models, control.registry.alertTerms(at: time))
+        return bodies.opened
     }
 
     mutating func insert(

@@ -2,7 +2,7 @@ import Detection
 
 /// How to take back one proposal of a leader. Keep it until the entry is committed.
 ///
-/// Holds the replaced profiles and, if a memory rotated, the dropped generation.
+/// Holds what profiles have lost and, if a memory rotated, the dropped generation.
 public struct LedgerUndo: Sendable {
     let ordinal: UInt64
     /// These two as they were before.
@@ -17,6 +17,8 @@ public struct LedgerUndo: Sendable {
     var profiles: [Profiles.Undo] = []
     var counters: Counters.Undo?
     var allProfiles: Profiles?
+    /// For the `BodyHandover`, once the entry is committed.
+    package var opened: OpenedBodies?
     var answer: (request: RequestNumber, removed: [Answers.Kept])?
 }
 
