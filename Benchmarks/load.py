@@ -60,12 +60,12 @@ class Connection:
 
 
 def payment(seconds: float) -> str:
-    """Two customers share a device, and three an address."""
+    """Two customers share a device, and three an address. Each address has its own network, or all would be an attack."""
     user, merchant = random.randrange(CUSTOMERS), random.randrange(MERCHANTS)
     home = user // 3
     return (
         f'{{"user_id":"user-{user}","amount":{random.uniform(5, 90):.2f},"currency":"EUR","location":"Berlin, DE",'
-        f'"merchant":"shop {merchant}","device_id":"device-{user // 2}","ip":"2001:db8::{home:x}",'
+        f'"merchant":"shop {merchant}","device_id":"device-{user // 2}","ip":"2001:db8:{home:x}::1",'
         f'"occurred_at":"{datetime.fromtimestamp(int(seconds), UTC).isoformat()}"}}'
     )
 

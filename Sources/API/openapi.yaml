@@ -5,7 +5,8 @@ info:
   summary: Any node accepts payments. Each payment is scored once and stored on every node.
   description: >-
     The body of any request may be compressed with the Content-Encoding gzip or deflate; its limit counts before and
-    after. Lengths of texts are in characters (code points).
+    after. Lengths of texts are in characters (code points). While a node knows the leader, its answers have the headers
+    Redoubt-Node and Redoubt-Leader, with its own number and that of the leader.
   license:
     name: MIT
     identifier: MIT

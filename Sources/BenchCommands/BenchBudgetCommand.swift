@@ -59,7 +59,7 @@ struct BenchBudgetCommand: AsyncParsableCommand {
 }
 
 /// The processes of a cluster on this machine.
-private struct BudgetMeter {
+struct BudgetMeter {
     /// By the beginning of their names.
     static let threads = [
         "ledger": "ledger", "replica": "replica", "NIO": "http", "redoubt-log": "log", "pg-apply": "apply",
@@ -72,6 +72,12 @@ private struct BudgetMeter {
         var payments: Int
         var parts: [String: Double]
         var servers: [Double]
+
+        /// Of the nodes and their PostgreSQLs, for one payment.
+        var microsecondsWithoutClient: Double {
+            let seconds: Double = parts.filter { $0.key != "client" }.values.reduce(0, +)
+            return seconds * 1e6 / Double(max(payments, 1))
+        }
 
         func since(_ start: Reading) -> Reading {
             Reading(

@@ -15,6 +15,9 @@ struct BenchIngestCommand: AsyncParsableCommand {
 
             batch_tx_per_s counts until every PostgreSQL has the rows, as copy_tx_per_s does; batch_ratio is their \
             ratio. The transactions stay in the cluster; the scratch tables are dropped.
+
+            On the nodes' machine it also reports the processor time of a single payment in all nodes and their \
+            PostgreSQLs, beside that of an insert in the three replicated servers. Neither includes its client.
             """)
 
     @OptionGroup var throughput: ThroughputOptions
@@ -57,6 +60,13 @@ struct BenchIngestCommand: AsyncParsableCommand {
         var (halves, halfP99s) = (IngestLoad.Phase(), [Double]())
         var replicated: ReplicatedPostgres?
         var replicationRates: [Double] = []
+        var (ownTimes, replicationTimes) = ([Double](), [Double]())
+        var meter: BudgetMeter?
+        do {
+            meter = try await BudgetMeter(cluster, databases)
+        } catch {
+            throughput.note(1, "processor time", "left out: \(error)")
+        }
         for pass in 1...throughput.passes {
             let before = try await cluster.waitUntilApplied()
             // No phase pays for what the one before has left to write.
@@ -73,9 +83,15 @@ struct BenchIngestCommand: AsyncParsableCommand {
             throughput.note(pass, "raw COPY", "\(Int(copyRate)) rows/s into every PostgreSQL")
 
             sync()
+            // After a node has restarted, only the rates are measured.
+            let start = try? await meter?.read()
             let single = try await load.post(batchSize: nil, connections: singleConnections, seconds: singleSeconds)
             let singleRate = single.rate(in: single.duration)
             throughput.note(pass, "single POSTs", "\(Int(singleRate)) tx/s")
+            try await cluster.waitUntilApplied()
+            if let start, let end = try? await meter?.read() {
+                ownTimes.append(end.since(start).microsecondsWithoutClient)
+            }
 
             sync()
             let half = try await load.post(
@@ -87,8 +103,10 @@ struct BenchIngestCommand: AsyncParsableCommand {
             sync()
             do {
                 if pass == 1, !noReplication { replicated = try await ReplicatedPostgres(like: databases) }
-                if let rate = try await replicated?.rate(clients: singleConnections, seconds: singleSeconds) {
+                if let (rate, time) = try await replicated?.measure(clients: singleConnections, seconds: singleSeconds)
+                {
                     replicationRates.append(rate)
+                    replicationTimes.append(time)
                     throughput.note(pass, "replicated PostgreSQL", "\(Int(rate)) inserts/s")
                 }
             } catch {
@@ -103,6 +121,7 @@ struct BenchIngestCommand: AsyncParsableCommand {
         }
         await replicated?.stop()
 
+        if ownTimes.count == throughput.passes { result.processor = ProcessorComparison(ownTimes, replicationTimes) }
         if !replicationRates.isEmpty {
             let (median, spread) = Sample(replicationRates).rounded
             (result.replicationTxPerS, result.replicationSpread) = (median, spread)
@@ -125,6 +144,29 @@ struct BenchIngestCommand: AsyncParsableCommand {
         result.firstError = batches.firstError ?? singles.firstError
         result.passes = throughput.passes
         try throughput.format.print(result)
+    }
+}
+
+/// Microseconds of processor time for a single payment and for a replicated insert, without the clients.
+struct ProcessorComparison: Encodable, Sendable {
+    private var singleUs = 0.0
+    private var singleSpread = 0.0
+    /// Nil if that reference was left out.
+    private var replicationUs, replicationSpread, ratio: Double?
+
+    /// Both have one value for each pass.
+    init(_ singles: [Double], _ inserts: [Double]) {
+        (singleUs, singleSpread) = Sample(singles).rounded
+        guard !inserts.isEmpty else { return }
+        let (median, spread) = Sample(inserts).rounded
+        (replicationUs, replicationSpread) = (median, spread)
+        ratio = Sample(zip(singles, inserts).map { $0 / max($1, 1) }).median.rounded(places: 3)
+    }
+
+    var text: String {
+        let own = "\(singleUs) µs a single payment (spread \(singleSpread))"
+        guard let replicationUs, let replicationSpread, let ratio else { return own }
+        return "\(own), \(replicationUs) µs a replicated insert (spread \(replicationSpread)); ratio \(ratio)"
     }
 }
 
@@ -151,6 +193,8 @@ package struct IngestBenchResult: CommandResult {
     var copySpread = 0.0
     /// Nil if that reference was left out.
     var replicationTxPerS, replicationSpread, singleRatio: Double?
+    /// Nil unless all nodes run on this machine.
+    var processor: ProcessorComparison?
     var halfLoadP99Ms = 0.0
     var halfLoadSpread = 0.0
     var scoring = ""
@@ -171,6 +215,7 @@ package struct IngestBenchResult: CommandResult {
             single POSTs: \(singleTxPerS) tx/s (spread \(singleSpread)); p50 \(singleP50Ms) ms, p99 \(singleP99Ms) ms
             half of that: p99 \(halfLoadP99Ms) ms (spread \(halfLoadSpread))
             PostgreSQL:   \(replication ?? "left out")
+            processor:    \(processor?.text ?? "left out")
             \(transactions) transactions, \(errors) errors
             """ + (firstError.map { "\nfirst error: \($0)" } ?? "")
     }

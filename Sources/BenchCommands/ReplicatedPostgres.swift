@@ -36,15 +36,33 @@ struct ReplicatedPostgres {
 
     func stop() async { _ = try? await SystemCommand.run(removal()) }
 
-    /// Inserts a second, each in its own transaction.
-    func rate(clients: Int, seconds: Double) async throws -> Double {
+    /// Inserts a second, each in its own transaction, and the processor time of the three servers for one.
+    func measure(clients: Int, seconds: Double) async throws -> (rate: Double, microseconds: Double) {
+        let before = try processorSeconds()
         let output = try await run(
             "pgbench", "-n", "-M", "prepared", "-c", "\(clients)", "-T", "\(Int(seconds.rounded(.up)))", "-f",
             "\(directory)/insert.sql")
-        guard let rate = output.firstMatch(of: /tps = ([0-9.]+)/).flatMap({ Double($0.1) }) else {
+        guard let rate = output.firstMatch(of: /tps = ([0-9.]+)/).flatMap({ Double($0.1) }),
+            let inserts = output.firstMatch(of: /actually processed: ([0-9]+)/).flatMap({ Double($0.1) })
+        else {
             throw CommandFailure("pgbench gave no rate: \(output)")
         }
-        return rate
+        // The sessions' processes end, and the standbys replay the rest.
+        try await Task.sleep(for: .milliseconds(300))
+        let spent = try processorSeconds() - before
+        return (rate, spent * 1e6 / max(inserts, 1))
+    }
+
+    private func processorSeconds() throws -> Double {
+        var total = 0.0
+        for server in Self.servers {
+            let file = try String(contentsOfFile: "\(directory)/\(server)/postmaster.pid", encoding: .utf8)
+            guard let process = Int32(file.prefix(while: \.isNumber)),
+                let seconds = ProcessorTimes.seconds(ofFamily: process)
+            else { throw CommandFailure("the \(server) server has ended") }
+            total += seconds
+        }
+        return total
     }
 
     private func start(like original: Original) async throws {

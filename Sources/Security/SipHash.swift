@@ -45,6 +45,7 @@ package struct SipHash: Sendable {
             v3 = key.1 ^ 0x7465_6462_7974_6573
         }
 
+        @inline(__always)
         mutating func round() {
             v0 &+= v1
             v1 = (v1 << 13 | v1 >> 51) ^ v0
@@ -58,6 +59,7 @@ package struct SipHash: Sendable {
             v2 = v2 << 32 | v2 >> 32
         }
 
+        @inline(__always)
         mutating func absorb(word: UInt64) {
             v3 ^= word
             round()
@@ -66,6 +68,7 @@ package struct SipHash: Sendable {
         }
 
         /// Absorbs all whole words, then the rest with the length in the highest byte.
+        @inline(__always)
         mutating func absorb(_ bytes: UnsafeRawBufferPointer) {
             var offset = 0
             while offset + 8 <= bytes.count {
@@ -82,6 +85,7 @@ package struct SipHash: Sendable {
             absorb(word: last)
         }
 
+        @inline(__always)
         mutating func squeeze() -> UInt64 {
             round()
             round()

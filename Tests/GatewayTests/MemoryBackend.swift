@@ -100,6 +100,7 @@ final class MemoryBackend: GatewayBackend, LedgerBackend, PaymentBackend, Counte
     var calls: [Call] { state.withLock { $0.calls } }
     var submissions: [Submission] { state.withLock { $0.submissions } }
     var ledger: any LedgerBackend { self }
+    var leadership: (node: UInt64, leader: UInt64)? { nil }
     let access: any AccessBackend = MemoryAccess()
     let memoryPrivacy = MemoryPrivacy()
     var privacy: any PrivacyBackend { memoryPrivacy }

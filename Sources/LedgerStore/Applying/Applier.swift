@@ -49,6 +49,7 @@ final class Applier {
     /// The last transaction had no room for all that was committed.
     private var hasBacklog = false
     private var lastRows = 0
+    private var gathersLong = false
 
     private let rowsCounter = Counter(label: "redoubt_apply_rows_total")
     private let batchCounter = Counter(label: "redoubt_apply_database_transactions_total")
@@ -62,6 +63,9 @@ final class Applier {
     /// After a transaction of this size entries gather four times as long. With fewer rows the server has time to spare,
     /// and more share the cost of a transaction well enough.
     private static let rowsThatGather = 150...4_000
+    /// The same after such a longer time. Otherwise one burst would keep the transactions large at a moderate rate, and
+    /// decisions would wait for the processors that they take.
+    private static let rowsThatGatherAgain = 500...4_000
     private static let readBytes = 4 << 20
 
     init(
@@ -271,7 +275,8 @@ final class Applier {
         guard options.gatherMilliseconds > 0 else { return }
         signal.withLock { $0.isGathering = true }
         defer { signal.withLock { $0.isGathering = false } }
-        _ = signal.wait(timeoutMilliseconds: options.gatherMilliseconds * (Self.rowsThatGather ~= lastRows ? 4 : 1)) {
+        gathersLong = (gathersLong ? Self.rowsThatGatherAgain : Self.rowsThatGather).contains(lastRows)
+        _ = signal.wait(timeoutMilliseconds: options.gatherMilliseconds * (gathersLong ? 4 : 1)) {
             $0.isClosing || $0.wanted > applied ? true : nil
         }
     }

@@ -20,10 +20,11 @@ extension ApplyBatch {
         var alerts: [SearchableAlert] = []
         for entry in entries {
             var (position, alertPosition): (Int32, Int32) = (0, 0)
+            let opened = reader.handover.take(at: entry.index)
             for group in entry.groups {
                 for record in group.records {
                     if way == .copy || present[record.id] == entry.index {
-                        let (keys, event) = try reader.payment(record.id, record.body)
+                        let (keys, event) = try reader.payment(record.id, record.body, at: Int(position), among: opened)
                         writer.add(
                             record.id, at: entry.index, position, keys, record.decision,
                             occurredAtMicroseconds: record.occurredAtMicroseconds)

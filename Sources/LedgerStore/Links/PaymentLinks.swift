@@ -49,6 +49,7 @@ extension in6_addr {
 struct LinkReader: Sendable {
     let sealer: Sealer
     let blindIndex: BlindIndex
+    let handover = BodyHandover()
     private var plain: [UInt8] = []
 
     init(sealer: Sealer, blindIndex: BlindIndex) {
@@ -65,22 +66,36 @@ struct LinkReader: Sendable {
         _ id: TransactionID, _ body: [UInt8]
     ) throws(PostgresError) -> (keys: LinkKeys, event: PaymentEvent) {
         let blindIndex = blindIndex
-        return try read(id, body) { plain in
-            let links = try TransactionBody.decodeLinks(plain)
-            let event = links.event
-            guard links.isInNormalForm else {
-                return (blindIndex.keys(of: try TransactionBody.decode(plain).inNormalForm), event)
-            }
-            var keys = LinkKeys(blindIndex.customer(of: event, id), 0, event.merchantKey, event.deviceKey, 0, 0, 0, 0)
-            if links.hasMerchantID {
-                keys[1] = event.merchantKey
-                keys[2] = blindIndex.merchant(name: links.merchant)
-            }
-            if let address = links.address {
-                keys[4] = blindIndex.address(String(decoding: address, as: UTF8.self))
-            }
-            return (keys, event)
+        return try read(id, body) { try Self.decode($0, of: id, blindIndex) }
+    }
+
+    /// The same for the payment at this position of an entry whose bodies the fold may have opened.
+    mutating func payment(
+        _ id: TransactionID, _ body: [UInt8], at position: Int, among opened: OpenedBodies?
+    ) throws(PostgresError) -> (keys: LinkKeys, event: PaymentEvent) {
+        guard let opened, let place = opened.place(of: id, at: position) else { return try payment(id, body) }
+        do {
+            return try opened.bytes[place].withUnsafeBytes { try Self.decode($0, of: id, blindIndex) }
+        } catch {
+            throw PostgresError(.unexpectedResult, "the body of \(id) can't be read: \(error)")
         }
+    }
+
+    private static func decode(
+        _ plain: UnsafeRawBufferPointer, of id: TransactionID, _ blindIndex: BlindIndex
+    ) throws -> (keys: LinkKeys, event: PaymentEvent) {
+        let links = try TransactionBody.decodeLinks(plain)
+        let event = links.event
+        guard links.isInNormalForm else {
+            return (blindIndex.keys(of: try TransactionBody.decode(plain).inNormalForm), event)
+        }
+        var keys = LinkKeys(blindIndex.customer(of: event, id), 0, event.merchantKey, event.deviceKey, 0, 0, 0, 0)
+        if links.hasMerchantID {
+            keys[1] = event.merchantKey
+            keys[2] = blindIndex.merchant(name: links.merchant)
+        }
+        if let address = links.address { keys[4] = blindIndex.address(String(decoding: address, as: UTF8.self)) }
+        return (keys, event)
     }
 
     /// With names and ids in their normal form.

@@ -120,6 +120,7 @@ class RealNodes(ClusterTest):
         while alerts.take_next():
             pass
         self.assertEqual(alerts.counts().open, 0)
+        self.assertEqual(self.client._cluster.nodes._leader, str(self.nodes.leader()))
         check_verdicts(self, self.nodes, self.client)
         check_analysts(self, self.nodes, self.client)
 
