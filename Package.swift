@@ -120,6 +120,7 @@ let package = Package(
             "Coordinator",
             [
                 "API", "Raft", "RaftLog", "Replica", "LedgerStore", "Ledger", "Detection", "Postgres", "Security",
+                "PeerTransport",
                 "Basics", deque, logging,
             ]),
         // One type for each feature, between the routes and the coordinator.

@@ -20,8 +20,11 @@ public struct BackupStatus: Codable, Equatable, Sendable {
     public var log: Job
     public var full: Job
     public var test: Job
+    /// Why old files were not deleted the last time.
+    public var pruneFailure: String?
 
-    public init(target: String, node: UInt64?, log: Job, full: Job, test: Job) {
+    public init(target: String, node: UInt64?, log: Job, full: Job, test: Job, pruneFailure: String? = nil) {
+        self.pruneFailure = pruneFailure
         self.target = target
         self.node = node
         self.log = log

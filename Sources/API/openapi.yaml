@@ -3219,6 +3219,10 @@ paths:
       operationId: startVerification
       summary: Makes every node compute the digest of its content at one log index. Role operator.
       parameters:
+        - name: full
+          in: query
+          description: Read every row, also in the pieces of history that have not changed.
+          schema: { type: boolean, default: false }
         - $ref: "#/components/parameters/IdempotencyKey"
       responses:
         "202":
@@ -3472,6 +3476,7 @@ paths:
                   log: { $ref: "#/components/schemas/BackupJob" }
                   full: { $ref: "#/components/schemas/BackupJob" }
                   test: { $ref: "#/components/schemas/BackupJob" }
+                  prune_failure: { type: string, description: Why old files were not deleted the last time. }
         "401": { $ref: "#/components/responses/Unauthorized" }
         "403": { $ref: "#/components/responses/Problem" }
         "404": { $ref: "#/components/responses/Problem" }

@@ -1,15 +1,18 @@
+import Basics
 package import Raft
 package import Security
 
 /// The backups of one cluster in a target. All calls block. docs/internals/backups.md describes the files.
 package struct Archive: Sendable {
     enum Folder: String {
-        case full, parts, log, digests, erasures
+        case full, parts, log, digests, erasures, pieces, merged
     }
 
     package let target: any BackupTarget
     package let clusterID: String
     let sealer: Sealer
+    /// The log files in the merged file that was read last.
+    let lastMerged = Monitor<[String: [UInt8]]>([:])
 
     package init(target: any BackupTarget, clusterID: String, key: SealingKey) {
         self.target = target
@@ -35,7 +38,8 @@ package struct Archive: Sendable {
     /// Without what other programs have put there.
     func names(in folder: Folder, after: String = "", before: String? = nil) throws -> [String] {
         try target.names(in: "\(clusterID)/\(folder)", after: after, before: before).filter { name in
-            name.utf8.count == (folder == .parts ? 62 : 41) && name.utf8.allSatisfy { $0 == 0x2D || $0 &- 0x30 < 10 }
+            name.utf8.count == (folder == .parts || folder == .pieces ? 62 : 41)
+                && name.utf8.allSatisfy { $0 == 0x2D || $0 &- 0x30 < 10 }
         }
     }
 
@@ -64,7 +68,9 @@ package struct Archive: Sendable {
 
     func read(_ folder: Folder, _ name: String) throws -> (content: [UInt8], hash: String) {
         let path = path(folder, name)
-        guard let bytes = try target.read(path) else { throw BackupError.damage("\(path) is missing") }
+        guard let bytes = try folder == .log ? logBytes(named: name) : target.read(path) else {
+            throw BackupError.damage("\(path) is missing")
+        }
         return try BackupFile.open(bytes, name: path, sealer: sealer)
     }
 

@@ -30,8 +30,16 @@ package struct ArchiveCheck: Encodable, Sendable {
         guard !readable.isEmpty || unreadable.contains(where: \.error.isDamage) else { throw archive.lack(unreadable) }
         cluster = archive.clusterID
         faults = unreadable.map { "\($0.error)" }
+        let stored = try StoredPieces(archive)
+        // Each piece is read once, and named once.
+        var (sound, named): (Set<UInt128>, Set<UInt128>) = ([], [])
         for full in readable {
-            let before = faults
+            let before = (faults, named)
+            for tag in full.tags where !sound.contains(tag) && !named.contains(tag) {
+                let count = faults.count
+                try noteDamage { _ = try stored.rows(of: tag) }
+                if faults.count == count { sound.insert(tag) } else { named.insert(tag) }
+            }
             // Those from before a change of the sealing key are checked as files.
             if let blocks, full == readable.last || (try? full.check(blocks.keys)) != nil {
                 try noteDamage { try Self.readBlocks(of: full, archive, blocks) }
@@ -39,7 +47,11 @@ package struct ArchiveCheck: Encodable, Sendable {
                 for number in full.partHashes.indices { try noteDamage { _ = try archive.part(number, of: full) } }
             }
             // Retention may have deleted it meanwhile.
-            if try archive.target.exists(archive.path(.full, full.name)) { fullBackups += 1 } else { faults = before }
+            if try archive.target.exists(archive.path(.full, full.name)) {
+                fullBackups += 1
+            } else {
+                (faults, named) = before
+            }
         }
         if let blocks { try noteDamage { _ = try archive.erasures(after: 0, keys: blocks.keys) } }
         for var chain in readable.byChain {
@@ -56,7 +68,7 @@ package struct ArchiveCheck: Encodable, Sendable {
         let (start, end) = (chain[0].log, Archive.name(chain[0].log.chain + 1))
         // Nil after a file that can't be read.
         var position: ChainPosition? = start
-        let names = try archive.names(in: .log, after: start.lastName, before: end)
+        let names = try archive.logNames(after: start.lastName, before: end) { faults.append("\($0)") }
         for name in names {
             let expected = position.take()
             if let next = expected?.nextName, next < name { faults.append("\(archive.path(.log, next)) is missing") }
@@ -90,6 +102,9 @@ package struct ArchiveCheck: Encodable, Sendable {
         try archive.download(full, to: blocks.snapshotPath)
         do {
             let snapshot = try LedgerSnapshot.load(path: blocks.snapshotPath, clusterID: archive.clusterID)
+            guard (snapshot.pieces ?? []).withRows.map({ archive.tag(of: $0.digest) }) == full.tags else {
+                throw BackupError("it lists other pieces")
+            }
             _ = try LedgerState(decoding: snapshot.checkpoint.state, configuration: full.capacities)
         } catch {
             throw BackupError.damage("the snapshot of \(archive.path(.full, full.name)) can't be used: \(error)")

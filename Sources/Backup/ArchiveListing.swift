@@ -13,6 +13,7 @@ package struct ArchiveListing: Encodable, Sendable {
         package let time: String
         package let transactions: Int
         package let bytes: Int
+        package let writtenBytes: Int
         package let digest: String
         package let confirmedBy: UInt64?
     }
@@ -37,7 +38,7 @@ package struct ArchiveListing: Encodable, Sendable {
         fullBackups = readable.map {
             Full(
                 index: $0.index, time: RFC3339.text($0.timeMicroseconds), transactions: $0.transactions,
-                bytes: $0.bytes,
+                bytes: $0.bytes, writtenBytes: $0.writtenBytes ?? $0.bytes,
                 digest: $0.digest, confirmedBy: $0.confirmedBy)
         }
         for chain in readable.byChain {

@@ -31,25 +31,76 @@ package struct BackupRetention: Sendable, Equatable {
 
 extension Archive {
     /// Deletes what the retention does not keep. An interruption leaves every remaining full backup whole.
+    ///
+    /// It goes on after a refused deletion, and throws at the end. A full backup that stays keeps all that it needs.
     package func prune(_ retention: BackupRetention, nowMicroseconds: Int64) throws {
         let now = UInt64(nowMicroseconds)
         let (readable, unreadable) = try fullBackups()
+        var removal = Removal(archive: self)
         // Those of an earlier key grow old like the others.
         let all: [(name: String, log: ChainPosition?)] =
             unreadable.map { ($0.name, nil) } + readable.map { ($0.name, $0.log) }
-        let kept = retention.kept(of: all.map { (Self.numbers(of: $0.name).first, $0.log?.chain ?? 0) }, now: now)
-        for place in all.indices where !kept.contains(place) { try target.remove(path(.full, all[place].name)) }
+        var kept = retention.kept(of: all.map { (Self.numbers(of: $0.name).first, $0.log?.chain ?? 0) }, now: now)
+        for place in all.indices where !kept.contains(place) {
+            if !removal.remove(.full, all[place].name) { kept.insert(place) }
+        }
 
         for part in try names(in: .parts) {
             let owner = all.firstIndex { part.hasPrefix($0.name) }
             let isNeeded = owner.map(kept.contains) ?? (Self.numbers(of: part).first > now - BackupRetention.day)
-            if !isNeeded { try target.remove(path(.parts, part)) }
+            if !isNeeded { removal.remove(.parts, part) }
         }
 
-        // Nobody here knows which log an unreadable one needs.
-        guard let oldest = kept.map({ all[$0].log?.lastName ?? "" }).min() else { return }
-        for folder in [Folder.log, .digests] {
-            for name in try names(in: folder, before: oldest) { try target.remove(path(folder, name)) }
+        // Nobody here knows which pieces and which log an unreadable one needs.
+        var (needed, lastUnreadable): (Set<UInt128>, UInt64) = ([], 0)
+        for place in kept {
+            if place < unreadable.count {
+                lastUnreadable = max(lastUnreadable, Self.numbers(of: all[place].name).first)
+            } else {
+                needed.formUnion(readable[place - unreadable.count].tags)
+            }
         }
+        let lastBegin = Self.lastBegin(among: all.map(\.name), upTo: now)
+        for name in try names(in: .pieces) where !needed.contains(StoredPieces.tag(ofFile: name)) {
+            let time = Self.numbers(of: name).first
+            if time > lastUnreadable, time <= lastBegin { removal.remove(.pieces, name) }
+        }
+        if let oldest = kept.map({ all[$0].log?.lastName ?? "" }).min() {
+            for folder in [Folder.log, .merged, .digests] {
+                for name in try names(in: folder, before: oldest) { removal.remove(folder, name) }
+            }
+        }
+        if let reason = removal.firstReason {
+            throw BackupError("\(removal.left) old files are not deleted: \(reason)")
+        }
+    }
+}
+
+/// Deletes files, and counts those that stay.
+private struct Removal {
+    /// After so many refusals in a row, the rest of a folder waits for the next time.
+    private static let patience = 100
+
+    private let archive: Archive
+    private(set) var left = 0
+    private(set) var firstReason: String?
+    private var refusals: [Archive.Folder: Int] = [:]
+
+    init(archive: Archive) { self.archive = archive }
+
+    @discardableResult
+    mutating func remove(_ folder: Archive.Folder, _ name: String) -> Bool {
+        if refusals[folder, default: 0] < Self.patience {
+            do {
+                try archive.target.remove(archive.path(folder, name))
+                refusals[folder] = 0
+                return true
+            } catch {
+                refusals[folder, default: 0] += 1
+                if firstReason == nil { firstReason = "\(error)" }
+            }
+        }
+        left += 1
+        return false
     }
 }

@@ -19,7 +19,12 @@ package struct FullBackup: Codable, Equatable, Sendable {
     /// The second node that had the same digest, if one has answered.
     package let confirmedBy: UInt64?
     package let transactions: Int
+    /// With the pieces that it shares with others.
     package let bytes: Int
+    /// Without them. Version 0.2 does not say.
+    package let writtenBytes: Int?
+    /// 16 bytes for each piece: see `StoredPieces`. Nil if the snapshot has the rows itself.
+    let pieceTags: Data?
     let partHashes: [String]
     /// How far the log was shipped at that entry. The later entries are in the files that follow.
     package let log: ChainPosition
@@ -38,6 +43,7 @@ package struct FullBackup: Codable, Equatable, Sendable {
 
 /// Takes a snapshot while it is made, and stores it in parts. Needs memory for one part, and no local disk.
 package final class FullBackupWriter: Sendable {
+    package let pieces: PieceWriter
     private let archive: Archive
     private let name: String
     private let partBytes: Int
@@ -46,6 +52,7 @@ package final class FullBackupWriter: Sendable {
     package init(_ archive: Archive, nowMicroseconds: Int64, partBytes: Int = 4 << 20) {
         self.archive = archive
         self.partBytes = partBytes
+        pieces = PieceWriter(archive, time: UInt64(nowMicroseconds))
         name = Archive.name(UInt64(nowMicroseconds), .random(in: 0...(.max)))
     }
 
@@ -73,14 +80,18 @@ package final class FullBackupWriter: Sendable {
         try endPart()
         let full = FullBackup(
             name: name, index: snapshot.appliedIndex.rawValue, timeMicroseconds: snapshot.header.lastEntryMicroseconds,
-            digest: digest, confirmedBy: confirmedBy, transactions: snapshot.transactions, bytes: snapshot.byteCount,
+            digest: digest, confirmedBy: confirmedBy, transactions: snapshot.transactions,
+            bytes: snapshot.byteCount + (snapshot.pieces?.totalBytes ?? 0),
+            writtenBytes: snapshot.byteCount + pieces.writtenBytes,
+            pieceTags: try snapshot.pieces.map { try pieces.checkedTags(of: $0) },
             partHashes: parts.withLock { $0.hashes }, log: log, sealingKeyID: sealingKeyID.rawValue,
             capacities: capacities)
         try archive.create(.full, name, Array(try JSONEncoder().encode(full)))
         return full
     }
 
-    /// Deletes the parts. Not after `finish` was tried, which may have succeeded without an answer.
+    /// Deletes the parts; the next attempt uses the pieces. Not after `finish` was tried, which may have succeeded
+    /// without an answer.
     package func abandon() throws {
         for number in parts.withLock({ $0.hashes.indices }) {
             try archive.target.remove(archive.path(.parts, FullBackup.partName(number, of: name)))
@@ -96,9 +107,11 @@ package final class FullBackupWriter: Sendable {
 
 extension Archive {
     /// Those that can be read, oldest first, and what is wrong with the others, by name.
-    package func fullBackups() throws -> (readable: [FullBackup], unreadable: [(name: String, error: BackupError)]) {
+    package func fullBackups(after: String = "") throws -> (
+        readable: [FullBackup], unreadable: [(name: String, error: BackupError)]
+    ) {
         var (readable, unreadable): ([FullBackup], [(name: String, error: BackupError)]) = ([], [])
-        for name in try names(in: .full) {
+        for name in try names(in: .full, after: after) {
             // Retention may have deleted it meanwhile.
             guard let bytes = try target.read(path(.full, name)) else { continue }
             do {

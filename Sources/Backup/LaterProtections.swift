@@ -18,7 +18,8 @@ struct LaterProtections {
     init(after entries: ArraySlice<LogEntry>, and position: ChainPosition, in archive: Archive) {
         do {
             try follow(entries)
-            for name in try archive.names(in: .log) where name >= position.nextName {
+            let names = try archive.logNames(after: position.lastName) { unreadable = "\($0)" }
+            for name in names where name >= position.nextName {
                 try follow(try archive.logFile(named: name).entries[...])
             }
         } catch {

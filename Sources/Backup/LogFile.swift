@@ -31,6 +31,12 @@ extension Archive {
         try checkEnd(at: position)
         // Some S3 servers overwrite a file though they are asked not to.
         if try target.exists(path(.log, position.nextName)) { return try logFile(after: position).end }
+        // A node that is far behind must not write what has been merged.
+        if position.timeMicroseconds < wallClockMicroseconds() - Self.mergeAgeMicroseconds / 2,
+            try logBytes(named: position.nextName) != nil
+        {
+            return try logFile(after: position).end
+        }
         let time = entries.reversed().lazy.compactMap(\.timeMicroseconds).first ?? position.timeMicroseconds
         var content = ByteWriter(reservingCapacity: entries.reduce(128) { $0 + 13 + $1.payload.count })
         content.writeString(position.hash)

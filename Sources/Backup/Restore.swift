@@ -85,7 +85,13 @@ package final class Restore {
     ) throws -> RestoreReport {
         let database = try scratchDatabase(connectionString)
         defer { try? FileSystem.remove(snapshotPath) }
-        let plan = try RestorePlan(archive, to: goal, snapshotPath: snapshotPath) { try $0.check(keys) }
+        // A test must read the backup, and not what an earlier one has left.
+        let pieces = PieceFolder(ofSnapshot: snapshotPath)
+        pieces.remove()
+        defer { pieces.remove() }
+        let plan = try RestorePlan(archive, to: goal, snapshotPath: snapshotPath, progress: progress) {
+            try $0.check(keys)
+        }
         defer { try? database.empty() }
         return try run(plan, into: database, keys: keys, isTest: true, progress: progress).report
     }
@@ -127,7 +133,7 @@ package final class Restore {
 
     /// The database applies the entries of a file while they are folded here.
     private func replay(through last: LogIndex, _ progress: (String) -> Void) throws {
-        try waitForDatabase()
+        try waitForDatabase(progress)
         if state.applied < last { progress("Replaying the log through entry \(last)") }
         while state.applied < last {
             if entries.isEmpty {
@@ -181,14 +187,16 @@ package final class Restore {
         return later.notes(beside: state.privacy)
     }
 
-    private func waitForDatabase() throws {
-        var secondsAway = 0
+    private func waitForDatabase(_ progress: (String) -> Void = { _ in }) throws {
+        var (seconds, secondsAway) = (0, 0)
         while true {
             do {
                 return try blockUntilDone { [store, index = state.applied] in
                     try await store.waitUntilApplied(index, deadline: .now + .seconds(1))
                 }
             } catch LedgerStoreError.notAppliedInTime {
+                seconds += 1
+                if seconds.isMultiple(of: 5), let text = store.progress.installation { progress(text) }
                 switch store.state {
                 case .connecting(_, let reason?), .lost(_, let reason):
                     secondsAway += 1

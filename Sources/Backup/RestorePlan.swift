@@ -34,10 +34,12 @@ package struct RestorePlan: Sendable {
     /// Blocks. Where a full backup is damaged, it takes an earlier one of the same chain, and more of the log.
     ///
     /// - Parameters:
-    ///   - snapshotPath: the snapshot is written there.
+    ///   - snapshotPath: the snapshot is written there, and its pieces into a folder beside it. Those that an earlier
+    ///     attempt has left there are not read again.
     ///   - accept: may refuse a full backup before it is read.
     package init(
-        _ archive: Archive, to goal: RestoreGoal, snapshotPath: String, accept: (FullBackup) throws -> Void
+        _ archive: Archive, to goal: RestoreGoal, snapshotPath: String, progress: (String) -> Void,
+        accept: (FullBackup) throws -> Void
     ) throws {
         let (readable, unreadable) = try archive.fullBackups()
         guard let oldest = readable.first else { throw archive.lack(unreadable) }
@@ -52,6 +54,7 @@ package struct RestorePlan: Sendable {
             try accept(full)
             do {
                 try archive.download(full, to: snapshotPath)
+                if !full.tags.isEmpty { try archive.downloadPieces(ofSnapshot: snapshotPath, progress: progress) }
                 break
             } catch let error as BackupError where error.isDamage {
                 guard let earlier = usable.popLast() else { throw error }

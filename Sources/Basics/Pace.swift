@@ -8,6 +8,13 @@ package final class Pace: Sendable {
     private let nanosecondsPerByte: Double?
     /// The time until which the work so far uses up the rate.
     private let paid = Mutex(ContinuousClock.now)
+    private let factor = Mutex(1.0)
+
+    /// Multiplies the rate; at least 1.
+    package var speedup: Double {
+        get { factor.withLock { $0 } }
+        set { factor.withLock { $0 = max(1, newValue) } }
+    }
 
     package static let unlimited = Pace(nanosecondsPerByte: nil)
 
@@ -23,7 +30,7 @@ package final class Pace: Sendable {
     /// causes no delay, and unused time is not saved up. Pieces should be small, because each is done at full speed.
     package func spend(_ bytes: Int) {
         guard let nanosecondsPerByte else { return }
-        let cost = Duration.nanoseconds(Int64(Double(bytes) * nanosecondsPerByte))
+        let cost = Duration.nanoseconds(Int64(Double(bytes) * nanosecondsPerByte / speedup))
         let wait = paid.withLock { paid in
             let now = ContinuousClock.now
             let wait = paid - now

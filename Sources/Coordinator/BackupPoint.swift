@@ -38,10 +38,10 @@ extension Coordinator {
 
     /// Gives `write` a snapshot whose state is at the same entry as its tables. Returns it with the digest there.
     package func exportBackup(
-        of point: BackupPoint, pace: Pace, write: @escaping @Sendable ([UInt8]) throws -> Void
+        of point: BackupPoint, pace: Pace, sink: any PieceSink, write: @escaping @Sendable ([UInt8]) throws -> Void
     ) async throws -> (snapshot: LedgerSnapshot, digest: String) {
         defer { point.hold?.release() }
-        return try await store.exportBackup(atLeast: point.least, pace: pace, write: write) { [self] in
+        return try await store.exportBackup(atLeast: point.least, pace: pace, sink: sink, write: write) { [self] in
             try checkpoint(of: point, at: $0, pace: pace)
         }
     }

@@ -1,6 +1,7 @@
 import API
 public import Basics
 public import Ledger
+import LedgerStore
 import Raft
 public import Security
 
@@ -121,8 +122,10 @@ extension Coordinator {
     }
 
     /// Appends a barrier to the log, at which every node computes its digest. Returns the barrier's index.
-    public func startVerification() async throws(BackendError) -> UInt64 {
-        try await commit(.verification(id: .random(in: .min ... .max)), by: "").index
+    public func startVerification(isFull: Bool = false) async throws(BackendError) -> UInt64 {
+        let full = ContentDigest.fullVerifyIDs
+        let id = isFull ? UInt64.random(in: full) : UInt64.random(in: 0..<full.lowerBound)
+        return try await commit(.verification(id: id), by: "").index
     }
 
     /// Nil without a key.

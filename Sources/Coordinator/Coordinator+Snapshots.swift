@@ -1,6 +1,6 @@
 import Basics
 import Ledger
-import LedgerStore
+package import LedgerStore
 import Logging
 public import Raft
 public import Replica
@@ -14,11 +14,11 @@ public struct NothingToSnapshot: Error, Equatable, CustomStringConvertible {
 /// Snapshots for operators, and for members that need entries already dropped from the log.
 extension Coordinator {
     /// Writes a snapshot at the newest checkpoint into `directory`, after writing a checkpoint if there is none. The
-    /// second value is the last entry that the tables include.
+    /// second value is the last entry that the tables include. With `lends` the rows stay in PostgreSQL until a member asks.
     ///
     /// Throws `NothingToSnapshot`, `FileError`, and what `LedgerStore.exportSnapshot` throws.
     public func makeSnapshot(
-        directory: String, id: UInt64 = .random(in: 1...(.max))
+        directory: String, id: UInt64 = .random(in: 1...(.max)), lends: Bool = false
     ) async throws -> (file: SnapshotFile, appliedIndex: LogIndex) {
         try checkTables()
         var (checkpoint, hold) = (try await newestCheckpoint(), LogHold?.none)
@@ -29,11 +29,17 @@ extension Coordinator {
             checkpoint = try await newestCheckpoint()
         }
         let path = "\(directory)/\(LedgerSnapshot.fileName(index: checkpoint.index, id: id))"
-        let snapshot = try await store.exportSnapshot(to: path, checkpoint: checkpoint, id: id)
+        let snapshot: LedgerSnapshot
+        var loan: PieceLoan?
+        if lends {
+            (snapshot, loan) = try await store.lendSnapshot(to: path, checkpoint: checkpoint, id: id)
+        } else {
+            snapshot = try await store.exportSnapshot(to: path, checkpoint: checkpoint, id: id)
+        }
         let outline = SnapshotOutline(
             id: id, index: checkpoint.index, term: checkpoint.term, membership: checkpoint.membership,
             byteCount: snapshot.byteCount)
-        return (SnapshotFile(outline: outline, path: path, hold: hold), snapshot.appliedIndex)
+        return (SnapshotFile(outline: outline, path: path, hold: (hold, loan)), snapshot.appliedIndex)
     }
 
     private func newestCheckpoint() async throws -> LedgerCheckpoint {
@@ -50,11 +56,14 @@ extension Coordinator {
         snapshotCheck.withLock { $0 = check }
     }
 
+    /// The piece that the last snapshot could not send, because its rows have changed without an entry.
+    package func takeAlteredPiece() -> Piece? { pieceTransfer.altered.withLock { $0.take() } }
+
     public func snapshotWanted(_ answer: @escaping @Sendable (SnapshotFile?) -> Void) {
         Task { [self] in
             do {
                 try await snapshotCheck.withLock { $0 }()
-                answer(try await makeSnapshot(directory: options.snapshotDirectory).file)
+                answer(try await makeSnapshot(directory: options.snapshotDirectory, lends: true).file)
             } catch {
                 logger.error("no snapshot can be made", metadata: ["error": "\(error)"])
                 answer(nil)
@@ -65,16 +74,44 @@ extension Coordinator {
     public func install(_ outline: SnapshotOutline, path: String, _ answer: @escaping @Sendable (Bool) -> Void) {
         Task { [self] in
             do {
+                // One from before a restart may still need its note and its pieces.
+                while store.isInstalling { try await Task.sleep(for: .milliseconds(100)) }
+                try await gatherPieces(ofSnapshot: path)
                 try installation.begin(outline, path: path)
                 try await install(snapshotPath: path)
                 logger.info("snapshot installed", metadata: ["index": "\(outline.index)"])
                 answer(true)
             } catch {
                 logger.error("the snapshot can't be installed", metadata: ["error": "\(error)"])
+                // The store has ended half-way, and so does the process. The next start goes on with the note.
+                if error is LedgerStoreError, store.progress.isPartial { return }
                 installation.giveUp(path: path)
                 answer(false)
             }
         }
+    }
+
+    private func gatherPieces(ofSnapshot path: String) async throws {
+        let header = try LedgerSnapshot.header(path: path, clusterID: checkpoints.clusterID)
+        guard header.schemaVersion >= ClusterVersion.v0_3.version(of: .schema) else { return }
+        try await onOwnThread("pieces") { [self] in
+            guard let pieces = try LedgerSnapshot.load(path: path, clusterID: header.clusterID, pace: store.pace).pieces
+            else { return }
+            pieceTransfer.gatheredIndex.withLock { $0 = header.index }
+            let folder = PieceFolder(ofSnapshot: path)
+            installation.removePieces(in: folder, except: pieces)
+            installation.awaitRemovals()
+            try pieceTransfer.gather(pieces, ofSnapshot: header.id, in: folder)
+        }
+    }
+
+    /// Removes the pieces of snapshots once this node follows the log. They may hold what is erased later.
+    func removeUnneededPieces() {
+        let overview = replica.overview.current
+        guard overview.incomingSnapshot == nil, overview.isInTouch, let committed = overview.clusterCommit,
+            committed > .zero, overview.last >= max(committed, pieceTransfer.gatheredIndex.withLock({ $0 }))
+        else { return }
+        installation.removePieces(in: PieceFolder(receivedIn: options.snapshotDirectory))
     }
 
     /// Replaces the content of PostgreSQL, the newest checkpoint and the fold by a snapshot, in this order. Each step

@@ -117,6 +117,7 @@ extension Coordinator {
         try await check(submission)
         let group = try seal(submission)
         let deadline = ContinuousClock.now + .milliseconds(submission.deadlineMilliseconds)
+        defer { latency.record(since: deadline - .milliseconds(submission.deadlineMilliseconds)) }
         let (index, outcome) = try await forwarder.submit(.groups([group]), deadline: deadline)
         guard case .groups(let outcomes) = outcome, outcomes.count == 1 else {
             throw .internal("no outcome for a group")

@@ -47,6 +47,8 @@ public final class Coordinator: Sendable {
     package let blindIndex: BlindIndex
     let checkpoints: CheckpointWriter
     let installation: SnapshotInstallation
+    let pieceTransfer: PieceTransfer
+    package let latency = LatencyWatch()
     let forwarder: LeaderForwarder
     package let sequencer: Sequencer
     let retention = LogRetention()
@@ -83,6 +85,7 @@ public final class Coordinator: Sendable {
         self.blindIndex = blindIndex
         self.checkpoints = checkpoints
         self.installation = installation
+        pieceTransfer = PieceTransfer(replica: replica, store: store, logger: logger)
         self.clock = clock
         ids = TransactionIDGenerator(clock)
         self.logger = logger
@@ -141,6 +144,9 @@ public final class Coordinator: Sendable {
     /// Nothing is read from tables that differ, and nothing is made of them.
     package func checkTables() throws(BackendError) {
         if let damage { throw .unavailable(reason: damage, retryAfterSeconds: 30) }
+        if store.progress.isPartial {
+            throw .unavailable(reason: "this node installs a snapshot", retryAfterSeconds: 5)
+        }
     }
 
     /// An outsider has no leader to send changes to.
@@ -181,6 +187,7 @@ extension Coordinator: ReplicaDelegate {
 
     public func received(_ content: [UInt8], from peer: NodeID) {
         do {
+            if try content.withUnsafeBytes({ try pieceTransfer.take($0, from: peer) }) { return }
             switch try content.withUnsafeBytes({ try CoordinatorMessage.decode($0) }) {
             case .forward(let batch, let proposal):
                 sequencer.submit(proposal) { [replica] answer in
@@ -196,7 +203,10 @@ extension Coordinator: ReplicaDelegate {
 
     public func timePassed() { forwarder.tick() }
     public func peerConnected(_ peer: NodeID) { forwarder.peerConnected(peer) }
-    public func peerLost(_ peer: NodeID) { forwarder.peerLost(peer) }
+    public func peerLost(_ peer: NodeID) {
+        forwarder.peerLost(peer)
+        pieceTransfer.peerLost(peer)
+    }
     public func compactionFloorRose(to index: LogIndex) { retention.compactionFloorRose(to: index) }
     public func failed(_ error: any Error) { onFailure(error) }
 }

@@ -82,6 +82,13 @@ package final class SnapshotInstallation: Sendable {
         }
     }
 
+    /// In the background, unless an installation may need them.
+    func removePieces(in folder: PieceFolder, except kept: [PieceSummary] = []) {
+        disk.async { [self] in if !FileSystem.exists(note) { folder.remove(except: kept) } }
+    }
+
+    func awaitRemovals() { disk.sync {} }
+
     // MARK: After a crash
 
     /// Updates the checkpoint and the log from a snapshot whose installation was interrupted by a crash. To be called

@@ -102,7 +102,7 @@ public protocol LedgerBackend: Sendable {
     func recognise(_ author: Author) async throws(BackendError) -> Author
     func keep(_ memo: [UInt8], for author: Author) async throws(BackendError)
 
-    func startVerification() async throws(BackendError) -> UInt64
+    func startVerification(isFull: Bool) async throws(BackendError) -> UInt64
     func digest(at index: LogIndex) async throws(BackendError) -> NodeDigest?
 }
 

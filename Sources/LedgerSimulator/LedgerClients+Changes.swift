@@ -74,9 +74,10 @@ extension ChangeList: SimulatedChange {
     static var operations: [LedgerClients.Operation] {
         [
             operation { clients, node in
-                let notes: [BackupNote] = [
+                var notes: [BackupNote] = [
                     .assigned(node: clients.random.pick([1, 2])), .wanted(index: clients.nextNumber()), .resumed,
                 ]
+                notes.append(.pruned(failure: notes[0] == .assigned(node: 1) ? "locked" : nil))
                 return (notes as? [Element] ?? [clients.webhookChange(node)] as? [Element]).map(Self.init)
             }
         ]

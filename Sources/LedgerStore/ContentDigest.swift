@@ -14,8 +14,7 @@ public struct ContentDigest: Equatable, Sendable {
     public let verifyID: UInt64
     public let transactions: Int
     public let idempotencyKeys: Int
-    /// SHA-256 over all rows of all tables (`LedgerTable`), each in its order, in PostgreSQL's binary COPY format; 64
-    /// hexadecimal digits.
+    /// SHA-256 over the digests of all pieces, or before schema 5 over all rows of all tables; 64 hexadecimal digits.
     public let sha256: String
     /// Of a verification, if the schema has an audit log.
     package let audit: AuditCheck?
@@ -25,32 +24,37 @@ public struct ContentDigest: Equatable, Sendable {
 }
 
 extension ContentDigest {
-    /// Reads all tables, in a transaction that sees them at `index`, and ends it.
+    /// A verification with such an id reads every row.
+    package static let fullVerifyIDs: ClosedRange<UInt64> = 0xFFFF_FFFF_0000_0000...UInt64.max
+
+    /// Reads the tables, in a transaction that sees them at `index`, and ends it.
+    ///
+    /// - Parameter logger: nil reads every row, and leaves the catalog of pieces as it is.
     init(
         _ connection: PostgresConnection, at index: LogIndex, verifyID: UInt64 = 0, pace: Pace = .unlimited,
-        checksAudit: Bool = false
+        checksAudit: Bool = false, logger: Logger? = nil
     ) throws(PostgresError) {
-        let hash = SHA256Stream()
         var rows: [LedgerTable: Int] = [:]
-        var unpaidBytes = 0
+        let sha256: String
         let tables = LedgerTable.all(inSchema: try LedgerSchema.foundVersion(connection))
-        for table in tables {
-            rows[table] = try connection.copyOut(
-                """
-                COPY (SELECT \(table.columnList) FROM \(table.rawValue) ORDER BY \(table.order)) \
-                TO STDOUT (FORMAT binary)
-                """
-            ) { row in
-                hash.update(row)
-                unpaidBytes += row.count
-                if unpaidBytes >= 64 << 10 { pace.spend(exchange(&unpaidBytes, with: 0)) }
+        if try connection.hasPieces() {
+            let readsAll = logger == nil || Self.fullVerifyIDs.contains(verifyID)
+            let survey = try PieceSurvey(connection, readsAll: readsAll, pace: pace)
+            if let logger { survey.save(seenBy: connection, logger: logger) }
+            rows = survey.pieces.rowsByTable
+            sha256 = survey.pieces.contentDigest
+        } else {
+            let hash = SHA256Stream()
+            for table in tables {
+                rows[table] = try connection.copyRows(of: Piece(table: table), pace: pace) { hash.update($0) }
             }
+            sha256 = hash.finish().description
         }
         let audit = checksAudit && tables.contains(.auditLog) ? try connection.checkAuditLog() : nil
         try connection.rollBack()
         self.init(
             index: index, verifyID: verifyID, transactions: rows[.transactions]!,
-            idempotencyKeys: rows[.idempotencyKeys]!, sha256: hash.finish().description, audit: audit)
+            idempotencyKeys: rows[.idempotencyKeys]!, sha256: sha256, audit: audit)
     }
 }
 
@@ -142,7 +146,8 @@ final class DigestWorker: Sendable {
         guard let next else { return }
         defer { state.withLock { $0.running = nil } }
         do throws(PostgresError) {
-            let digest = try ContentDigest(next.connection, at: next.index, verifyID: next.verifyID, checksAudit: true)
+            let digest = try ContentDigest(
+                next.connection, at: next.index, verifyID: next.verifyID, checksAudit: true, logger: logger)
             finish(next.index, .success(digest))
         } catch {
             fail(next.index, error.description)

@@ -134,6 +134,9 @@ public final class LedgerHistory {
             place.entries = max(1, place.entries / 16)
             return try next(&place)
         }
+        guard try connection.query("SELECT applied_index > 0 FROM ledger").bool(0, 0) else {
+            throw PostgresError(.unexpectedResult, "the database is installing a snapshot")
+        }
         place.done = last
         if items.isEmpty, place.entries == Self.entriesAtOnce {
             place = Place(after: LogIndex(try endOfGap(after: last)))
@@ -186,7 +189,10 @@ public final class LedgerHistory {
                     AND (l.log_index, l.position) > (n.log_index, n.position)
             ) AND t.decision = 'approve' AND t.accepted_at >= $2 AND t.accepted_at < $3 LIMIT $4
             """,
-            [.bits(through.rawValue), .timestamp(period.lowerBound), .timestamp(period.upperBound), .int8(Int64(limit))]
+            [
+                .bits(through.rawValue), .timestamp(period.lowerBound), .timestamp(period.upperBound),
+                .int8(Int64(limit)),
+            ]
         )
         var times: [TransactionID: Int64] = [:]
         for row in 0..<result.rowCount { try times.updateValue(result.timestamp(row, 1), forKey: result.id(row, 0)) }

@@ -23,6 +23,8 @@ package enum LedgerSchema {
     static let linksVersion = 4
     /// The version that brought references, outcomes and counters.
     static let countersVersion = 5
+    /// The version from which digests, snapshots and backups are made of pieces.
+    static let piecesVersion = 5
 
     package static let migrations: [Migration] = [
         Migration(
@@ -328,7 +330,7 @@ package enum LedgerSchema {
                 .paymentLinks, UserIndex.step, LedgerHistory.indexStep,
             ]),
         Migration(
-            version: 5, script: "SELECT",
+            version: 5, script: PieceCatalog.schema,
             ahead: """
                 DO $$ BEGIN
                 -- A row without a verdict takes a label back.

@@ -1,4 +1,4 @@
-import Basics
+package import Basics
 public import Logging
 public import Postgres
 public import Raft
@@ -13,6 +13,8 @@ import Synchronization
 public final class LedgerStore: Sendable {
     public static let pageLimits = 1...1_000
 
+    /// The pace of the node's checkpoints and snapshots.
+    package let pace: Pace
     let signal: Monitor<ApplySignal>
     let status: Observed<LedgerStoreProgress>
     let exporter: SnapshotExporter
@@ -54,6 +56,7 @@ public final class LedgerStore: Sendable {
             ])
         try reading.validate()
         connectionString = options.connectionString
+        pace = options.pace
         pool = PostgresPool(
             name: "pg-read", size: options.readConnections, configuration: reading,
             queueLimit: options.readQueueLimit, queueTimeoutMilliseconds: options.readTimeoutMilliseconds,
@@ -87,6 +90,7 @@ public final class LedgerStore: Sendable {
         if let path = options.firstSnapshotPath {
             let request = InstallationRequest(number: 0, path: path, accept: { _ in }, continuation: nil)
             signal.withLock { $0.installation = request }
+            status.withLock { $0.isPartial = true }
         }
         self.signal = signal
         let interrupter = interrupter
@@ -159,7 +163,11 @@ public final class LedgerStore: Sendable {
     ) async throws -> Value {
         while true {
             if atLeast > .zero { try await waitUntilApplied(atLeast, deadline: deadline) }
+            let wasPartial = progress.isPartial
             let (value, applied) = try await (other ?? pool).run(body)
+            if wasPartial || progress.isPartial {
+                throw LedgerStoreError.notAppliedInTime(index: atLeast, applied: .zero)
+            }
             if applied >= atLeast { return value }
             // The apply thread has yet to notice.
             guard ContinuousClock.now < deadline else {

@@ -44,6 +44,10 @@ public struct LedgerStoreProgress: Equatable, Sendable {
     public var lacksPartitions: Bool?
     /// An entry that deletes a whole partition is being applied, which takes seconds.
     public var isDroppingPartition = false
+    /// The tables may hold a part of a snapshot, and nothing is read from them.
+    public var isPartial = false
+    /// How far the pieces of a snapshot are, in words.
+    public var installation: String?
     public var statistics = LedgerStoreStatistics()
     /// Of the background step under way; nil: there is none.
     public var migration: BackgroundProgress?

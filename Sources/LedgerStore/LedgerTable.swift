@@ -58,7 +58,8 @@ package enum LedgerTable: String, CaseIterable, Codable, Sendable {
     var order: String {
         switch self {
         case .transactions: "id"
-        case .idempotencyKeys, .references: "key"
+        case .idempotencyKeys: "key"
+        case .references: "transaction_id, key"
         case .labels, .outcomes: "log_index, position"
         case .detectionChanges, .auditLog, .counterFills: "log_index"
         case .streamOffsets: "topic, partition"

@@ -148,6 +148,7 @@ package struct DataDirectory: Sendable {
     /// request them again. Keeps the one that is being received.
     func removeForgottenSnapshots() {
         remove(in: snapshots) { $0.hasPrefix("ledger-") }
+        PieceFolder(ofSnapshot: snapshots + "/ledger-test.snapshot").remove()
         remove(in: keptSnapshots) { $0.hasSuffix(FileWriter.temporarySuffix) }
     }
 

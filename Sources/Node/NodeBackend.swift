@@ -80,6 +80,7 @@ struct NodeBackend: GatewayBackend, NodePart {
         if departure.isUnderWay { return "this node is stopping" }
         if administrator.maintenance { return "this node is in maintenance" }
         if let problem = problems(overview).first(where: \.takesOutOfService) { return problem.detail }
+        if let text = store.progress.installation { return "this node receives a snapshot: \(text)" }
         let state = store.state
         if overview.membership.contains(node), state != .ready {
             return "PostgreSQL: \(Self.words(for: state).detail ?? "not connected")"

@@ -60,6 +60,11 @@ public final class PostgresConnection {
         PQfinish(handle)
     }
 
+    /// Another session with the same settings, which the same interrupter ends.
+    public func sibling() throws(PostgresError) -> PostgresConnection {
+        try PostgresConnection(configuration, interrupter: interrupter)
+    }
+
     /// The server's version, such as 150004.
     public var serverVersion: Int { Int(PQserverVersion(handle)) }
     /// The database's encoding, such as `UTF8`.

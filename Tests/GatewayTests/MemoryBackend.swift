@@ -220,7 +220,7 @@ final class MemoryBackend: GatewayBackend, LedgerBackend, PaymentBackend, Counte
         }
     }
 
-    func startVerification() async throws(BackendError) -> UInt64 { 42 }
+    func startVerification(isFull: Bool) async throws(BackendError) -> UInt64 { 42 }
 
     func digest(at index: LogIndex) async throws(BackendError) -> NodeDigest? {
         guard index == LogIndex(42) else { throw .notFound(what: "verification") }

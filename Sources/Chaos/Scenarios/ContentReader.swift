@@ -23,7 +23,7 @@ struct ContentReader {
     }
 
     private func readOnce(_ seconds: Double) async throws -> [StoredRecord] {
-        let answer = try await cluster.change("POST", "/cluster/verify", at: cluster.nodes, seconds: seconds)
+        let answer = try await cluster.change("POST", "/cluster/verify?full=true", at: cluster.nodes, seconds: seconds)
         guard let index = answer.object?["index"] as? Int else {
             throw ChaosError.late("POST /cluster/verify was answered without an index")
         }

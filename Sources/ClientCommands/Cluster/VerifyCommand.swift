@@ -21,6 +21,9 @@ package struct VerifyCommand: AsyncParsableCommand {
     @Flag(name: .long, help: "Compare the nodes that answer; a missing one is no failure as long as two answer.")
     package var allowMissing = false
 
+    @Flag(name: .long, help: "Read every row, also in the pieces of history that have not changed.")
+    package var full = false
+
     @OptionGroup package var format: OutputFormat
 
     package init() {}
@@ -31,7 +34,8 @@ package struct VerifyCommand: AsyncParsableCommand {
         let cluster = try cluster.client()
         let deadline = ContinuousClock.now + .seconds(timeout)
         let started: Started = try await cluster.poll(
-            "POST", "/cluster/verify", status: 202, at: cluster.endpoints, until: deadline)
+            "POST", full ? "/cluster/verify?full=true" : "/cluster/verify", status: 202, at: cluster.endpoints,
+            until: deadline)
         let nodes = await cluster.endpoints.concurrentMap { endpoint in
             do {
                 let answer: NodeDigest = try await cluster.poll(

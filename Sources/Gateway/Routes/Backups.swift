@@ -30,7 +30,9 @@ extension BackupStatus {
             if job.failure != nil { job.failure = "an operator can see why" }
             return job
         }
-        return BackupStatus(target: "***", node: node, log: masked(log), full: masked(full), test: masked(test))
+        return BackupStatus(
+            target: "***", node: node, log: masked(log), full: masked(full), test: masked(test),
+            pruneFailure: pruneFailure == nil ? nil : "an operator can see why")
     }
 }
 

@@ -6,7 +6,7 @@ import Raft
 extension Route {
     static let cluster: [Route] = [
         Route(.GET, "/cluster", .viewer) { r, _ in try .json(r.backend.status) },
-        Route(.POST, "/cluster/verify", .operator, keeps: .reply) { r, _ in try await r.postVerify() },
+        Route(.POST, "/cluster/verify", .operator, query: ["full"], keeps: .reply) { try await $0.postVerify($1) },
         Route(.GET, "/cluster/digest/{index}", .operator) { try await $0.digest($1) },
         Route(.GET, "/cluster/history", .operator, query: ["limit"]) {
             try .json(try await $0.backend.history(limit: try $1.query.limit()))
@@ -31,8 +31,9 @@ extension Route {
 }
 
 extension Responder {
-    func postVerify() async throws -> Reply {
-        try .json(["index": try await ledger.startVerification()], .accepted)
+    func postVerify(_ request: Request) async throws -> Reply {
+        let isFull: Bool? = try request.query.value("full", "must be true or false") { Bool($0) }
+        return try .json(["index": try await ledger.startVerification(isFull: isFull ?? false)], .accepted)
     }
 
     func digest(_ request: Request) async throws -> Reply {

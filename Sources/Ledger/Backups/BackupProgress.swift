@@ -23,6 +23,8 @@ public struct BackupProgress: Sendable, Equatable {
     public private(set) var successes: [Job: Success] = [:]
     /// Why the last attempt failed, if it did.
     public private(set) var failures: [Job: String] = [:]
+    /// Why old files were not deleted the last time. From version 0.3 on.
+    public private(set) var pruneFailure: String?
 
     public init() {}
 
@@ -42,6 +44,7 @@ public struct BackupProgress: Sendable, Equatable {
             successes[job] = Success(chain: chain, index: index, timeMicroseconds: timeMicroseconds)
             failures[job] = nil
         case .failed(let job, let reason): failures[job] = reason
+        case .pruned(let failure): pruneFailure = failure
         case .ended: self = BackupProgress()
         case .resumed: break
         }
@@ -84,6 +87,8 @@ public enum BackupNote: Sendable, Equatable {
     case failed(BackupProgress.Job, reason: String)
     /// No member has a target any more. From version 0.3 on.
     case ended
+    /// Old files are deleted, or why not, in at most `maximumReasonBytes`. From version 0.3 on.
+    case pruned(failure: String?)
     /// Ends the pause of a restored cluster.
     case resumed
 
@@ -110,7 +115,11 @@ extension BackupNote: ListedChange {
 // MARK: - Bytes
 
 extension BackupProgress: ByteCodable {
+    /// Without a `pruneFailure` the bytes are those of version 0.2, which begin with 0 or 1.
+    private static let pruneMark: UInt8 = 2
+
     public func encode(into writer: inout ByteWriter) {
+        if let pruneFailure { writer.put(Self.pruneMark, pruneFailure) }
         writer.put(log, node, wantedIndex)
         for job in Job.allCases {
             writer.put(successes[job], failures[job])
@@ -118,6 +127,10 @@ extension BackupProgress: ByteCodable {
     }
 
     public init(from reader: inout ByteReader) throws(MalformedBytes) {
+        if reader.peek() == Self.pruneMark {
+            _ = try reader.take(1)
+            pruneFailure = try reader.readString()
+        }
         log = try reader.readOptional()
         node = try reader.read()
         wantedIndex = try reader.read()
@@ -153,7 +166,7 @@ extension ChainPosition: ByteCodable {
 extension BackupNote {
     private enum Tag: UInt8, ByteCodable {
         case shipped = 1
-        case assigned, wanted, succeeded, failed, ended
+        case assigned, wanted, succeeded, failed, ended, pruned
     }
 
     /// Comes before the tag, and goes on where those of `DeliveryChange` end.
@@ -171,6 +184,7 @@ extension BackupNote {
         case .wanted(let index): writer.put(Tag.wanted, index)
         case .succeeded(let job, let chain, let index): writer.put(Tag.succeeded, job, chain, index)
         case .failed(let job, let reason): writer.put(Tag.failed, job, reason)
+        case .pruned(let failure): writer.put(Tag.pruned, failure ?? "")
         case .ended: writer.write(Tag.ended.rawValue)
         }
     }
@@ -181,6 +195,9 @@ extension BackupNote {
         case .shipped: self = .shipped(try ChainPosition(from: &reader))
         case .assigned: self = .assigned(node: try reader.read())
         case .ended: self = .ended
+        case .pruned:
+            let failure = try reader.readString { $0.utf8.count <= Self.maximumReasonBytes }
+            self = .pruned(failure: failure.isEmpty ? nil : failure)
         case .wanted: self = .wanted(index: try reader.read())
         case .succeeded:
             self = .succeeded(try BackupProgress.Job(from: &reader), chain: try reader.read(), index: try reader.read())

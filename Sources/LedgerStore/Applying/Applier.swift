@@ -96,7 +96,8 @@ final class Applier {
         self.exporters = exporters
         self.background = background
         self.links = links
-        installer = SnapshotInstaller(identity: identity, options: options, signal: signal, logger: logger)
+        installer = SnapshotInstaller(
+            identity: identity, options: options, signal: signal, status: status, logger: logger)
         self.interrupter = interrupter
         flush = FlushTracker(pollMilliseconds: options.flushPollMilliseconds)
     }
@@ -162,6 +163,8 @@ final class Applier {
             progress.transactions = position.transactions
             progress.lacksPartitions = session.lacksPartitions
             progress.state = .ready
+            progress.isPartial = position.isPartial
+            progress.installation = nil
             // Perhaps by an earlier session, of which nobody has heard.
             progress.alerts = max(progress.alerts, position.index)
         }
@@ -283,6 +286,10 @@ final class Applier {
 
     private func applyNext(_ session: inout ApplySession) throws {
         let (batch, damage) = try readBatch(after: session.position)
+        guard !session.position.isPartial else {
+            throw LedgerStoreError.unsuitableDatabase(
+                reason: "it holds a part of a snapshot whose files are gone: give this node an empty database")
+        }
         lastRows = batch.rows
         if !batch.isEmpty { try write(batch, &session) }
         if let damage { throw damage }

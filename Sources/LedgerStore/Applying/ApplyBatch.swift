@@ -162,6 +162,10 @@ extension ApplyBatch {
             }
             if hasSearch { try insertLinks(way, &links, connection) }
             try insertReferences(way, connection)
+            if position.schema >= LedgerSchema.piecesVersion {
+                let horizon = PieceCatalog.Horizon(applied: position.index, lastEntryMicroseconds: previousTime)
+                try touchOldIDs(before: horizon, connection)
+            }
         }
         try upsertKeys(connection)
         if labels > 0 { try insertLabels(schema: position.schema, connection) }

@@ -12,6 +12,9 @@ struct AppliedPosition: Equatable {
     var transactions: Int
     /// The version of the schema. It moves with the index: some entries bring a newer one.
     var schema: Int
+
+    /// The tables hold a part of a snapshot. Otherwise only an entry brings this schema.
+    var isPartial: Bool { index == .zero && schema >= LedgerSchema.piecesVersion }
 }
 
 /// A connection over which this node alone may write to its database.

@@ -29,6 +29,7 @@ extension PostgresConnection {
             SELECT EXISTS (
                 SELECT FROM pg_depend WHERE refobjid = c.oid AND refclassid = 'pg_class'::regclass AND classid <> ALL (
                     '{pg_class, pg_type, pg_attrdef, pg_constraint}'::regclass[])
+                    AND objid NOT IN (SELECT oid FROM pg_trigger WHERE tgfoid = to_regproc('note_touches'))
             ) OR EXISTS (
                 SELECT FROM pg_publication_tables WHERE (schemaname, tablename) = (current_schema(), relname)
             ), concat(
@@ -55,6 +56,7 @@ extension PostgresConnection {
                 ALTER TABLE transactions ADD CONSTRAINT transactions_pkey PRIMARY KEY (id);
                 \(try old.text(0, 1))
                 """)
+            if try hasPieces() { try execute(PieceCatalog.triggers(on: .transactions)) }
             // PostgreSQL can't build an index of a partitioned table concurrently, so these can't wait for their steps.
             for case .index(let name, let definition, let replaced?) in [UserIndex.step, LedgerHistory.indexStep] {
                 try execute("CREATE INDEX IF NOT EXISTS \(name) ON \(definition); DROP INDEX IF EXISTS \(replaced)")

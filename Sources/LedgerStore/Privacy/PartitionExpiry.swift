@@ -143,6 +143,7 @@ extension PostgresConnection {
         let isUrgent = deleted > readers.rowLimit
         if isUrgent { readers.end() }
         guard try drop(partition, isUrgent: isUrgent) else { return nil }
+        try touch(Piece(table: .transactions, keys: partition.ids))
         if keptCount > 0 {
             try create(partition)
             try execute("INSERT INTO transactions SELECT * FROM kept_payments ORDER BY log_index, position")

@@ -21,7 +21,7 @@ package struct Piece: Codable, Hashable, Sendable, CustomStringConvertible {
     /// The first and the last key, for people.
     package var ends: (from: String, to: String) {
         func words(_ value: UInt128) -> String {
-            table == .transactions ? "\(TransactionID(rawValue: value))" : table.pieceKey?.text(value) ?? ""
+            table == .transactions ? "\(TransactionID(rawValue: value))" : table.keyColumn?.text(value) ?? ""
         }
         return (
             keys.lowerBound == 0 ? "the first" : words(keys.lowerBound),
@@ -31,34 +31,46 @@ package struct Piece: Codable, Hashable, Sendable, CustomStringConvertible {
 
     package var description: String {
         "the table \(table.rawValue)"
-            + (table.pieceKey.map { ", \($0.rawValue) from \(ends.from) to \(ends.to)" } ?? "")
+            + (table.keyColumn.map { ", \($0.rawValue) from \(ends.from) to \(ends.to)" } ?? "")
     }
 
     /// Selects the rows, in SQL.
     var condition: String {
-        guard let key = table.pieceKey else { return "true" }
+        guard let key = table.keyColumn else { return "true" }
         let from = keys.lowerBound == 0 ? "true" : "\(key.rawValue) >= '\(key.text(keys.lowerBound))'"
         return next == nil ? from : "\(from) AND \(key.rawValue) <= '\(key.text(keys.upperBound))'"
     }
 }
 
 extension LedgerTable {
-    fileprivate enum PieceKey: String {
+    enum PieceKey: String {
         case id, key
+        case transactionID = "transaction_id"
         case logIndex = "log_index"
 
         func text(_ value: UInt128) -> String { self == .logIndex ? "\(value)" : uuidDigits(value) }
     }
 
     /// Nil if the table is small enough to be one piece.
-    fileprivate var pieceKey: PieceKey? {
+    var keyColumn: PieceKey? {
         switch self {
         case .transactions: .id
-        case .idempotencyKeys, .references: .key
+        case .idempotencyKeys: .key
+        case .references: .transactionID
         case .streamOffsets: nil
         case .labels, .detectionChanges, .deadLetters, .alerts, .alertReviews, .auditLog, .outcomes, .counterFills:
             .logIndex
         }
+    }
+
+    /// - Parameter row: in PostgreSQL's binary COPY format. The key is its first column, or follows a `uuid`.
+    func pieceKey(ofRow row: UnsafeRawBufferPointer) -> UInt128 {
+        let offset = self == .labels || self == .alerts || self == .references ? 26 : 6
+        guard let keyColumn, row.count >= offset + (keyColumn == .logIndex ? 8 : 16) else { return 0 }
+        if keyColumn == .logIndex {
+            return UInt128(clamping: Int64(bigEndian: row.loadUnaligned(fromByteOffset: offset, as: Int64.self)))
+        }
+        return UInt128(bigEndian: row.loadUnaligned(fromByteOffset: offset, as: UInt128.self))
     }
 
     /// About the size of a row, in SQL. Own fields can make a payment forty times as large as usual.
@@ -78,7 +90,7 @@ extension PostgresConnection {
     /// The piece of about this size that begins with this key.
     func piece(of table: LedgerTable, from first: UInt128, bytes: Int) throws(PostgresError) -> Piece {
         let rest = Piece(table: table, keys: first...UInt128.max)
-        guard let key = table.pieceKey else { return rest }
+        guard let key = table.keyColumn else { return rest }
         let last = try query(
             """
             SELECT \(key.rawValue) FROM (

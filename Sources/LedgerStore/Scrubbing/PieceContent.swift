@@ -56,6 +56,7 @@ extension LedgerStore {
                 DELETE FROM \(table) WHERE \(piece.condition);
                 INSERT INTO \(table) (\(columns)) SELECT \(columns) FROM repaired ON CONFLICT DO NOTHING
                 """)
+            try connection.touch(piece)
             let isEqual = try connection.content(of: piece, keepsRows: false).digest == digest
             try connection.commit()
             return isEqual
@@ -79,14 +80,9 @@ extension PostgresConnection {
     }
 
     fileprivate func content(of piece: Piece, keepsRows: Bool) throws(PostgresError) -> PieceContent {
-        let (table, hash) = (piece.table, SHA256Stream())
+        let hash = SHA256Stream()
         var (byteCount, rows) = (0, [UInt8]())
-        _ = try copyOut(
-            """
-            COPY (SELECT \(table.columnList) FROM \(table.rawValue) WHERE \(piece.condition) ORDER BY \(table.order)) \
-            TO STDOUT (FORMAT binary)
-            """
-        ) { row in
+        try copyRows(of: piece, pace: .unlimited) { row in
             hash.update(row)
             byteCount += row.count
             if keepsRows { rows += row }

@@ -9,7 +9,7 @@ public import Raft
 /// One file. Numbers are little-endian:
 ///
 ///     0  magic, "RDBTSNAP"
-///     8  version, 4 bytes: 3 with schema 3, 4 with schema 4
+///     8  version, 4 bytes: that of the schema
 ///    12  blocks
 ///
 /// A block:
@@ -33,6 +33,8 @@ public import Raft
 ///     9  alerts, likewise
 ///    10  reviews of alerts, likewise
 ///    13  the audit log, likewise; from version 4 on
+///    14  references, 15 outcomes, 16 fills of counters, likewise; from version 5 on
+///    64  instead of all tables, from version 5 on: a list of `PieceSummary`, whose rows are in a `PieceFolder`
 ///    11  row counts: one block; rows of each table in the order above, 8 bytes each
 ///    12  end: one block; SHA-256 of all bytes of the file before this block, 32 bytes; nothing follows
 public struct LedgerSnapshot: Equatable, Sendable {
@@ -42,6 +44,8 @@ public struct LedgerSnapshot: Equatable, Sendable {
     let rows: [LedgerTable: Int]
     /// Of the file.
     public let byteCount: Int
+    /// Nil if the file has the rows itself.
+    package let pieces: [PieceSummary]?
 
     public var transactions: Int { rows[.transactions] ?? 0 }
     public var idempotencyKeys: Int { rows[.idempotencyKeys] ?? 0 }
@@ -81,9 +85,16 @@ public struct LedgerSnapshot: Equatable, Sendable {
         guard checkpoint.clusterID == header.clusterID, checkpoint.index == header.index,
             checkpoint.term == header.term, checkpoint.membership == header.membership
         else { throw FileError.damaged(path: path, reason: "its checkpoint is another than its header says") }
+        var list: [UInt8] = []
+        try read(.pieces) { list.append(contentsOf: $0) }
         for table in reader.tables { try read(table.section) { if table == .transactions { onPayments($0) } } }
         let rows = try reader.finish()
-        return LedgerSnapshot(header: header, checkpoint: checkpoint, rows: rows, byteCount: reader.offset)
+        let pieces = try? [PieceSummary](decoding: list)
+        guard list.isEmpty || pieces?.rowsByTable == rows else {
+            throw FileError.damaged(path: path, reason: "its list of pieces does not fit its row counts")
+        }
+        return LedgerSnapshot(
+            header: header, checkpoint: checkpoint, rows: rows, byteCount: reader.offset, pieces: pieces)
     }
 
     /// The file's header; the rest of it is not looked at.

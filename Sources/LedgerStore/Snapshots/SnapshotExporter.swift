@@ -24,18 +24,31 @@ extension LedgerStore {
         to path: String, checkpoint: LedgerCheckpoint, id: UInt64
     ) async throws -> LedgerSnapshot {
         try await waitUntilApplied(checkpoint.index, deadline: .now + .seconds(Self.catchUpSeconds))
-        return try await exporter.export(to: path, checkpoint: checkpoint, id: id)
+        return try await exporter.export(to: path, checkpoint: checkpoint, id: id, lends: false).snapshot
     }
 
-    /// Gives `write` a snapshot piece by piece, and returns it with its digest. It does not hold up other snapshots.
+    /// As `exportSnapshot`, but from schema 5 on the file only lists the pieces, and the loan has their rows.
+    package func lendSnapshot(
+        to path: String, checkpoint: LedgerCheckpoint, id: UInt64
+    ) async throws -> (snapshot: LedgerSnapshot, loan: PieceLoan?) {
+        try await waitUntilApplied(checkpoint.index, deadline: .now + .seconds(Self.catchUpSeconds))
+        return try await exporter.export(to: path, checkpoint: checkpoint, id: id, lends: true)
+    }
+
+    /// Nil once nothing refers to it.
+    package func loan(ofSnapshot id: UInt64) -> PieceLoan? { exporter.loans.first { $0.id == id } }
+
+    /// Gives `write` a snapshot block by block, and returns it with its digest. It does not hold up other snapshots. From
+    /// schema 5 on the rows go to `sink` instead, as far as it lacks them.
     ///
     /// - Parameter checkpoint: makes one at the entry that the tables are at, which is not before `atLeast`.
     package func exportBackup(
-        atLeast: LogIndex, pace: Pace, write: @escaping @Sendable ([UInt8]) throws -> Void,
+        atLeast: LogIndex, pace: Pace, sink: (any PieceSink)? = nil,
+        write: @escaping @Sendable ([UInt8]) throws -> Void,
         checkpoint: @escaping @Sendable (LogIndex) throws -> LedgerCheckpoint
     ) async throws -> (snapshot: LedgerSnapshot, digest: String) {
         try await waitUntilApplied(atLeast, deadline: .now + .seconds(Self.catchUpSeconds))
-        return try await backupExporter.exportBackup(pace: pace, output: write, checkpoint: checkpoint)
+        return try await backupExporter.exportBackup(pace: pace, sink: sink, output: write, checkpoint: checkpoint)
     }
 
     /// The digest that `exportBackup` would give.
@@ -55,6 +68,11 @@ final class SnapshotExporter: Sendable {
         /// Why the export under way is given up.
         var stopReason: (any Error)?
         var isClosing = false
+        var loans: [WeakLoan] = []
+    }
+
+    private struct WeakLoan: Sendable {
+        weak var loan: PieceLoan?
     }
 
     private let configuration: PostgresConfiguration
@@ -80,39 +98,69 @@ final class SnapshotExporter: Sendable {
             ])
     }
 
+    var loans: [PieceLoan] { state.withLock { $0.loans.compactMap { $0.loan } } }
+
     /// Writes the file at `path`; it is not there if this throws.
-    func export(to path: String, checkpoint: LedgerCheckpoint, id: UInt64) async throws -> LedgerSnapshot {
+    func export(
+        to path: String, checkpoint: LedgerCheckpoint, id: UInt64, lends: Bool
+    ) async throws -> (snapshot: LedgerSnapshot, loan: PieceLoan?) {
         try await run(path, id: id) { [self] connection, interrupter in
+            let pieces = lends ? try survey(connection, pace) : nil
             let file = try FileWriter(path: path, pace: pace, bytesPerFlush: 4 << 20)
-            let snapshot = try write(path, checkpoint, id, connection, interrupter) { bytes in
+            let snapshot = try write(path, checkpoint, id, pieces, connection, interrupter) { bytes in
                 try bytes.withUnsafeBytes { try file.write($0) }
             }
+            let loan: PieceLoan? = pieces == nil ? nil : try PieceLoan(snapshot, connection, interrupter)
             try file.finish()
-            return snapshot
+            state.withLock { state in
+                state.loans.removeAll { $0.loan == nil }
+                state.loans.append(WeakLoan(loan: loan))
+            }
+            return (snapshot: snapshot, loan: loan)
         }
+    }
+
+    func pieces() async throws -> [PieceSummary] {
+        try await run("pieces", id: .random(in: 1...(.max))) { [self] connection, _ in
+            try survey(connection, pace) ?? []
+        }
+    }
+
+    /// Nil before schema 5.
+    private func survey(_ connection: PostgresConnection, _ pace: Pace) throws -> [PieceSummary]? {
+        guard try connection.hasPieces() else { return nil }
+        let found = try PieceSurvey(connection, pace: pace)
+        found.save(seenBy: connection, logger: logger)
+        return found.pieces
     }
 
     /// The digest comes from a reading of its own, so that a restore which has it proves the snapshot.
     func exportBackup(
-        pace: Pace, output: @escaping @Sendable ([UInt8]) throws -> Void,
+        pace: Pace, sink: (any PieceSink)?, output: @escaping @Sendable ([UInt8]) throws -> Void,
         checkpoint makeCheckpoint: @escaping @Sendable (LogIndex) throws -> LedgerCheckpoint
     ) async throws -> (snapshot: LedgerSnapshot, digest: String) {
         let id = UInt64.random(in: 1...(.max))
         return try await run("backup", id: id) { [self] connection, interrupter in
             let checkpoint = try makeCheckpoint(try Self.beginBackup(connection))
-            let snapshot = try write("backup", checkpoint, id, connection, interrupter) { bytes in
+            let pieces = sink == nil ? nil : try survey(connection, pace)
+            let snapshot = try write("backup", checkpoint, id, pieces, connection, interrupter) { bytes in
                 try output(bytes)
                 pace.spend(bytes.count)
             }
-            return (snapshot, try Self.digest(connection, checkpoint, pace))
+            if let sink, let pieces {
+                for summary in try sink.lacking(among: pieces.withRows) {
+                    try sink.add(try connection.checkedRows(of: summary, pace: pace), as: summary)
+                }
+            }
+            return (snapshot, try digest(connection, checkpoint, pieces, pace))
         }
     }
 
     func backupDigest(
         pace: Pace, checkpoint makeCheckpoint: @escaping @Sendable (LogIndex) throws -> LedgerCheckpoint
     ) async throws -> String {
-        try await run("backup", id: .random(in: 1...(.max))) { connection, _ in
-            try Self.digest(connection, try makeCheckpoint(try Self.beginBackup(connection)), pace)
+        try await run("backup", id: .random(in: 1...(.max))) { [self] connection, _ in
+            try digest(connection, try makeCheckpoint(try Self.beginBackup(connection)), nil, pace)
         }
     }
 
@@ -123,16 +171,18 @@ final class SnapshotExporter: Sendable {
         return try connection.query("SELECT applied_index FROM ledger").index(0, 0)
     }
 
-    private static func digest(_ connection: PostgresConnection, _ checkpoint: LedgerCheckpoint, _ pace: Pace) throws
-        -> String
-    {
-        let content = try ContentDigest(connection, at: checkpoint.index, pace: pace)
+    private func digest(
+        _ connection: PostgresConnection, _ checkpoint: LedgerCheckpoint, _ pieces: [PieceSummary]?, _ pace: Pace
+    ) throws -> String {
+        let content =
+            try pieces?.contentDigest
+            ?? ContentDigest(connection, at: checkpoint.index, pace: pace, logger: logger).sha256
         let (state, hash) = (checkpoint.state, SHA256Stream())
         for start in stride(from: state.startIndex, to: state.endIndex, by: 256 << 10) {
             state[start...].prefix(256 << 10).withUnsafeBytes { hash.update($0) }
             pace.spend(256 << 10)
         }
-        return content.text(with: hash.finish())
+        return "\(content)-\(hash.finish())"
     }
 
     /// Runs `body` on the queue, in a transaction that sees one moment.
@@ -177,8 +227,9 @@ final class SnapshotExporter: Sendable {
 
     /// Gives up the export under way.
     ///
-    /// - Parameter id: nil: whichever it is.
+    /// - Parameter id: nil: whichever it is, and all loans.
     func stop(_ reason: any Error, id: UInt64? = nil) {
+        defer { for loan in loans where id == nil { loan.interrupter.interrupt() } }
         state.withLock { state in
             guard let running = state.running, id == nil || id == running.id else { return }
             state.stopReason = state.stopReason ?? reason
@@ -204,8 +255,8 @@ final class SnapshotExporter: Sendable {
     }
 
     private func write(
-        _ path: String, _ checkpoint: LedgerCheckpoint, _ id: UInt64, _ connection: PostgresConnection,
-        _ interrupter: PostgresInterrupter, output: @escaping ([UInt8]) throws -> Void
+        _ path: String, _ checkpoint: LedgerCheckpoint, _ id: UInt64, _ pieces: [PieceSummary]?,
+        _ connection: PostgresConnection, _ interrupter: PostgresInterrupter, output: @escaping ([UInt8]) throws -> Void
     ) throws -> LedgerSnapshot {
         let (header, recorded) = try header(path, checkpoint, id, connection)
         let version = ClusterVersion.allCases.first { $0.version(of: .schema) == header.schemaVersion } ?? .latest
@@ -217,7 +268,12 @@ final class SnapshotExporter: Sendable {
             try writer.append(piece, to: .checkpoint)
         }
         var counts: [LedgerTable: Int] = [:]
-        for table in tables { counts[table] = try copy(table, connection, to: writer, interrupter) }
+        if let pieces {
+            try writer.append(pieces.encoded, to: .pieces)
+            counts = pieces.rowsByTable
+        } else {
+            for table in tables { counts[table] = try copy(table, connection, to: writer, interrupter) }
+        }
         // What is wrong here must not spread.
         guard counts[.transactions] == recorded else {
             throw LedgerSnapshotError.rowsMiscounted(counted: counts[.transactions]!, recorded: recorded)
@@ -232,7 +288,8 @@ final class SnapshotExporter: Sendable {
                 "path": "\(path)", "index": "\(header.index)", "applied": "\(header.appliedIndex)",
                 "bytes": "\(writer.byteCount)",
             ])
-        return LedgerSnapshot(header: header, checkpoint: checkpoint, rows: counts, byteCount: writer.byteCount)
+        return LedgerSnapshot(
+            header: header, checkpoint: checkpoint, rows: counts, byteCount: writer.byteCount, pieces: pieces)
     }
 
     /// Looks how far the database is; the second is the number of transactions that were applied.

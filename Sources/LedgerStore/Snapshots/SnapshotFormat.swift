@@ -19,11 +19,15 @@ enum SnapshotSection: UInt8 {
     case auditLog
     /// From format 5 on.
     case references, outcomes, counterFills
+    /// From format 5 on, instead of all tables.
+    case pieces = 64
 
     /// Whether a block of `self` may come after one of `previous`, in a file with these tables.
     func mayFollow(_ previous: SnapshotSection?, tables: [LedgerTable]) -> Bool {
         guard let previous else { return self == .header }
         if self == previous { return self != .header && self != .rowCounts && self != .end }
+        if self == .pieces { return previous == .checkpoint && tables.contains(.references) }
+        if previous == .pieces { return self == .rowCounts }
         let order: [SnapshotSection] = [.header, .checkpoint] + tables.map(\.section) + [.rowCounts, .end]
         return zip(order, order.dropFirst()).contains { $0 == previous && $1 == self }
     }

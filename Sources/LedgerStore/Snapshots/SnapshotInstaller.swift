@@ -11,6 +11,9 @@ extension LedgerStore {
     /// database that is away is waited for. Digests and exports under way are given up; queries wait. One at a time;
     /// cancelling the task gives it up, unless it is too late: then this returns.
     ///
+    /// A snapshot that lists pieces takes many transactions (`PieceInstallation`). Once they have begun, the store ends
+    /// rather than give up.
+    ///
     /// An installation that the end of the process may have interrupted is done again with
     /// `LedgerStoreOptions.firstSnapshotPath`.
     ///
@@ -46,6 +49,13 @@ extension LedgerStore {
     }
 }
 
+extension LedgerStore {
+    package var isInstalling: Bool { signal.withLock { $0.installation != nil } }
+
+    /// For `LedgerStoreProgress.installation`.
+    package func showInstallation(_ text: String?) { status.withLock { $0.installation = text } }
+}
+
 /// An installation that somebody asked for.
 struct InstallationRequest: Sendable {
     /// Tells it from other requests.
@@ -63,6 +73,7 @@ final class SnapshotInstaller {
     private let identity: LedgerStoreIdentity
     private let options: LedgerStoreOptions
     private let signal: Monitor<ApplySignal>
+    private let status: Observed<LedgerStoreProgress>
     private let logger: Logger
     /// The snapshot of the request, once its file was checked: it is not checked again when the database comes and
     /// goes.
@@ -73,7 +84,11 @@ final class SnapshotInstaller {
     /// Readers hold a table no longer than this, and exports are given up.
     private static let lockTimeoutMilliseconds = 30_000
 
-    init(identity: LedgerStoreIdentity, options: LedgerStoreOptions, signal: Monitor<ApplySignal>, logger: Logger) {
+    init(
+        identity: LedgerStoreIdentity, options: LedgerStoreOptions, signal: Monitor<ApplySignal>,
+        status: Observed<LedgerStoreProgress>, logger: Logger
+    ) {
+        self.status = status
         self.identity = identity
         self.options = options
         self.signal = signal
@@ -94,6 +109,10 @@ final class SnapshotInstaller {
             let snapshot = try LedgerSnapshot.load(
                 path: request.path, clusterID: options.snapshotClusterID ?? identity.clusterID, pace: options.pace,
                 isStopped: { isStopped }, onPayments: { extent.add(copyData: $0) })
+            let folder = PieceFolder(ofSnapshot: request.path)
+            if let lost = snapshot.pieces?.first(where: { $0.rows > 0 && !folder.has($0) }) {
+                throw FileError.damaged(path: request.path, reason: "there is no file for \(lost.piece)")
+            }
             try request.accept(snapshot)
             checked = snapshot
             return snapshot
@@ -122,6 +141,10 @@ final class SnapshotInstaller {
                 transactions: snapshot.transactions, schema: schema)
         } catch let error as PostgresError where error.isTemporary {
             throw error
+        } catch  where snapshot.pieces != nil {
+            // The old content is gone, so this session must not go on.
+            if isClosing { throw error }
+            throw LedgerStoreError.snapshotNotInstalled(reason: "\(error)")
         } catch  where isClosing {
             // Answered at the end.
             return nil
@@ -174,6 +197,7 @@ final class SnapshotInstaller {
     private func replaceContent(
         by snapshot: LedgerSnapshot, path: String, _ connection: PostgresConnection
     ) throws -> Int {
+        if let pieces = snapshot.pieces { return try replacePieces(pieces, of: snapshot, path: path, connection) }
         try connection.begin()
         let schema: Int
         do {
@@ -182,6 +206,27 @@ final class SnapshotInstaller {
             if (error as? PostgresError)?.isConnectionLost != true { try connection.rollBack() }
             throw error
         }
+        try connection.commit()
+        return schema
+    }
+
+    private func replacePieces(
+        _ pieces: [PieceSummary], of snapshot: LedgerSnapshot, path: String, _ connection: PostgresConnection
+    ) throws -> Int {
+        status.withLock { $0.isPartial = true }
+        var estimate = Estimate(totalBytes: pieces.totalBytes)
+        let installation = PieceInstallation(
+            pieces: pieces, header: snapshot.header, folder: PieceFolder(ofSnapshot: path), connection: connection,
+            pace: options.pace
+        ) { [self] bytes in
+            if isClosing { throw LedgerSnapshotError.unwanted }
+            let text = "PostgreSQL has \(estimate.text(at: bytes))"
+            status.withLock { $0.installation = text }
+        }
+        try installation.run()
+        try writeLedgerRow(snapshot, connection)
+        let schema = try LedgerSchema.foundVersion(connection)
+        _ = try LedgerSchema.raise(connection, from: schema, to: schema)
         try connection.commit()
         return schema
     }

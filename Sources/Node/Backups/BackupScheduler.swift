@@ -165,10 +165,13 @@ final class BackupScheduler: Service, NodePart {
         let (exchange, start) = (scrubber.exchange, ContinuousClock.now)
         let (point, witness) = try await exchange.witnessedPoint(
             bytesPerSecond: settings.bytesPerSecond, dissenter: dissenter.withLock { $0 })
-        let (snapshot, digest) = try await coordinator.exportBackup(of: point, pace: pace) { try writer.append($0) }
+        let (snapshot, digest) = try await coordinator.exportBackup(of: point, pace: pace, sink: writer.pieces) {
+            try writer.append($0)
+        }
         var confirmedBy: UInt64?
-        // The witness reads half as much as this node.
-        let deadline = ContinuousClock.now + (.now - start) + .seconds(60)
+        // The witness may remember no piece, and then reads all of them.
+        let reading = Duration.seconds(60 + 2 * (snapshot.pieces?.totalBytes ?? 0) / settings.bytesPerSecond)
+        let deadline = ContinuousClock.now + (.now - start) + reading
         if let witness,
             let second = try await exchange.digest(of: witness, at: snapshot.appliedIndex, deadline: deadline)
         {
@@ -201,12 +204,19 @@ final class BackupScheduler: Service, NodePart {
             guard coordinator.clock.standing == .agreed else { continue }
             defer { last = full }
             guard isAssigned, full != last else { continue }
+            var failure: String?
             do {
                 try await onOwnThread("backup-prune") { [archive, coordinator] in
                     try archive.prune(retention, nowMicroseconds: coordinator.clock.now)
+                    try archive.mergeLog(nowMicroseconds: coordinator.clock.now)
                 }
             } catch {
+                guard !Task.isCancelled else { return }
                 logger.warning("old backups are not deleted", metadata: ["error": "\(error)"])
+                failure = "\(error)".bounded(toBytes: BackupNote.maximumReasonBytes)
+            }
+            if coordinator.clusterVersion >= .v0_3, failure != coordinator.backups.progress.pruneFailure {
+                try? await coordinator.backups.note(.pruned(failure: failure))
             }
         }
     }
@@ -269,7 +279,11 @@ final class BackupScheduler: Service, NodePart {
             log: .init(
                 index: progress.log?.last, microseconds: progress.log?.timeMicroseconds,
                 failure: progress.failures[.log]),
-            full: job(.full), test: job(.test))
+            full: job(.full), test: job(.test), pruneFailure: pruneFailure(progress))
+    }
+
+    private func pruneFailure(_ progress: BackupProgress) -> String? {
+        settings.retention == nil ? nil : progress.pruneFailure
     }
 
     private func failure(of job: BackupProgress.Job, _ progress: BackupProgress) -> String? {
@@ -291,6 +305,8 @@ final class BackupScheduler: Service, NodePart {
         registry.describe("redoubt_backup_failing", "1 if the last attempt failed, else 0.")
         registry.onCollect { [self, unowned registry] in
             let (progress, now) = (coordinator.backups.progress, coordinator.clock.now)
+            registry.gauge("redoubt_backup_failing", [("kind", "prune")]).set(
+                Int64(pruneFailure(progress) == nil ? 0 : 1))
             for job in BackupProgress.Job.allCases {
                 var since = progress.successes[job]?.timeMicroseconds ?? start
                 if job == .log, let chain = progress.log?.chain {

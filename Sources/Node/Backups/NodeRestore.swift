@@ -12,7 +12,7 @@ import Security
 /// Makes the first node of a new cluster from a backup: its database, and a data directory in which it is the only voter.
 ///
 /// From the first change to the last a file marks the directory as unfinished. A node refuses to start from it, and another
-/// restore begins again.
+/// restore goes on with the pieces that are there.
 package enum NodeRestore {
     /// Blocks.
     package static func run(
@@ -36,7 +36,7 @@ package enum NodeRestore {
         progress("Reading the backup of cluster \(archive.clusterID)")
         let snapshotPath = directory.snapshots + "/ledger-restored.snapshot"
         defer { try? FileSystem.remove(snapshotPath) }
-        let plan = try RestorePlan(archive, to: goal, snapshotPath: snapshotPath) { full in
+        let plan = try RestorePlan(archive, to: goal, snapshotPath: snapshotPath, progress: progress) { full in
             try full.check(keys)
             try check(configuration.capacities, against: full.capacities)
         }
@@ -51,6 +51,7 @@ package enum NodeRestore {
         state.beginNewCluster(after: max(LogIndex(UInt64(wallClockMicroseconds())), last.advanced(by: 1 << 32)))
         try database.skip(from: last, to: state.applied)
         try write(state, term: term, configuration, to: directory)
+        PieceFolder(ofSnapshot: snapshotPath).remove()
         try directory.endRestore()
         return report
     }

@@ -4,6 +4,7 @@ import Basics
 import Coordinator
 import Glibc
 import Ledger
+import LedgerStore
 import Raft
 import Services
 import Synchronization
@@ -42,6 +43,7 @@ struct RestoreTest {
     /// In a process of its own, which gives its memory back and can be ended at once.
     private func restore(to index: LogIndex) async throws -> RestoreReport {
         defer { for end in ["", FileWriter.temporarySuffix] { unlink(snapshotPath + end) } }
+        defer { PieceFolder(ofSnapshot: snapshotPath).remove() }
         let arguments = [
             "/proc/self/exe", "backup", "verify", "--level", "restore", "--config", configurationPath, "--to",
             "\(index)",

@@ -1,4 +1,5 @@
-internal import Coordinator
+internal import Basics
+package import Coordinator
 package import Foundation
 package import LedgerStore
 internal import Raft
@@ -13,11 +14,17 @@ package enum ScrubQuestion: Codable, Equatable, Sendable {
     /// Begin the digest of all tables and the state at this entry, which a full backup is to have.
     case witness(index: UInt64, bytesPerSecond: Int)
     case witnessed(index: UInt64)
+    /// The pieces from this key on whose digests the member knows without reading them.
+    case remembered(LedgerTable, first: UInt128)
+    /// How its payments fare. The receiver of a snapshot takes over the factor for its pace.
+    case latency(speedup: Double)
 }
 
 package enum ScrubAnswer: Codable, Equatable, Sendable {
     case piece(Piece)
     case digest(String, byteCount: Int = 0, rows: Data? = nil)
+    case remembered([PieceSummary], next: UInt128?)
+    case latency(LatencyWatch.Counts)
     case working
     /// The member was beyond the entry, or did not reach it in time. Another entry may do.
     case missed
@@ -94,6 +101,11 @@ final class ScrubExchange: NodePart {
 
     func received(_ question: ScrubQuestion, id: UInt64, from member: NodeID) {
         let isMember = replica.overview.current.membership.contains(member)
+        if case .latency(let speedup) = question, member == replica.overview.status.leader,
+            replica.overview.current.incomingSnapshot != nil
+        {
+            store.pace.speedup = speedup
+        }
         Task {
             // A new node knows no members before its snapshot. Silence would hold up each piece, and so that snapshot.
             let answer = isMember ? await answer(question) : .unable(reason: "it does not know this node as a member")
@@ -102,12 +114,18 @@ final class ScrubExchange: NodePart {
     }
 
     private func answer(_ question: ScrubQuestion) async -> ScrubAnswer {
+        // A node that is behind takes payments too.
+        if case .latency = question { return .latency(coordinator.latency.counts()) }
         let progress = store.progress
         guard progress.state == .ready, progress.obstacle == nil, progress.lag <= Readiness.lagMaximum,
             replica.overview.current.incomingSnapshot == nil, progress.applied > .zero
         else { return .unable(reason: "its PostgreSQL is away or behind") }
         do {
             switch question {
+            case .latency: return .latency(coordinator.latency.counts())
+            case .remembered(let table, let first):
+                let (pieces, next) = try await store.rememberedPieces(of: table, from: first)
+                return .remembered(pieces, next: next)
             case .piece(let table, let first, let bytes):
                 return .piece(try await store.piece(of: table, from: first, bytes: bytes))
             case .content(let piece, let index, let wantsRows):

@@ -39,6 +39,8 @@ final class Scrubber: Service, NodePart {
     }
 
     func run() async {
+        let pacing = Task { [exchange] in await exchange.paceSnapshots() }
+        defer { pacing.cancel() }
         await cancelWhenGracefulShutdown { [self] in
             while await sleepUntilNext(.seconds(1)) {
                 while isInUse, replica.overview.status.leader == node, !Task.isCancelled,
@@ -60,6 +62,8 @@ final class Scrubber: Service, NodePart {
 
     /// Compares all tables now, at the pace of background work. Throws if that leaves this node's tables in doubt. What
     /// no second member answers for passes, or a cluster could not replace a node while another one's PostgreSQL is away.
+    ///
+    /// A piece is not read if the other voters remember the same digest. Whatever copies it checks its rows against that.
     func compareAll() async throws {
         func check() throws {
             if let problem = damageReport.problem { throw Failure(problem.detail) }
@@ -68,10 +72,15 @@ final class Scrubber: Service, NodePart {
         if let piece = damageReport.dispute?.piece { _ = try await compare(piece, isScheduled: false) }
         try check()
         guard isInUse else { return }
-        for table in LedgerTable.allCases {
-            var first: UInt128? = 0
+        var confirmed = await rememberedByOthers()
+        if let altered = coordinator.takeAlteredPiece() { confirmed = confirmed.filter { $0.piece != altered } }
+        for summary in try await store.pieces() where !confirmed.contains(summary) {
+            var first: UInt128? = summary.piece.keys.lowerBound
             while let key = first {
-                let piece = try await piece(of: table, from: key, at: [node])
+                // The last piece of a table has grown meanwhile.
+                let isLast = summary.piece.next == nil
+                let piece =
+                    isLast ? try await self.piece(of: summary.piece.table, from: key, at: [node]) : summary.piece
                 var comparison = try await compare(piece, isScheduled: false)
                 for _ in 0..<3 where comparison.digests.count < 2 && exchange.others.count > 1 {
                     try await Task.sleep(for: .seconds(1))
@@ -83,9 +92,26 @@ final class Scrubber: Service, NodePart {
                     return logger.warning("no second member can compare its tables with this node's")
                 }
                 try check()
-                first = piece.next
+                first = isLast ? piece.next : nil
             }
         }
+    }
+
+    private func rememberedByOthers() async -> Set<PieceSummary> {
+        var common: Set<PieceSummary>?
+        for voter in exchange.others.filter(replica.overview.current.membership.isVoter) {
+            var found: Set<PieceSummary> = []
+            var (tables, first): (ArraySlice<LedgerTable>, UInt128) = (LedgerTable.allCases[...], 0)
+            while let table = tables.first,
+                case .remembered(let pieces, let next) = await exchange.ask(voter, .remembered(table, first: first))
+            {
+                found.formUnion(pieces)
+                first = next ?? 0
+                if next == nil { tables.removeFirst() }
+            }
+            if tables.isEmpty { common = found.intersection(common ?? found) }
+        }
+        return common ?? []
     }
 
     /// As the first of these members sees it that answers.
@@ -117,7 +143,8 @@ final class Scrubber: Service, NodePart {
         for member in exchange.others { replica.send(message, to: member) }
         heard(comparison, isScheduled: isScheduled)
         if case .digest(_, let bytes, _) = answers[node] {
-            let unscheduled = Duration.seconds(Double(bytes) / Double(limits.backgroundBytesPerSecond))
+            let unscheduled = Duration.seconds(
+                Double(bytes) / Double(limits.backgroundBytesPerSecond) / store.pace.speedup)
             try await Task.sleep(for: isScheduled ? pace.pause(after: bytes, took: .now - began) : unscheduled)
         }
         return comparison

@@ -142,8 +142,9 @@ struct BackupVerifyCommand: AsyncParsableCommand {
 extension BackupStatus: CommandResult {
     package var text: String {
         let jobs = [("log", log), ("full backup", full), ("restore test", test)]
-        return "Target: \(target)" + (node.map { "; node \($0) makes the full backups" } ?? "") + "\n"
-            + TextTable.text(["", "ENTRY", "TIME", "FAILURE"], jobs.map { [$0, $1.index, $1.time, $1.failure] })
+        let head = "Target: \(target)" + (node.map { "; node \($0) makes the full backups" } ?? "")
+        let table = TextTable.text(["", "ENTRY", "TIME", "FAILURE"], jobs.map { [$0, $1.index, $1.time, $1.failure] })
+        return "\(head)\n\(table)" + (pruneFailure.map { "\nPruning has failed: \($0)" } ?? "")
     }
 }
 

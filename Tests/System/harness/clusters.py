@@ -24,6 +24,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from typing import Any
 
+from piece_digests import piece_lines
 from programs import PROGRAM, REPOSITORY, run, runs
 from waiting import eventually
 
@@ -39,7 +40,7 @@ TABLES = {
     "alerts": "log_index, position",
     "alert_reviews": "log_index, position",
     "audit_log": "log_index",
-    "payment_references": "key",
+    "payment_references": "transaction_id, key",
     "outcomes": "log_index, position",
     "counter_fills": "log_index",
 }
@@ -212,9 +213,9 @@ class Cluster:
         """As it was at an earlier entry, without the product's help. For clusters that have only added rows."""
         digest = hashlib.sha256()
         for table, order in TABLES.items():
-            condition = "true" if order == "key" else f"log_index <= {index}"
+            condition = "true" if order.endswith("key") else f"log_index <= {index}"
             rows = f"SELECT * FROM {table} WHERE {condition} ORDER BY {order}"
-            digest.update(self.query(f"COPY ({rows}) TO STDOUT (FORMAT binary)"))
+            digest.update(piece_lines(table, self.query(f"COPY ({rows}) TO STDOUT (FORMAT binary)")))
         return digest.hexdigest()
 
 

@@ -1,0 +1,146 @@
+import Basics
+import FoundationEssentials
+package import LedgerStore
+import Security
+import Synchronization
+
+/// The files of pieces in a target, as one listing has shown them. Many full backups refer to one file.
+///
+/// A file's name is the time at which its full backup began, and the piece's tag: a hash of its digest and of the
+/// backup key's id. Full backups name only tags, so a piece that is written again also repairs the older ones.
+struct StoredPieces: Sendable {
+    private let archive: Archive
+    /// The newest file of each tag.
+    let newest: [UInt128: String]
+
+    init(_ archive: Archive) throws {
+        let listed = try archive.names(in: .pieces)
+        self.archive = archive
+        newest = Dictionary(listed.map { (Self.tag(ofFile: $0), $0) }, uniquingKeysWith: { max($0, $1) })
+    }
+
+    static func tag(ofFile name: String) -> UInt128 {
+        let (high, low) = Archive.numbers(of: String(name.dropFirst(21)))
+        return UInt128(high) << 64 | UInt128(low)
+    }
+
+    static func nameEnd(_ tag: UInt128) -> String { Archive.name(UInt64(tag >> 64), UInt64(truncatingIfNeeded: tag)) }
+
+    func name(of tag: UInt128) throws -> String {
+        guard let name = newest[tag] else {
+            throw BackupError.damage("\(archive.path(.pieces, "*-" + Self.nameEnd(tag))) is missing")
+        }
+        return name
+    }
+
+    /// Checks that they are the rows that the tag stands for.
+    func rows(of tag: UInt128) throws -> [UInt8] {
+        let file = try name(of: tag)
+        let rows = try archive.read(.pieces, file).content
+        guard archive.tag(of: "\(SHA256Digest(of: rows))") == tag else {
+            throw BackupError.damage("\(archive.path(.pieces, file)) is not the piece that its name says")
+        }
+        return rows
+    }
+}
+
+extension Archive {
+    func tag(of digest: String) -> UInt128 {
+        UInt128(digits: SHA256Digest(of: Array("\(keyID) \(digest)".utf8)).bytes.prefix(16))
+    }
+
+    /// When the newest full backup up to a time began. Pruning leaves later pieces alone, because a backup may be under way.
+    static func lastBegin(among fullNames: [String], upTo now: UInt64) -> UInt64 {
+        fullNames.map { numbers(of: $0).first }.filter { $0 <= now }.max() ?? 0
+    }
+
+    /// Fills the folder beside a snapshot that has been downloaded.
+    func downloadPieces(ofSnapshot path: String, progress: (String) -> Void) throws {
+        guard let pieces = try LedgerSnapshot.load(path: path, clusterID: clusterID).pieces else { return }
+        let (stored, folder) = (try StoredPieces(self), PieceFolder(ofSnapshot: path))
+        var (estimate, seconds) = (Estimate(totalBytes: pieces.totalBytes), 0)
+        folder.remove(except: pieces)
+        try folder.gather(pieces) { bytes in
+            let text = estimate.text(at: bytes)
+            seconds += 1
+            if seconds.isMultiple(of: 5) { progress("Read \(text)") }
+        } fetch: { summary in
+            try stored.rows(of: tag(of: summary.digest))
+        }
+    }
+}
+
+extension FullBackup {
+    /// Those of the pieces that it refers to.
+    var tags: [UInt128] {
+        let bytes = [UInt8](pieceTags ?? Data())
+        return stride(from: 0, to: bytes.count, by: 16).map { UInt128(digits: bytes[$0...].prefix(16)) }
+    }
+}
+
+extension UInt128 {
+    /// The lowest byte comes first.
+    fileprivate init(digits: ArraySlice<UInt8>) {
+        var number: UInt128 = 0
+        for byte in digits.reversed() { number = number << 8 | UInt128(byte) }
+        self = number
+    }
+}
+
+/// Stores the pieces of one full backup that the target lacks.
+package final class PieceWriter: PieceSink {
+    /// Each backup reads so many of the files that it refers to, and writes damaged ones again.
+    private static let samples = 8
+    /// Their tags fill a file.
+    private static let mostPieces = 3_000_000
+
+    private let archive: Archive
+    private let time: UInt64
+    private let written = Mutex(0)
+
+    init(_ archive: Archive, time: UInt64) {
+        self.archive = archive
+        self.time = time
+    }
+
+    var writtenBytes: Int { written.withLock { $0 } }
+
+    /// It relies only on files that pruning spares: those of the last full backup, and of attempts since then.
+    package func lacking(among pieces: [PieceSummary]) throws -> [PieceSummary] {
+        guard pieces.count <= Self.mostPieces else {
+            throw BackupError("the tables have \(pieces.count) pieces, and a backup holds \(Self.mostPieces)")
+        }
+        let lastBegin = Archive.lastBegin(among: try archive.names(in: .full), upTo: time)
+        let inherited = Set(try archive.fullBackups(after: Archive.name(lastBegin)).readable.last?.tags ?? [])
+        let stored = try StoredPieces(archive)
+        let tags = pieces.map { archive.tag(of: $0.digest) }
+        var usable: Set<UInt128> = Set(tags).filter { tag in
+            guard let name = stored.newest[tag] else { return false }
+            return inherited.contains(tag) || Archive.numbers(of: name).first > lastBegin
+        }
+        for tag in usable.shuffled().prefix(Self.samples) {
+            do { _ = try stored.rows(of: tag) } catch let error as BackupError where error.isDamage {
+                usable.remove(tag)
+            }
+        }
+        return pieces.indices.filter { !usable.contains(tags[$0]) }.map { pieces[$0] }
+    }
+
+    package func add(_ rows: [UInt8], as summary: PieceSummary) throws {
+        try archive.create(
+            .pieces, "\(Archive.name(time))-\(StoredPieces.nameEnd(archive.tag(of: summary.digest)))", rows)
+        written.withLock { $0 += rows.count }
+    }
+
+    /// For the `FullBackup`. Throws if one of the files has vanished meanwhile.
+    func checkedTags(of pieces: [PieceSummary]) throws -> Data {
+        let stored = try StoredPieces(archive)
+        var tags = ByteWriter(reservingCapacity: 16 * pieces.count)
+        for summary in pieces.withRows {
+            let tag = archive.tag(of: summary.digest)
+            _ = try stored.name(of: tag)
+            tags.write(tag)
+        }
+        return Data(tags.bytes)
+    }
+}

@@ -1,0 +1,159 @@
+import Basics
+import LedgerStore
+import Logging
+import PeerTransport
+import Raft
+import Replica
+import Synchronization
+
+/// Carries the pieces of a snapshot from the leader to its receiver, which asks for each one that it lacks. Only a
+/// snapshot of version 0.3 causes these messages.
+final class PieceTransfer: Sendable {
+    /// The first byte of a message. The number of the request follows. `CoordinatorMessage` has lower kinds.
+    private enum Kind: UInt8 {
+        /// With the snapshot's id and a `PieceSummary`.
+        case request = 0xC2
+        /// With the next bytes of the rows.
+        case rows
+        /// With a reason.
+        case refusal
+    }
+
+    private struct Request: Sendable {
+        let leader: NodeID
+        var rows: [UInt8] = []
+        var refusal: String?
+    }
+
+    /// A larger frame would hold up the event loop.
+    private static let frameBytes = 128 << 10
+    /// For the next frame of a piece.
+    private static let patience = Duration.seconds(60)
+
+    /// The last piece that was not sent, because its rows did not fit its digest.
+    let altered = Mutex<Piece?>(nil)
+    /// The index of the last snapshot whose pieces this node has begun to gather.
+    let gatheredIndex = Mutex(LogIndex.zero)
+    private let replica: Replica
+    private let store: LedgerStore
+    private let logger: Logger
+    private let requests = Monitor<[UInt64: Request]>([:])
+
+    init(replica: Replica, store: LedgerStore, logger: Logger) {
+        self.replica = replica
+        self.store = store
+        self.logger = logger
+    }
+
+    /// False if the message is of another kind.
+    func take(_ content: UnsafeRawBufferPointer, from peer: NodeID) throws -> Bool {
+        var reader = ByteReader(content)
+        guard let kind = Kind(rawValue: try reader.read(UInt8.self)) else { return false }
+        let number = try reader.read(UInt64.self)
+        if kind == .request {
+            let id = try reader.read(UInt64.self)
+            serve(try PieceSummary(from: &reader), of: id, number: number, to: peer)
+            return true
+        }
+        let rest = try reader.take(reader.remaining)
+        requests.update { requests in
+            guard requests[number]?.leader == peer else { return }
+            if kind == .rows {
+                requests[number]?.rows.append(contentsOf: rest)
+            } else {
+                requests[number]?.refusal = String(decoding: rest, as: UTF8.self)
+            }
+        }
+        return true
+    }
+
+    func peerLost(_ peer: NodeID) {
+        requests.update { requests in
+            for (number, request) in requests where request.leader == peer {
+                requests[number]?.refusal = "the connection was lost"
+            }
+        }
+    }
+
+    private func send(_ kind: Kind, _ number: UInt64, _ content: [UInt8], to peer: NodeID) {
+        let frame = PeerFrame.encode(application: [kind.rawValue] + number.encoded + content)
+        replica.send(frame, to: peer, over: kind == .rows ? .snapshot : .control) { [self] isSent in
+            if !isSent, kind == .request { peerLost(peer) }
+            if !isSent, kind == .rows { send(.refusal, number, Array("the connection takes no more".utf8), to: peer) }
+        }
+    }
+
+    // MARK: The leader
+
+    private func serve(_ summary: PieceSummary, of id: UInt64, number: UInt64, to peer: NodeID) {
+        guard replica.overview.current.membership.contains(peer), let loan = store.loan(ofSnapshot: id) else {
+            return send(.refusal, number, Array("it does not offer this snapshot".utf8), to: peer)
+        }
+        loan.read(summary) { [self] outcome in
+            do {
+                let rows = try outcome.get()
+                for start in stride(from: 0, to: rows.count, by: Self.frameBytes) {
+                    let part = Array(rows[start...].prefix(Self.frameBytes))
+                    send(.rows, number, part, to: peer)
+                    store.pace.spend(part.count)
+                }
+            } catch {
+                if error is AlteredPiece { altered.withLock { $0 = summary.piece } }
+                logger.error("a piece of a snapshot is not sent", metadata: ["error": "\(error)"])
+                send(.refusal, number, Array("\(error)".utf8), to: peer)
+            }
+        }
+    }
+
+    // MARK: The receiver
+
+    /// Fills the folder: from this node's own database where that has a piece, and else from the leader. So the
+    /// installation needs nobody else, also after a crash. Blocks.
+    func gather(_ pieces: [PieceSummary], ofSnapshot id: UInt64, in folder: PieceFolder) throws {
+        let status = replica.overview.status
+        guard let leader = status.leader else { throw LedgerSnapshotError.interrupted(reason: "no leader is known") }
+        let term = status.term
+        var estimate = Estimate(totalBytes: pieces.totalBytes)
+        defer { store.showInstallation(nil) }
+        try folder.gather(pieces) { bytes in
+            store.showInstallation("it has fetched \(estimate.text(at: bytes))")
+        } fetch: { [self] summary in
+            try check(term)
+            let own = store.progress
+            if own.state == .ready, own.transactions > 0 || own.isPartial,
+                let rows = try? blockUntilDone({ [store] in try await store.heldRows(of: summary) })
+            {
+                return rows
+            }
+            return try fetch(summary, of: id, from: leader, in: term)
+        }
+    }
+
+    /// This node takes no entries meanwhile, and a new leader may need it for a majority.
+    private func check(_ term: Term) throws {
+        guard replica.overview.status.term == term else {
+            throw LedgerSnapshotError.interrupted(reason: "the leader has changed")
+        }
+    }
+
+    private func fetch(_ summary: PieceSummary, of id: UInt64, from leader: NodeID, in term: Term) throws -> [UInt8] {
+        let number = UInt64.random(in: .min ... .max)
+        requests.withLock { $0[number] = Request(leader: leader) }
+        defer { requests.withLock { $0[number] = nil } }
+        send(.request, number, id.encoded + summary.encoded, to: leader)
+        var (received, deadline) = (0, ContinuousClock.now + Self.patience)
+        while ContinuousClock.now < deadline {
+            try check(term)
+            let ended = requests.wait(timeoutMilliseconds: 100) { requests -> Request? in
+                guard let request = requests[number] else { return nil }
+                if request.rows.count > received { (received, deadline) = (request.rows.count, .now + Self.patience) }
+                return request.refusal != nil || received >= summary.byteCount ? request : nil
+            }
+            if let refusal = ended?.refusal {
+                throw LedgerSnapshotError.interrupted(reason: "node \(leader.number) sends no piece: \(refusal)")
+            }
+            if let ended { return ended.rows }
+        }
+        throw LedgerSnapshotError.interrupted(reason: "node \(leader.number) has not sent \(summary.piece)")
+    }
+}

@@ -1,0 +1,21 @@
+import Coordinator
+import Testing
+
+@Suite struct `The pace of snapshots` {
+    @Test func `compares payments with those from before the snapshot`() {
+        let (watch, now) = (LatencyWatch(), ContinuousClock.now)
+        for _ in 0..<200 { watch.record(since: now - .milliseconds(4), now: now) }
+        #expect(watch.counts(now: now).slow == 0)
+        for _ in 0..<3_000 {
+            for time in [4, 6] { watch.record(since: now - .milliseconds(time), now: now) }
+        }
+        #expect(watch.counts(now: now).slow == 3_000)
+    }
+
+    @Test func `rises while they are as fast, and never falls below the setting`() {
+        #expect(LatencyWatch.speedup(after: 4, payments: 200, slow: 1) > 4)
+        #expect(LatencyWatch.speedup(after: 4, payments: 200, slow: 3) < 4)
+        #expect(LatencyWatch.speedup(after: 1, payments: 200, slow: 200) == 1)
+        #expect(LatencyWatch.speedup(after: 32, payments: 0, slow: 0) == 32)
+    }
+}
