@@ -14,7 +14,7 @@ import * as profile from './profile.js'
 import * as queue from './queue.js'
 import * as rules from './rules.js'
 import * as search from './search.js'
-import { finishSignOn, logOut, may, session } from './session.js'
+import { adopt, finishSignOn, logOut, may, session } from './session.js'
 import * as supervision from './supervision.js'
 import * as webhooks from './webhooks.js'
 
@@ -132,12 +132,11 @@ addEventListener('beforeunload', event => {
 
 document.querySelector('#skip').onclick = () => main.focus()
 document.querySelector('#help').onclick = showKeys
-document.querySelector('#logout').onclick = logOut
+document.querySelector('#logout').onclick = () => logOut().catch(({ message }) => notify(message, { isError: true }))
 bind({ '?': ['Show this list', showKeys] }, new AbortController().signal)
 
 await finishSignOn()
-Object.assign(session, await get('/console/session'))
-document.querySelector('#subject').textContent = session.subject
+adopt(await get('/console/session'))
 document.querySelector('#logout').hidden = session.local
 document.querySelector('#search').hidden = !may('analyst')
 document.querySelector('#nav').append(

@@ -15,35 +15,86 @@ export function verdictSource() {
   return source.slice(0, new TextEncoder().encodeInto(source, new Uint8Array(64)).read)
 }
 
-let running
+const dialog = document.querySelector('#login')
+const error = dialog.querySelector('#login-error')
+/** Says "in" and "out" to the other tabs, and carries the provider's answer from the window of a sign-on. */
+const tabs = new BroadcastChannel('login')
+let running, loggedIn, timer, awaited
+let lastSignIn = 0
 
-/** Asks for a token until the server accepts one. */
+tabs.onmessage = ({ data }) => {
+  if (data === 'out') location.reload()
+  else if (data === 'in') renew()
+  else redeem(new URLSearchParams(data), awaited)
+}
+
+/** Renews the login, or else asks for one until the server accepts it. The page stays as it is. */
 export function signIn() {
-  running ??= ask().finally(() => {
-    running = undefined
+  running ??= new Promise(resolve => {
+    loggedIn = resolve
+    // One node may refuse what another accepts, which must not become a busy loop.
+    setTimeout(() => renew().then(() => loggedIn === resolve && ask()), Date.now() - lastSignIn < 2000 ? 1000 : 0)
+    lastSignIn = Date.now()
   })
   return running
 }
 
 function ask() {
-  const dialog = document.querySelector('#login')
   const input = dialog.querySelector('input')
-  const error = dialog.querySelector('#login-error')
-  return new Promise(resolve => {
-    dialog.oncancel = event => event.preventDefault()
-    dialog.onclose = () => dialog.showModal()
-    dialog.querySelector('form').onsubmit = async event => {
-      event.preventDefault()
-      error.textContent = await submit({ token: input.value.trim() })
-      if (error.textContent) return input.select()
-      input.value = ''
-      dialog.onclose = null
-      dialog.close()
-      resolve()
-    }
-    dialog.showModal()
-    offerSignOn(dialog.querySelector('#sign-on')).catch(() => {})
-  })
+  dialog.oncancel = event => event.preventDefault()
+  dialog.onclose = () => dialog.showModal()
+  dialog.querySelector('form').onsubmit = async event => {
+    event.preventDefault()
+    error.textContent = await submit({ token: input.value.trim() })
+    if (error.textContent) input.select()
+  }
+  dialog.showModal()
+  offerSignOn(dialog.querySelector('#sign-on')).catch(() => {})
+}
+
+/** Takes what a node says of the login, and lets the requests go on that wait for one. */
+export function adopt(now) {
+  // Changes that wait must not be made in another name.
+  if (session.subject && now.subject !== session.subject) return location.reload()
+  Object.assign(session, now)
+  document.querySelector('#subject').textContent = session.subject
+  renewIn(now.renew_in_seconds)
+  dialog.querySelector('input').value = error.textContent = ''
+  dialog.onclose = null
+  dialog.close()
+  loggedIn?.()
+  running = loggedIn = undefined
+}
+
+function renewIn(seconds) {
+  clearTimeout(timer)
+  // Tabs at other ports of this host share the cookie but not the lock, so each picks another moment.
+  if (seconds !== undefined) timer = setTimeout(renew, seconds * (1000 + 500 * Math.random()))
+}
+
+/** One at a time for all tabs, because a refresh token may count only once. The answer outlasts a closed tab. */
+const change = (method, body) =>
+  navigator.locks.request('login', () =>
+    fetch('/console/session', {
+      method,
+      headers: { 'Content-Type': 'application/json', 'Redoubt-Console': '1' },
+      body: JSON.stringify(body),
+      keepalive: true,
+      signal: AbortSignal.timeout(60_000),
+    }),
+  )
+
+async function renew() {
+  const answer = await change('POST', { renew: true }).catch(() => {})
+  const found = await answer?.json().catch(() => {})
+  if (found && answer.ok) return adopt(found)
+  if (!found || answer.status === 429 || answer.status >= 500) {
+    error.textContent = `The login cannot be renewed now: ${found?.detail ?? 'no node answers'}. Trying again.`
+    renewIn(5)
+  } else if (answer.status === 401 && session.subject && !error.textContent.startsWith('Log in')) {
+    // Only the first refusal has the provider's reason.
+    error.textContent = `Log in again: ${found.detail}`
+  }
 }
 
 const base64URL = bytes =>
@@ -60,9 +111,15 @@ async function offerSignOn(button) {
   const { authorization_endpoint, client_id, scope } = await answer.json()
   button.hidden = false
   button.onclick = async () => {
-    const begun = { state: random(), verifier: random(), place: location.hash }
-    sessionStorage.setItem('sign-on', JSON.stringify(begun))
+    // A page that is in use may hold typed text, so the provider gets another window.
+    const target = session.subject ? open('', '_blank', 'width=520,height=720') : window
+    if (!target) return (error.textContent = 'Allow this page to open a window, or log in in another tab.')
+    const begun = { state: (target === window ? '' : 'window.') + random(), verifier: random(), place: location.hash }
+    if (target === window) sessionStorage.setItem('sign-on', JSON.stringify(begun))
+    else awaited = begun
     const url = new URL(authorization_endpoint)
+    // The provider may still know the last person at this browser.
+    if (localStorage.getItem('logged-out')) url.searchParams.set('prompt', 'login')
     for (const [name, value] of Object.entries({
       response_type: 'code',
       client_id,
@@ -73,18 +130,29 @@ async function offerSignOn(button) {
       code_challenge_method: 'S256',
     }))
       url.searchParams.set(name, value)
-    location.assign(url)
+    target.location.assign(url)
   }
 }
 
 /** Logs in if the provider has sent the browser back from a sign-on that this tab began. */
 export async function finishSignOn() {
   const query = new URLSearchParams(location.search)
-  const begun = JSON.parse(sessionStorage.getItem('sign-on'))
+  if (query.get('state')?.startsWith('window.')) {
+    tabs.postMessage(location.search)
+    tabs.close()
+    document.body.textContent = 'You can close this window.'
+    close()
+    return new Promise(() => {})
+  }
+  await redeem(query, JSON.parse(sessionStorage.getItem('sign-on')))
+}
+
+async function redeem(query, begun) {
   if (!begun || query.get('state') !== begun.state) return
+  awaited = undefined
   sessionStorage.removeItem('sign-on')
   history.replaceState(null, '', home + begun.place)
-  document.querySelector('#login-error').textContent = query.has('code')
+  error.textContent = query.has('code')
     ? await submit({ code: query.get('code'), code_verifier: begun.verifier, redirect_uri: home })
     : `The sign-on has failed: ${query.get('error_description') ?? query.get('error')}`
 }
@@ -92,27 +160,27 @@ export async function finishSignOn() {
 /** Returns what is wrong, or an empty text. */
 async function submit(login) {
   try {
-    const headers = { 'Content-Type': 'application/json', 'Redoubt-Console': '1' }
-    const answer = await fetch('/console/session', { method: 'POST', headers, body: JSON.stringify(login) })
+    const answer = await change('POST', login)
     if (answer.status === 401 && 'token' in login) return 'The token is not valid, or it has expired.'
     if (!answer.ok) return (await answer.json().catch(() => ({}))).detail ?? `Status ${answer.status}. Try again.`
     const found = await fetch('/console/session')
     if (!found.ok) return 'The server has not kept this login. End `redoubt console` if it runs, and start it again.'
-    const now = await found.json()
-    if (session.subject && now.subject !== session.subject) {
-      // Changes that wait must not be made in another name.
-      location.reload()
-      return new Promise(() => {})
-    }
-    Object.assign(session, now)
-    document.querySelector('#subject').textContent = session.subject
+    if ('code' in login) localStorage.removeItem('logged-out')
+    tabs.postMessage('in')
+    adopt(await found.json())
     return ''
   } catch {
     return 'No node answers. Try again.'
   }
 }
 
+/** Throws if the login goes on. */
 export async function logOut() {
-  await fetch('/console/session', { method: 'DELETE', headers: { 'Redoubt-Console': '1' } })
-  location.reload()
+  const answer = await change('DELETE').catch(() => {})
+  if (!answer?.ok) throw new Error('The logout has failed, and you are still logged in. Try again.')
+  localStorage.setItem('logged-out', '1')
+  tabs.postMessage('out')
+  const provider = answer.headers.get('Location')
+  if (provider) location.assign(provider)
+  else location.reload()
 }

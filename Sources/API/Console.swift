@@ -8,6 +8,8 @@ public struct ConsoleSession: Codable, Equatable, Sendable {
     public var roles: [String]
     /// The token came in the Authorization header, as from `redoubt console`: there is no login and no logout.
     public var local: Bool
+    /// When the page should ask for a renewal; nil if the login cannot be renewed.
+    public var renewInSeconds: Int64?
 
     public init(subject: String, roles: [String], local: Bool) {
         self.subject = subject

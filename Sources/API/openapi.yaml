@@ -3715,12 +3715,13 @@ paths:
                   local:
                     type: boolean
                     description: The token came in the Authorization header, so there is nothing to log out of.
+                  renew_in_seconds: { type: integer, description: When a renewal is due. Absent if there can be none. }
         "401": { $ref: "#/components/responses/Unauthorized" }
         "429": { $ref: "#/components/responses/RetryLater" }
     post:
       tags: [console]
       operationId: logIn
-      summary: Puts a token into a cookie that every node accepts.
+      summary: Puts a login into a cookie that every node accepts, or renews it.
       security: []
       parameters:
         - $ref: "#/components/parameters/RedoubtConsole"
@@ -3730,15 +3731,30 @@ paths:
           application/json:
             schema:
               type: object
-              description: Either `token`, or the three fields of a sign-on at the identity provider.
+              description: Either `token`, or `renew`, or the three fields of a sign-on at the identity provider.
               properties:
                 token: { type: string, maxLength: 4089 }
                 code: { type: string, description: The authorization code. }
                 code_verifier: { type: string }
+                renew: { type: boolean, description: Renews the cookie's sign-on if that is due. Send one at a time. }
                 redirect_uri: { type: string }
       responses:
+        "200":
+          description: After `renew`. The login goes on, with a new cookie if a renewal was due.
+          headers:
+            Set-Cookie: { schema: { type: string } }
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [subject, roles, local]
+                properties:
+                  subject: { type: string }
+                  roles: { type: array, items: { enum: [ingest, viewer, analyst, supervisor, operator] } }
+                  local: { type: boolean }
+                  renew_in_seconds: { type: integer }
         "204":
-          description: The cookie ends with the token.
+          description: The login ends with the token, unless it is renewed.
           headers:
             Set-Cookie: { schema: { type: string } }
         "400": { $ref: "#/components/responses/Problem" }
@@ -3760,6 +3776,7 @@ paths:
         "204":
           description: The cookie is gone.
           headers:
+            Location: { description: The provider's logout page after a sign-on., schema: { type: string } }
             Set-Cookie: { schema: { type: string } }
         "403": { $ref: "#/components/responses/Problem" }
         "429": { $ref: "#/components/responses/RetryLater" }
@@ -3808,7 +3825,7 @@ components:
       in: cookie
       name: redoubt
       description: >-
-        The same token, from `POST /console/session`. Requests other than GET and HEAD also need the header
+        A token or a sign-on, from `POST /console/session`. Requests other than GET and HEAD also need the header
         `Redoubt-Console: 1`. An Authorization header takes precedence.
   parameters:
     RedoubtConsole:

@@ -1,6 +1,5 @@
 import API
 import Basics
-import Coordinator
 import HTTPSClient
 package import Logging
 import NIOCore
@@ -8,12 +7,13 @@ import NIOSSL
 package import Security
 import Synchronization
 
-/// Keeps the keys of an OpenID provider up to date in a verifier, and redeems the codes of the console's sign-on.
+/// Keeps the keys of an OpenID provider up to date in a verifier.
 public final class IdentityProvider: Sendable {
     /// From the provider's discovery document.
-    private struct Endpoints: Decodable {
+    struct Endpoints: Decodable, Sendable {
         let issuer, jwksUri: String
-        let authorizationEndpoint, tokenEndpoint: String?
+        let authorizationEndpoint, tokenEndpoint, revocationEndpoint, endSessionEndpoint: String?
+        let tokenEndpointAuthMethodsSupported: [String]?
     }
 
     private struct State {
@@ -24,21 +24,24 @@ public final class IdentityProvider: Sendable {
         var refresh: Task<Void, Never>?
         var due = ContinuousClock.now
         var nextDemand = ContinuousClock.now
-        var signOns = 0
     }
 
     /// Anybody can send a token with an unknown key, so such tokens cause at most one refresh in this time.
     private static let demandPause = Duration.seconds(5)
     private static let retryPause = Duration.seconds(10)
     private static let maxDocumentBytes = 1 << 20
-    private static let maxSignOns = 16
 
-    private let settings: ProviderSettings
+    let settings: ProviderSettings
     private let verifier: TokenVerifier
-    private let logger: Logger
+    let logger: Logger
     private let state: Mutex<State>
     /// Anybody can send a code, and each one is a request to the provider.
-    private let redemptions = Allowance(50, per: .seconds(5))
+    let redemptions = Allowance(50, per: .seconds(5))
+    let signOns = Atomic<Int>(0)
+    /// For people who are logged in, so that strangers cannot use it up.
+    let renewals = Allowance(200, per: .seconds(5))
+    /// The provider has last accepted the client's secret by HTTP Basic.
+    let prefersBasic = Atomic<Bool>(false)
 
     /// Reads the files that the settings name, and asks nobody.
     package init(_ settings: ProviderSettings, verifier: TokenVerifier, logger: Logger) throws {
@@ -47,6 +50,9 @@ public final class IdentityProvider: Sendable {
         self.logger = logger
         state = Mutex(State(client: try settings.client()))
         _ = try settings.console?.secret()
+        if settings.policy.takesRolesFromScopes {
+            logger.warning("roles come from scopes: people choose their own role unless the provider restricts scopes")
+        }
         if case .file(let path) = settings.keys { try take(Self.keySet(inFile: path), from: path) }
     }
 
@@ -121,7 +127,7 @@ public final class IdentityProvider: Sendable {
     }
 
     /// A provider that uses TLS must use it everywhere.
-    private func url(_ text: String) throws -> ProviderURL {
+    func url(_ text: String) throws -> ProviderURL {
         guard let url = ProviderURL(text), url.endpoint.isEncrypted || settings.policy.issuer.hasPrefix("http:") else {
             throw ProviderFault("the provider names \(text.prefix(200)), which is not an https URL")
         }
@@ -152,7 +158,7 @@ public final class IdentityProvider: Sendable {
         return Array(response.body.readableBytesView)
     }
 
-    private func send(_ request: HTTPSRequest, to url: ProviderURL, body: ByteBuffer?) async throws -> HTTPSResponse {
+    func send(_ request: HTTPSRequest, to url: ProviderURL, body: ByteBuffer?) async throws -> HTTPSResponse {
         let client = state.withLock { $0.client }
         let response = try await client.request(request, to: url.endpoint, body: body, timeout: .seconds(5))
         guard response.body.readableBytes <= Self.maxDocumentBytes else {
@@ -161,58 +167,14 @@ public final class IdentityProvider: Sendable {
         return response
     }
 
-    // MARK: Sign-on
-
-    /// Nil if the console has no client, or the provider has not answered yet.
-    var signOn: ConsoleSignOn? {
-        guard let console = settings.console, let text = state.withLock({ $0.endpoints?.authorizationEndpoint }),
-            (try? url(text)) != nil
-        else { return nil }
-        return ConsoleSignOn(authorizationEndpoint: text, clientID: console.clientID, scope: console.scope)
-    }
-
-    /// The access token and the ID token for an authorization code (RFC 6749, section 4.1.3; RFC 7636).
-    func redeem(code: String, codeVerifier: String, redirectURI: String) async throws -> [String] {
-        struct Answer: Decodable { let accessToken, idToken, error: String? }
-        guard let console = settings.console, let text = state.withLock({ $0.endpoints?.tokenEndpoint }) else {
-            throw Problem.unauthorized("this node knows no provider for the console")
-        }
-        let count = state.withLock { state in
-            state.signOns += 1
-            return state.signOns
-        }
-        defer { state.withLock { $0.signOns -= 1 } }
-        guard count <= Self.maxSignOns else {
-            throw Problem(.overloaded, "\(Self.maxSignOns) sign-ons are in work on this node", retryAfterSeconds: 1)
-        }
-        guard redemptions.take() else {
-            throw Problem(.overloaded, "too many sign-ons at this node", retryAfterSeconds: 5)
-        }
-        let answer: Answer
-        do {
-            let fields: [String: String?] = [
-                "grant_type": "authorization_code", "code": code, "code_verifier": codeVerifier,
-                "redirect_uri": redirectURI, "client_id": console.clientID, "client_secret": try console.secret(),
-            ]
-            let form = fields.compactMap { name, value in value.map { "\(name)=\(HTTPSRequest.escaped($0))" } }
-            let address = try url(text)
-            let request = HTTPSRequest(
-                "POST", address.target, token: nil, contentType: "application/x-www-form-urlencoded")
-            let response = try await send(request, to: address, body: ByteBuffer(string: form.joined(separator: "&")))
-            answer = try JSONDocument.decode(Answer.self, from: response.body.readableBytesView)
-        } catch {
-            logger.warning("a sign-on has failed", metadata: ["error": "\(error)"])
-            throw BackendError.unavailable(reason: "the identity provider gives no answer", retryAfterSeconds: 2)
-        }
-        let tokens = [answer.accessToken, answer.idToken].compactMap(\.self)
-        guard !tokens.isEmpty else {
-            throw Problem.unauthorized("the identity provider refuses the code: \((answer.error ?? "").shortened)")
-        }
-        return tokens
+    /// Nil until the provider has answered. A node that has just started waits for its first attempt.
+    func knownEndpoints() async -> Endpoints? {
+        if state.withLock({ $0.endpoints == nil && $0.fault == nil }) { await refreshIfDue()?.value }
+        return state.withLock { $0.endpoints }
     }
 }
 
-private struct ProviderFault: Error, CustomStringConvertible {
+struct ProviderFault: Error, CustomStringConvertible {
     let description: String
 
     init(_ description: String) { self.description = description }

@@ -10,11 +10,21 @@ package struct ProviderSettings: Sendable {
         case file(String)
     }
 
+    /// Where a request has the client's secret: in the Authorization header, or in the body.
+    package enum SecretMethod: String, CaseIterable, Sendable {
+        case basic, post
+    }
+
     /// The console as a client of the provider.
     package struct Console: Sendable {
         let clientID: String
         let secretPath: String?
         let scope: String
+        /// Nil: whichever the provider accepts.
+        package var secretMethod: SecretMethod?
+        /// The API for which the console asks for an access token.
+        package var audience: String?
+        package var loginHours = 12
 
         package init(clientID: String, secretPath: String?, scope: String) {
             self.clientID = clientID

@@ -42,6 +42,7 @@ final class AuditNotes: Sendable {
         var names: [AuditName] = []
         var detail: String?
         var login: Principal?
+        var isRoutine = false
     }
 
     fileprivate let content = Mutex(Content())
@@ -71,6 +72,9 @@ final class AuditNotes: Sendable {
     }
 
     func logIn(_ principal: Principal) { content.withLock { $0.login = principal } }
+
+    /// The request is recorded only as a login, or if it gets status 401.
+    func markAsRoutine() { content.withLock { $0.isRoutine = true } }
 }
 
 /// Gives the requests of one connection to the audit log.
@@ -122,6 +126,7 @@ struct RequestAudit: Sendable {
         request.notes = notes
         let reply = await responder.respond(to: request)
         let (content, status) = (notes.content.withLock { $0 }, reply.status.code)
+        if content.isRoutine, content.login == nil, status != 401 { return reply }
         if let principal = content.login {
             if recorder.isFirstUse(of: principal) || responder.recordsWithoutRole.take() { logIn(principal, request) }
             return reply

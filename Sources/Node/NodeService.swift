@@ -171,7 +171,8 @@ public enum NodeService {
         _ = backend.health
         NodeMetrics.register(in: metrics, backend: backend, coordinator: coordinator)
         space.register(in: metrics)
-        let tokens = try TokenKeyWatch(configuration.tokens, clock: coordinator.clock, logger: logger)
+        let tokens = try TokenKeyWatch(
+            configuration.tokens, clock: coordinator.clock, sealer: coordinator.sealer, logger: logger)
         tokens.registerMetrics(in: metrics)
         var gatewayConfiguration = configuration.gatewayConfiguration
         gatewayConfiguration.maxConnections = OpenFiles.makeRoom(

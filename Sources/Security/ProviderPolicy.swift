@@ -15,6 +15,11 @@ public struct ProviderPolicy: Sendable {
         self.audiences = audiences
     }
 
+    /// A client asks for its scopes itself.
+    package var takesRolesFromScopes: Bool { roleClaims.contains("scope") || roleClaims.contains("scp") }
+
+    func names(of role: AccessRole) -> Set<String> { roleNames.map { $0[role] ?? [] } ?? [role.rawValue] }
+
     /// Providers leave out a claim that would be empty, so a token without one is valid and may do nothing.
     func roles(in claims: ClaimValue) throws(TokenError) -> Set<AccessRole> {
         let values = roleClaims.flatMap { path -> [String] in
@@ -22,10 +27,7 @@ public struct ProviderPolicy: Sendable {
             guard let text = claim?.text else { return claim?.texts ?? [] }
             return path == "scope" || path == "scp" ? text.split(separator: " ").map(String.init) : [text]
         }
-        let roles = AccessRole.allCases.filter { role in
-            let names = roleNames.map { $0[role] ?? [] } ?? [role.rawValue]
-            return !names.isDisjoint(with: values)
-        }
+        let roles = AccessRole.allCases.filter { !names(of: $0).isDisjoint(with: values) }
         if roles.isEmpty, let path = roleClaims.first(where: { claims["_claim_names"]?[$0] != nil }) {
             throw .invalidClaim(name: path, reason: "was left out by the provider because it has too many values")
         }

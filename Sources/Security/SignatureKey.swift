@@ -17,15 +17,27 @@ struct SignatureAlgorithm: Sendable {
 
     static let es256 = SignatureAlgorithm(
         name: "ES256", keyName: "a P-256", keyType: "EC", curve: "prime256v1", digest: "SHA256", numberByteCount: 32)
-    static let rs256 = SignatureAlgorithm(
-        name: "RS256", keyName: "a 2048-bit or larger RSA", keyType: "RSA", curve: nil, digest: "SHA256",
-        numberByteCount: nil)
-    static let ps256 = SignatureAlgorithm(
-        name: "PS256", keyName: rs256.keyName, keyType: "RSA", curve: nil, digest: "SHA256", numberByteCount: nil,
-        options: ["rsa_padding_mode": "pss", "rsa_pss_saltlen": "digest"])
-    static let edDSA = SignatureAlgorithm(
-        name: "EdDSA", keyName: "an Ed25519", keyType: "ED25519", curve: nil, digest: nil, numberByteCount: nil)
-    static let all = [es256, rs256, ps256, edDSA]
+    static let es384 = SignatureAlgorithm(
+        name: "ES384", keyName: "a P-384", keyType: "EC", curve: "secp384r1", digest: "SHA384", numberByteCount: 48)
+    static let rs256 = rsa("RS256")
+    static let ps256 = rsa("PS256")
+    static let edDSA = edwards("EdDSA")
+    static let all: [SignatureAlgorithm] = [
+        es256, es384, rs256, rsa("RS384"), rsa("RS512"), ps256, rsa("PS384"), rsa("PS512"), edDSA, edwards("Ed25519"),
+    ]
+
+    private static func rsa(_ name: String) -> SignatureAlgorithm {
+        var algorithm = SignatureAlgorithm(
+            name: name, keyName: "a 2048-bit or larger RSA", keyType: "RSA", curve: nil, digest: "SHA\(name.suffix(3))",
+            numberByteCount: nil)
+        if name.hasPrefix("PS") { algorithm.options = ["rsa_padding_mode": "pss", "rsa_pss_saltlen": "digest"] }
+        return algorithm
+    }
+
+    private static func edwards(_ name: String) -> SignatureAlgorithm {
+        SignatureAlgorithm(
+            name: name, keyName: "an Ed25519", keyType: "ED25519", curve: nil, digest: nil, numberByteCount: nil)
+    }
 
     fileprivate func configure(_ context: OpaquePointer?) -> Bool {
         options.allSatisfy { EVP_PKEY_CTX_ctrl_str(context, $0.key, $0.value) > 0 }

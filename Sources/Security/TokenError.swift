@@ -15,6 +15,8 @@ public enum TokenError: Error, Sendable, Equatable, CustomStringConvertible {
     case missingClaim(String)
     case invalidClaim(name: String, reason: String)
     case expired
+    /// A login of the console is from other settings, or its encryption key is gone.
+    case loginEnded
     case notYetValid
     case wrongIssuer
     case wrongAudience
@@ -33,6 +35,7 @@ public enum TokenError: Error, Sendable, Equatable, CustomStringConvertible {
         case .missingClaim(let name): "the token lacks the claim \"\(name)\""
         case .invalidClaim(let name, let reason): "the token's claim \"\(name)\" \(reason)"
         case .expired: "the token has expired"
+        case .loginEnded: "the login has ended"
         case .notYetValid: "the token is not valid yet"
         case .wrongIssuer: "the token is from another issuer"
         case .wrongAudience: "the token is meant for another audience"

@@ -28,7 +28,7 @@ public struct TokenKeys: Sendable {
         return keys
     }
 
-    /// An RSA key counts once, although it may have an entry for each of two algorithms.
+    /// A key counts once, although it may have an entry for each of several algorithms.
     public var count: Int { Set(entries.map { [$0.path, $0.id] }).count }
 
     /// The header can only choose among these keys and their algorithms.
@@ -84,7 +84,8 @@ enum TokenKey: Sendable {
         let pem = (try? TypedText.utf8(of: bytes)) ?? []
         let keys = SignatureAlgorithm.all.compactMap { SignatureKey(pem: pem, $0, isPrivate: false) }
         guard !keys.isEmpty else {
-            throw .key(path: path, reason: "is not a P-256, Ed25519 or 2048-bit or larger RSA public key in PEM form")
+            throw .key(
+                path: path, reason: "is not a P-256, P-384, Ed25519 or 2048-bit or larger RSA public key in PEM form")
         }
         return keys.map { .keyPair($0) }
     }

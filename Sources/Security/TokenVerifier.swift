@@ -41,20 +41,25 @@ public final class TokenVerifier: Sendable {
     static let maxProviderTokenBytes = 12_288
     static let maxSubjectBytes = 256
 
+    /// Nil if the console has no sign-on.
+    package let logins: LoginSeal?
     private let keySets: Mutex<(own: TokenKeys, provider: TokenKeys?)>
     private let policy: TokenPolicy
     private let cache: TokenCache
     private let clock: @Sendable () -> Int64
 
-    /// - Parameter clock: seconds since 1970.
+    /// - Parameters:
+    ///   - loginSealer: with it and a provider, the logins of the console count as tokens.
+    ///   - clock: seconds since 1970.
     public init(
-        keys: TokenKeys, policy: TokenPolicy = TokenPolicy(),
+        keys: TokenKeys, policy: TokenPolicy = TokenPolicy(), loginSealer: Sealer? = nil,
         clock: @escaping @Sendable () -> Int64 =
             TokenVerifier.wallClockSeconds
     ) {
         keySets = Mutex((keys, nil))
         self.policy = policy
         self.clock = clock
+        logins = loginSealer.flatMap { sealer in policy.provider.map { LoginSeal(sealer, $0) } }
         cache = TokenCache(capacity: policy.cacheCapacity)
     }
 
@@ -86,6 +91,7 @@ public final class TokenVerifier: Sendable {
 
     /// Whether the token claims to be the provider's and names none of its known keys.
     public func mayLackProviderKey(for token: String) -> Bool {
+        if let login = logins?.login(in: token) { return lacksKey(of: login) }
         guard let provider = policy.provider, let token = try? parts(of: token), token.issuer == provider.issuer else {
             return false
         }
@@ -95,6 +101,7 @@ public final class TokenVerifier: Sendable {
     /// Verifies a token, or returns its cached principal.
     public func verify(bearer token: String) throws(TokenError) -> Principal {
         if let principal = cachedPrincipal(bearer: token) { return principal }
+        if token.hasPrefix(LoginSeal.prefix) { return try verify(login: token) }
         let epoch = cache.epoch
         let signed = try parts(of: token)
         let provider = policy.provider.flatMap { $0.issuer == signed.issuer ? $0 : nil }
@@ -113,6 +120,20 @@ public final class TokenVerifier: Sendable {
         let validUntil = min(principal.validUntilSeconds - policy.leewaySeconds, now + policy.cacheSeconds)
         if validUntil > now { cache.insert(principal, for: token, validUntilSeconds: validUntil, epoch: epoch) }
         return principal
+    }
+
+    /// Never cached, because the cache does not notice when an encryption key is removed.
+    private func verify(login text: String) throws(TokenError) -> Principal {
+        guard let login = logins?.login(in: text) else { throw .loginEnded }
+        guard clock() < login.principal.validUntilSeconds else { throw .expired }
+        guard !lacksKey(of: login) else { throw .unknownKey(login.keyID ?? "") }
+        return login.principal
+    }
+
+    /// A node that has not reached the provider yet relies on the node that checked the token.
+    private func lacksKey(of login: ProviderLogin) -> Bool {
+        guard let id = login.keyID, let known = providerKeys else { return false }
+        return !known.entries.contains { $0.id == nil || $0.id == id }
     }
 
     private func parts(of token: String) throws(TokenError) -> SignedToken {
@@ -140,8 +161,10 @@ public final class TokenVerifier: Sendable {
             guard iss == issuer else { throw .wrongIssuer }
         }
         if let audiences = provider?.audiences ?? policy.audience.map({ [$0] }) {
-            guard let aud = claims.aud else { throw .missingClaim("aud") }
-            guard aud.values.contains(where: audiences.contains) else { throw .wrongAudience }
+            // Cognito's access tokens name their client instead.
+            let client = provider != nil && all["token_use"]?.text == "access" ? all["client_id"]?.text : nil
+            guard let named = claims.aud?.values ?? client.map({ [$0] }) else { throw .missingClaim("aud") }
+            guard named.contains(where: audiences.contains) else { throw .wrongAudience }
         }
         let subjectClaim = provider?.subjectClaim ?? "sub"
         guard let subject = all.value(at: subjectClaim)?.text else { throw .missingClaim(subjectClaim) }

@@ -39,9 +39,10 @@ extension TokenKeys {
             guard let modulus = bytes("n"), let exponent = bytes("e") else { return nil }
             algorithm = element(6, [0x2A, 0x86, 0x48, 0x86, 0xF7, 0x0D, 1, 1, 1]) + element(5, [])
             content = element(0x30, integer(modulus) + integer(exponent))
-        case ("EC", "P-256"):
-            guard let x = bytes("x"), let y = bytes("y"), x.count == 32, y.count == 32 else { return nil }
-            let curve = element(6, [0x2A, 0x86, 0x48, 0xCE, 0x3D, 3, 1, 7])
+        case ("EC", "P-256"), ("EC", "P-384"):
+            let size = key["crv"]?.text == "P-256" ? 32 : 48
+            guard let x = bytes("x"), let y = bytes("y"), x.count == size, y.count == size else { return nil }
+            let curve = element(6, size == 32 ? [0x2A, 0x86, 0x48, 0xCE, 0x3D, 3, 1, 7] : [0x2B, 0x81, 4, 0, 0x22])
             algorithm = element(6, [0x2A, 0x86, 0x48, 0xCE, 0x3D, 2, 1]) + curve
             content = [4] + x + y
         case ("OKP", "Ed25519"):

@@ -10,6 +10,7 @@ import Testing
     @Test(arguments: [
         "issuer: 'https://id.example/realms/bank', audience: redoubt",
         "issuer: 'http://127.0.0.1:9400', audience: [a, b], console: { client_id: b }",
+        "issuer: 'https://id.example', audience: a, console: { client_id: a, client_secret_method: basic }",
         "issuer: bank, audience: a, jwks: keys.json, roles_claim: [groups], roles: { viewer: [staff] }",
     ]) func `are accepted`(provider: String) throws {
         try load(provider)
@@ -17,6 +18,8 @@ import Testing
 
     @Test(arguments: [
         ("issuer: 'https://id.example'", "audience"),
+        ("issuer: 'https://id.example', audience: a, console: { client_id: a, audience: b }", "console.audience"),
+        ("issuer: 'https://id.example', audience: a, console: { client_id: a, login_hours: 0 }", "console.login_hours"),
         ("issuer: 'http://id.example', audience: a", "issuer"),
         ("issuer: redoubt, audience: a, jwks: keys.json", "issuer"),
         ("issuer: bank, audience: a, jwks: 'http://id.example/keys'", "jwks"),

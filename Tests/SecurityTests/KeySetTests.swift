@@ -15,22 +15,26 @@ struct OutsideKey {
         publicPath = "\(directory.path)/\(name).pem"
         let options =
             switch algorithm {
-            case "ES256": ["EC", "-pkeyopt", "ec_paramgen_curve:P-256"]
-            case "EdDSA": ["ED25519"]
+            case "ES256", "ES384": ["EC", "-pkeyopt", "ec_paramgen_curve:P-\(algorithm.suffix(3))"]
+            case "EdDSA", "Ed25519": ["ED25519"]
             default: ["RSA", "-pkeyopt", "rsa_keygen_bits:\(bits)"]
             }
         _ = try directory.openssl(["genpkey", "-algorithm"] + options + ["-out", privatePath])
         _ = try directory.openssl(["pkey", "-in", privatePath, "-pubout", "-out", publicPath])
     }
 
+    private var numberBytes: Int { algorithm == "ES384" ? 48 : 32 }
+
     /// The public key as a JWK, with further fields.
     func webKey(_ fields: String) throws -> String {
         let der = try directory.openssl(["pkey", "-pubin", "-in", publicPath, "-outform", "DER"])
         switch algorithm {
-        case "ES256":
-            let (x, y) = (base64URL(der.suffix(64).prefix(32)), base64URL(der.suffix(32)))
-            return #"{"kty":"EC","crv":"P-256","x":"\#(x)","y":"\#(y)",\#(fields)}"#
-        case "EdDSA": return #"{"kty":"OKP","crv":"Ed25519","x":"\#(base64URL(der.suffix(32)))",\#(fields)}"#
+        case "ES256", "ES384":
+            let (x, y) = (
+                base64URL(der.suffix(2 * numberBytes).prefix(numberBytes)), base64URL(der.suffix(numberBytes))
+            )
+            return #"{"kty":"EC","crv":"P-\#(8 * numberBytes)","x":"\#(x)","y":"\#(y)",\#(fields)}"#
+        case "EdDSA", "Ed25519": return #"{"kty":"OKP","crv":"Ed25519","x":"\#(base64URL(der.suffix(32)))",\#(fields)}"#
         default:
             // The modulus is followed by the five bytes of the exponent.
             let modulus = der.dropLast(5).suffix(der.count > 256 ? 256 : 128)
@@ -43,15 +47,15 @@ struct OutsideKey {
         let header = #"{"alg":"\#(algorithm)"\#(kid.map { #","kid":"\#($0)""# } ?? "")}"#
         let text = [header, claims].map { base64URL(Data($0.utf8)) }.joined(separator: ".")
         let file = try directory.file("unsigned", text)
-        let padding = algorithm == "PS256" ? ["rsa_padding_mode:pss", "rsa_pss_saltlen:32"] : []
-        let digest = algorithm == "EdDSA" ? [] : ["-digest", "sha256"]
+        let padding = algorithm.hasPrefix("PS") ? ["rsa_padding_mode:pss", "rsa_pss_saltlen:digest"] : []
+        let digest = algorithm.hasPrefix("Ed") ? [] : ["-digest", "sha\(algorithm.suffix(3))"]
         var signature = try directory.openssl(
             ["pkeyutl", "-sign", "-rawin", "-inkey", privatePath, "-in", file] + digest
                 + padding.flatMap { ["-pkeyopt", $0] })
-        if algorithm == "ES256" {
+        if algorithm.hasPrefix("ES") {
             let split = 4 + Int(signature[3])
             let numbers = [signature[4..<split], signature[(split + 2)...]]
-            signature = Data(numbers.flatMap { (Data(count: 32) + $0).suffix(32) })
+            signature = Data(numbers.flatMap { (Data(count: numberBytes) + $0).suffix(numberBytes) })
         }
         return text + "." + base64URL(signature)
     }

@@ -102,7 +102,28 @@ struct ProviderTokenTests {
         #expect(error?.description.contains("too many values") == true)
     }
 
-    @Test("A key set may have curves", arguments: ["ES256", "EdDSA"])
+    @Test("Cognito's access tokens name their client and no audience")
+    func cognito() async throws {
+        let verifier = try await verifier { $0.roleClaims = ["cognito:groups"] }
+        let claims = Self.claims(#""sub":"s","token_use":"access","client_id":"redoubt","cognito:groups":["analyst"]"#)
+        #expect(try verifier.verify(bearer: key.token(claims)).roles == [.analyst])
+        let refused: [(String, TokenError)] = [
+            (try key.token(claims.replacing("redoubt", with: "payroll")), .wrongAudience),
+            (try key.token(claims.replacing(#""sub""#, with: #""aud":"payroll","sub""#)), .wrongAudience),
+            (try key.token(claims.replacing("token_use", with: "other")), .missingClaim("aud")),
+        ]
+        for (token, error) in refused { #expect(throws: error) { try verifier.verify(bearer: token) } }
+    }
+
+    @Test("An RSA key may sign longer digests")
+    func digests() async throws {
+        let verifier = try await verifier()
+        for name in ["RS384", "RS512", "PS384", "PS512"] {
+            #expect(try verifier.verify(bearer: key.token(Self.usual, kid: "k", as: name)).roles == [.analyst])
+        }
+    }
+
+    @Test("A key set may have curves", arguments: ["ES256", "ES384", "EdDSA", "Ed25519"])
     func curves(name: String) async throws {
         let key = try OutsideKey(name, "curve", in: directory)
         let verifier = try await verifier(keys: ["7", #"{"kty":"new"}"#, try key.webKey(#""kid":"c""#)])

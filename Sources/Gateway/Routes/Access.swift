@@ -141,6 +141,8 @@ extension Responder {
         try fields.finish()
         let principal = try token.map(principal(toRevoke:))
         if let end = principal?.validUntilSeconds, end < RFC3339.maxMicroseconds / 1_000_000 { until = end * 1_000_000 }
+        // A login of the console could be renewed after the end of its token.
+        if let token, let login = verifier.logins?.login(in: token) { until = login.endSeconds * 1_000_000 }
         let target = principal.map { Revocation.Target(.token, $0.tokenID) } ?? named[0]
         note("revoke \(target)", request)
         let revocation = Revocation(

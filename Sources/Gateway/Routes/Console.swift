@@ -12,71 +12,16 @@ extension Route {
         Route(.GET, "/console/", .visitor) { try $0.consoleFile("index.html", $1) },
         Route(.GET, "/console/session", .anyRole) { try $0.consoleSession($1) },
         Route(.POST, "/console/session", .visitor, body: .json(8192)) { try await $0.logIn($1) },
-        Route(.DELETE, "/console/session", .visitor) { try $0.logOut($1) },
-        Route(.GET, "/console/sign-on", .visitor) { r, _ in try r.consoleSignOn() },
+        Route(.DELETE, "/console/session", .visitor) { try await $0.logOut($1) },
+        Route(.GET, "/console/sign-on", .visitor) { r, _ in try await r.consoleSignOn() },
         Route(.GET, "/console/{file}", .visitor) { try $0.consoleFile(try $1.name(), $1) },
     ]
 }
 
-/// Routes of the console: its files, login and logout.
 extension Responder {
     func consoleFile(_ name: String, _ request: Request) throws(Problem) -> Reply {
         guard let file = ConsoleFile.all[name] else { throw Problem(.notFound, "the console has no such file") }
         return request.reply(file.reply, of: file.version)
-    }
-
-    func consoleSession(_ request: Request) throws -> Reply {
-        try .json(
-            ConsoleSession(
-                subject: request.subject, roles: request.principal.roles.map(\.rawValue).sorted(),
-                local: request[.authorization] != nil))
-    }
-
-    /// Browsers ignore longer cookies.
-    private static let maxCookieTokenBytes = 4096 - ConsoleSession.cookie.utf8.count
-
-    /// Puts a valid token into the cookie.
-    func logIn(_ request: Request) async throws -> Reply {
-        try request.checkOrigin()
-        var fields = try DocumentFields(request.body)
-        let token = try await token(in: &fields)
-        let limit = Self.maxCookieTokenBytes
-        if token.utf8.count > limit { fields.note("token", "must have at most \(limit) bytes to fit into a cookie") }
-        try fields.finish()
-        let principal = try verified(token)
-        request.notes?.logIn(principal)
-        let seconds = principal.validUntilSeconds - TokenVerifier.wallClockSeconds()
-        return .cookie(token, maxAgeSeconds: max(0, seconds))
-    }
-
-    /// The token of a login: the given one, or the provider's for an authorization code.
-    private func token(in fields: inout DocumentFields) async throws -> String {
-        let tokens: [String]
-        if let provider, let code = fields.optionalString("code") {
-            let (codeVerifier, redirectURI) = (fields.string("code_verifier"), fields.string("redirect_uri"))
-            try fields.finish()
-            tokens = try await provider.redeem(code: code, codeVerifier: codeVerifier!, redirectURI: redirectURI!)
-        } else {
-            // A copied token may have line breaks.
-            tokens = [(fields.string("token") ?? "").filter { !$0.isWhitespace }]
-        }
-        for token in tokens { await provider?.refresh(for: token)?.value }
-        // An access token may be opaque, too long, or for another application. Then the ID token counts.
-        return tokens.dropLast().first {
-            $0.utf8.count <= Self.maxCookieTokenBytes && (try? verified($0))?.roles.isEmpty == false
-        } ?? tokens[tokens.count - 1]
-    }
-
-    func consoleSignOn() throws -> Reply {
-        guard let signOn = provider?.signOn else {
-            return Reply(.noContent, completeFields: [.cacheControl: "no-store"], body: ByteBuffer())
-        }
-        return try .json(signOn)
-    }
-
-    func logOut(_ request: Request) throws(Problem) -> Reply {
-        try request.checkOrigin()
-        return .cookie("", maxAgeSeconds: 0)
     }
 }
 
@@ -96,13 +41,13 @@ extension Request {
     }
 
     /// Browsers send cookies with requests that pages of other origins make, but not the console's header.
-    fileprivate func checkOrigin() throws(Problem) {
+    func checkOrigin() throws(Problem) {
         guard head.headers.first(name: ConsoleSession.header) == "1" else {
             throw Problem(.foreignRequest, "a change by cookie takes the header \(ConsoleSession.header): 1")
         }
     }
 
-    private func cookie(_ name: String) -> String? {
+    func cookie(_ name: String) -> String? {
         for cookie in head.headers["cookie"].joined(separator: ";").split(separator: ";") {
             let sides = cookie.drop { $0 == " " }.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
             if sides.count == 2, sides[0] == name { return String(sides[1]) }
@@ -115,13 +60,6 @@ extension Reply {
     static func redirect(to path: String) -> Reply {
         Reply(
             .movedPermanently, completeFields: [.location: path, .cacheControl: "no-cache", .contentLength: "0"],
-            body: ByteBuffer())
-    }
-
-    fileprivate static func cookie(_ token: String, maxAgeSeconds: Int64) -> Reply {
-        let cookie = "\(ConsoleSession.cookie)=\(token); Path=/; Max-Age=\(maxAgeSeconds); HttpOnly; Secure; "
-        return Reply(
-            .noContent, completeFields: [.setCookie: cookie + "SameSite=Strict", .cacheControl: "no-store"],
             body: ByteBuffer())
     }
 }

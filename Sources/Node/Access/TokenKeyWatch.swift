@@ -16,13 +16,16 @@ final class TokenKeyWatch: Service {
     private let hasFault = Atomic(false)
 
     /// Throws if a file cannot be used. The provider may be away.
-    init(_ settings: TokenSettings, clock: ClusterClock = ClusterClock(), logger: Logger) throws {
+    init(_ settings: TokenSettings, clock: ClusterClock = ClusterClock(), sealer: Sealer? = nil, logger: Logger) throws
+    {
         let paths = settings.files.paths
         first = (paths, FileWatch(paths))
         let (keys, faults) = settings.files.read()
         if let fault = faults.first { throw fault }
         guard keys.count > 0 || settings.provider != nil else { throw TokenError.noKeyConfigured }
-        let verifier = TokenVerifier(keys: keys, policy: settings.policy) { clock.now / 1_000_000 }
+        let verifier = TokenVerifier(
+            keys: keys, policy: settings.policy, loginSealer: settings.provider?.console == nil ? nil : sealer
+        ) { clock.now / 1_000_000 }
         provider = try settings.provider.map { try IdentityProvider($0, verifier: verifier, logger: logger) }
         self.verifier = verifier
         self.logger = logger

@@ -47,10 +47,17 @@ struct TokenSettings: Sendable {
         }
         settings.authorityPath = try section.optionalString("authority")
         try section.read("refresh_seconds", into: &settings.refreshSeconds, in: 2...86_400)
-        settings.console = try section.optionalSection("console") { console in
-            ProviderSettings.Console(
+        settings.console = try section.optionalSection("console") { console -> ProviderSettings.Console? in
+            var client = ProviderSettings.Console(
                 clientID: try console.string("client_id"), secretPath: try console.optionalString("client_secret"),
                 scope: try console.optionalString("scope") ?? "openid profile email")
+            client.secretMethod = try console.choice("client_secret_method")
+            client.audience = try console.optionalString("audience")
+            if let audience = client.audience, !policy.audiences.contains(audience) {
+                throw console.error("audience", "must be among tokens.provider.audience")
+            }
+            try console.read("login_hours", into: &client.loginHours, in: 1...168)
+            return client
         }
         if case .file = settings.keys, settings.console != nil {
             throw section.error("console", "needs a provider that the nodes reach; jwks must not be a file then")

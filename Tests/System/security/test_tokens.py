@@ -241,3 +241,7 @@ class Tokens(ClusterTest):
         self.assertEqual([answer.status for answer in answers], [204, 401])
         cookie = answers[0].getheader("Set-Cookie", "").split(";")[0].removeprefix("redoubt=")
         self.assertEqual(send(cluster, cookie, "/console/session")[1]["subject"], "vic")
+        with closing(cluster.connect(1)) as connection:
+            headers = {"Redoubt-Console": "1", "Cookie": f"redoubt={cookie}"}
+            connection.request("DELETE", "/console/session", headers=headers)
+            self.assertIn(f"{provider.issuer}/oauth2/end_session?", connection.getresponse().getheader("Location", ""))
