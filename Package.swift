@@ -337,7 +337,7 @@ let package = Package(
         .tests(
             "Deliveries",
             [
-                "API", "Ledger", "Raft", logging,
+                "API", "Ledger", "Raft", "HTTPSClient", logging,
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),

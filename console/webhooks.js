@@ -100,6 +100,10 @@ function section(webhook, delivery) {
     [id, enabled ? '' : ' (disabled)'],
     h('p', null, name(url)),
     facts(
+      [
+        'Disabled because',
+        !enabled && webhook.changed_by === 'receiver:410' && h('strong', { class: 'bad' }, 'it answered 410 Gone'),
+      ],
       ['Events', eventNames[events.join()]],
       ['Filter', conditions.length > 0 && name(conditions.join('; '))],
       [

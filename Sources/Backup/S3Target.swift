@@ -2,7 +2,6 @@ import Basics
 import Foundation
 import HTTPSClient
 import NIOCore
-import NIOSSL
 import Security
 
 /// How an S3 server is reached. What is nil comes from the environment variables that AWS's own tools read.
@@ -10,26 +9,28 @@ package struct S3Options: Sendable {
     package var endpoint: String?
     package var region: String?
     package var credentialsPath: String?
-    /// Nil: the authorities of the system.
+    /// Nil: the authorities of the system, of `AWS_CA_BUNDLE` and of `SSL_CERT_FILE`.
     package var authorityPath: String?
     package var timeoutMilliseconds = 30_000
+    /// How long a request is repeated. A node does not wait: it shows the failure, and tries again later.
+    package var patienceSeconds = 0
+    /// Gets a line for the user while a request waits.
+    package var report: (@Sendable (String) -> Void)?
+    /// For readers only; see `S3Versions`.
+    package var deletedSinceMicroseconds: Int64?
 
     package init() {}
 }
 
-/// A bucket of S3, or of a server that speaks its protocol.
+/// A bucket of S3, or of a server that speaks its protocol. Several threads may use it at once.
 package struct S3Target: BackupTarget {
-    private static let attempts = 3
-
     package let description: String
-    private let client: HTTPSClient
-    private let endpoint: HTTPSEndpoint
-    /// "/" or "/bucket/".
-    private let root: String
+    private let server: S3Server
     /// Empty, or with "/" at its end.
     private let prefix: String
-    private let region: String
-    private let options: S3Options
+    private let deletedSinceMicroseconds: Int64?
+    private let listedVersions = Monitor<S3Versions?>(nil)
+    private let hasConditionalWrites = Monitor(true)
 
     /// - Parameter url: `s3://bucket` or `s3://bucket/folder`.
     package init(url: String, options: S3Options) throws {
@@ -37,41 +38,45 @@ package struct S3Target: BackupTarget {
         guard let bucket = parts.first, bucket.wholeMatch(of: /[A-Za-z0-9._-]+/) != nil else {
             throw BackupError("the target names no bucket: write s3://BUCKET or s3://BUCKET/FOLDER")
         }
-        let environment = ProcessInfo.processInfo.environment.filter { !$0.value.isEmpty }
         description = "s3://" + parts.joined(separator: "/")
-        self.options = options
         prefix = parts.dropFirst().map { $0 + "/" }.joined()
-        region = options.region ?? environment["AWS_REGION"] ?? environment["AWS_DEFAULT_REGION"] ?? "us-east-1"
-        if let text = options.endpoint ?? environment["AWS_ENDPOINT_URL_S3"] ?? environment["AWS_ENDPOINT_URL"] {
-            guard let named = HTTPSEndpoint(text, allowsPlainHTTP: true) else {
-                throw BackupError("the endpoint of S3 must be https://HOST:PORT or http://HOST:PORT, without a path")
-            }
-            (endpoint, root) = (named, "/\(bucket)/")
-        } else if bucket.contains(".") {
-            // AWS's certificates do not cover such a name as a host.
-            (endpoint, root) = (HTTPSEndpoint(host: "s3.\(region).amazonaws.com", port: 443), "/\(bucket)/")
-        } else {
-            (endpoint, root) = (HTTPSEndpoint(host: "\(bucket).s3.\(region).amazonaws.com", port: 443), "/")
-        }
-        client =
-            try options.authorityPath.map { try HTTPSClient(authorityPath: $0) }
-            ?? HTTPSClient(.makeClientConfiguration())
-        _ = try S3Credentials.load(path: options.credentialsPath)
+        deletedSinceMicroseconds = options.deletedSinceMicroseconds
+        server = try S3Server(bucket: String(bucket), options: options)
     }
 
     package func create(_ name: String, _ bytes: [UInt8]) throws {
+        let response = try put(name, bytes)
+        // An attempt whose answer was lost may have written it.
+        if response?.isSuccess == true || (try? read(name)) == bytes { return }
+        guard let response else { throw BackupError("\(self)/\(name): cannot create: the file exists") }
+        throw refusal(response, to: "create", name)
+    }
+
+    /// Nil if the file exists at a server that would overwrite it.
+    private func put(_ name: String, _ bytes: [UInt8]) throws -> HTTPSResponse? {
         // With the checksum the server refuses a body that is not whole. Buckets with object lock demand it.
         var fields = ["if-none-match": "*"]
         fields["content-md5"] = md5Checksum(of: bytes).map { Data($0).base64EncodedString() }
-        let response = try send("PUT", prefix + name, fields: fields, body: bytes)
-        // An attempt whose answer was lost may have written it.
-        if !response.isSuccess, (try? read(name)) != bytes { throw refusal(response, to: "create", name) }
+        if hasConditionalWrites.withLock({ $0 }) {
+            let response = try server.send("PUT", prefix + name, fields: fields, body: bytes)
+            guard response.status == 501 || response.s3Code == "NotImplemented" else { return response }
+        }
+        if try exists(name) { return nil }
+        fields["if-none-match"] = nil
+        let response = try server.send("PUT", prefix + name, fields: fields, body: bytes)
+        if response.isSuccess { hasConditionalWrites.withLock { $0 = false } }
+        return response
     }
 
     package func read(_ name: String) throws -> [UInt8]? {
-        let response = try send("GET", prefix + name)
+        var query: [String: String] = [:]
+        if let known = try versions() {
+            guard let id = known.id(of: prefix + name) else { return nil }
+            query["versionId"] = id
+        }
+        let response = try server.send("GET", prefix + name, query: query)
         if response.isSuccess { return Array(buffer: response.body) }
-        guard response.status == 404, Self.texts(of: "Code", in: response.text) == ["NoSuchKey"] else {
+        guard response.status == 404, response.s3Code == "NoSuchKey" else {
             throw refusal(response, to: "read", name)
         }
         return nil
@@ -79,11 +84,15 @@ package struct S3Target: BackupTarget {
 
     /// Not by HEAD, whose answer does not say whether the file or the bucket is missing.
     package func exists(_ name: String) throws -> Bool {
-        try list(name, ["max-keys": "1"]).names.contains("")
+        if let known = try versions() { return known.id(of: prefix + name) != nil }
+        return try list(name, ["max-keys": "1"]).names.contains("")
     }
 
     package func names(in folder: String, after: String, before: String?) throws -> [String] {
         let start = folder.isEmpty ? "" : folder + "/"
+        if let known = try versions() {
+            return known.names(in: prefix + start).filter { name in name > after && before.map { name < $0 } != false }
+        }
         var query = after.isEmpty ? [:] : ["start-after": prefix + start + after]
         var names: [String] = []
         while true {
@@ -98,14 +107,14 @@ package struct S3Target: BackupTarget {
     }
 
     package func remove(_ name: String) throws {
-        let response = try send("DELETE", prefix + name)
+        let response = try server.send("DELETE", prefix + name)
         guard response.isSuccess || response.status == 404 else { throw refusal(response, to: "delete", name) }
     }
 
     /// One page of the names that begin with `start`, without it.
     private func list(_ start: String, _ query: [String: String]) throws -> (names: [String], next: String?) {
         let query = query.merging(["list-type": "2", "delimiter": "/", "prefix": prefix + start]) { $1 }
-        let response = try send("GET", "", query: query)
+        let response = try server.send("GET", "", query: query)
         let xml = String(buffer: response.body)
         guard response.isSuccess, xml.contains("</ListBucketResult>") else {
             throw refusal(response, to: "list", start)
@@ -117,39 +126,37 @@ package struct S3Target: BackupTarget {
         )
     }
 
-    /// Repeats a request that got no answer, or that the server was too busy for.
-    private func send(
-        _ method: String, _ key: String, query: [String: String] = [:], fields: [String: String] = [:],
-        body: [UInt8] = []
-    ) throws -> HTTPSResponse {
-        let unsigned = S3Request(
-            method: method, host: endpoint.authority, path: root + key, query: query, fields: fields, body: body)
-        let buffer = ByteBuffer(bytes: body)
-        var attempt = 1
+    /// Nil if the present files are wanted. They are listed once.
+    private func versions() throws -> S3Versions? {
+        guard let moment = deletedSinceMicroseconds else { return nil }
+        return try listedVersions.withLock { (listed: inout S3Versions?) throws -> S3Versions? in
+            if listed == nil { listed = try listVersions(since: moment) }
+            return listed
+        }
+    }
+
+    private func listVersions(since moment: Int64) throws -> S3Versions {
+        var found = S3Versions(sinceMicroseconds: moment)
+        var query = ["versions": "", "prefix": prefix]
         while true {
-            let signed = unsigned.signedFields(
-                try S3Credentials.load(path: options.credentialsPath), region: region,
-                nowMicroseconds: wallClockMicroseconds())
-            let request = HTTPSRequest(method, unsigned.target, token: nil, fields: signed)
-            let outcome = Result {
-                try blockUntilDone {
-                    try await client.request(
-                        request, to: endpoint, body: buffer, timeout: .milliseconds(Int64(options.timeoutMilliseconds)))
-                }
+            let response = try server.send("GET", "", query: query)
+            let xml = String(buffer: response.body)
+            guard response.isSuccess, xml.contains("</ListVersionsResult>") else {
+                throw refusal(response, to: "list versions", "")
             }
-            let status = (try? outcome.get().status) ?? 500
-            if attempt == Self.attempts || status < 500 && ![408, 409, 429].contains(status) {
-                return try outcome.get()
+            try found.add(page: xml)
+            guard Self.texts(of: "IsTruncated", in: xml) == ["true"] else { return found }
+            let last = query
+            query["key-marker"] = Self.texts(of: "NextKeyMarker", in: xml).first { !$0.isEmpty }
+            query["version-id-marker"] = Self.texts(of: "NextVersionIdMarker", in: xml).first { !$0.isEmpty }
+            guard query != last, query["key-marker"] != nil else {
+                throw BackupError("\(self): the server gives the same page of a list again and again")
             }
-            usleep(UInt32(attempt) * 200_000)
-            attempt += 1
         }
     }
 
     private func refusal(_ response: HTTPSResponse, to action: String, _ name: String) -> BackupError {
-        let words = ["Code", "Message"].flatMap { Self.texts(of: $0, in: response.text) }
-        let reason = words.isEmpty ? "without an answer of S3" : words.joined(separator: ": ")
-        return BackupError("\(self)/\(name): cannot \(action): \(response.status) \(reason)")
+        BackupError("\(self)/\(name): cannot \(action): \(response.s3Reason)")
     }
 
     /// The texts of all elements of this name. S3 gives them neither attributes nor children.

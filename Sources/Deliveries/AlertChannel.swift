@@ -6,10 +6,16 @@ public protocol AlertChannel: Sendable {
     var revision: UInt64 { get }
     var options: ChannelOptions { get }
     var selection: EventSelection { get }
+    /// Disables the channel in the whole cluster after a refusal. Nil if a refusal concerns only its alert.
+    var disable: (@Sendable () async throws -> Void)? { get }
 
     /// Makes one attempt; `attempt` counts from 1. Returns when the receiver has acknowledged the alert, when the
     /// attempt has failed, or soon after the task is cancelled.
     func deliver(_ alert: OutgoingAlert, attempt: Int) async -> AttemptOutcome
+}
+
+extension AlertChannel {
+    public var disable: (@Sendable () async throws -> Void)? { nil }
 }
 
 /// The result of one attempt.

@@ -135,7 +135,11 @@ struct ChannelWorker: Sendable {
             attempts += 1
             switch try await attempt(alert, attempts) {
             case .delivered: return
-            case .refused(let reason): return try await giveUp(alert, after: attempts, because: reason)
+            case .refused(let reason):
+                try await giveUp(alert, after: attempts, because: reason)
+                guard let disable = channel.disable else { return }
+                logger.warning("disabling the channel; its events will wait", metadata: ["reason": "\(reason)"])
+                return try await persistently(logger, "the channel cannot be disabled") { try await disable() }
             case .failed(let reason, let retryAfter):
                 logger.debug("a delivery failed", metadata: ["alert": "\(alert.id)", "reason": "\(reason)"])
                 // While the receiver takes nothing at all, no alert is given up for it.
@@ -156,6 +160,8 @@ struct ChannelWorker: Sendable {
         }
         metrics.noteAttempt(took: ContinuousClock.now - begin, delivered: outcome == .delivered)
         switch outcome {
+        // The pause holds the other alerts back until the channel is disabled.
+        case .refused where channel.disable != nil: breaker.failed(quiet: channel.options.circuit.shortest)
         // A receiver that refuses an alert is up.
         case .delivered, .refused: breaker.succeeded()
         case .failed(_, let retryAfter): breaker.failed(quiet: retryAfter)

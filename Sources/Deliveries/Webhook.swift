@@ -1,3 +1,4 @@
+package import HTTPSClient
 public import NIOSSL
 
 /// A receiver of alerts over HTTP.
@@ -37,12 +38,17 @@ public struct WebhookEndpoint: Sendable, Equatable, CustomStringConvertible {
 public struct WebhookChannel: AlertChannel {
     public let endpoint: WebhookEndpoint
     public let options: ChannelOptions
+    public let disable: (@Sendable () async throws -> Void)?
     private let sender: WebhookSender
 
-    public init(_ endpoint: WebhookEndpoint, sender: WebhookSender, options: ChannelOptions = ChannelOptions()) {
+    public init(
+        _ endpoint: WebhookEndpoint, sender: WebhookSender, options: ChannelOptions = ChannelOptions(),
+        disable: (@Sendable () async throws -> Void)? = nil
+    ) {
         self.endpoint = endpoint
         self.sender = sender
         self.options = options
+        self.disable = disable
     }
 
     public var name: String { endpoint.channelName }
@@ -64,6 +70,7 @@ public struct WebhookOptions: Sendable {
     public var connectionsPerTarget: Int
     /// Authorities in addition to the system's.
     public var additionalTrustRoots: [NIOSSLAdditionalTrustRoots]
+    package var proxies = ProxyRules.environment
 
     public init(
         policy: TargetPolicy = TargetPolicy(), connectTimeout: Duration = .seconds(5), timeout: Duration = .seconds(15),

@@ -24,7 +24,7 @@ final class WebhookConnections: @unchecked Sendable {
         var configuration = TLSConfiguration.makeClientConfiguration()
         configuration.minimumTLSVersion = .tlsv12
         configuration.additionalTrustRoots = options.additionalTrustRoots
-        client = HTTPSClient(configuration)
+        client = HTTPSClient(configuration, proxies: options.proxies)
     }
 
     /// Sends a request once. The answer's body may be incomplete. Ends soon after the task is cancelled.

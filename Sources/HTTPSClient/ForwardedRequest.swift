@@ -13,7 +13,7 @@ package struct ForwardingError: Error {
 extension HTTPSClient {
     /// Sends a request over its own connection and passes the bytes of the answer on as they come, its head included.
     ///
-    /// Throws `ForwardingError` only before the first byte.
+    /// Throws `ForwardingError` only before the first byte. It uses no proxy.
     ///
     /// - Parameters:
     ///   - silence: how long the server may send nothing.

@@ -13,6 +13,7 @@ package final class HTTPSClient: Sendable {
     let loop: any EventLoop
     private let executor: LoopTaskExecutor
     private let configuration: TLSConfiguration
+    private let proxies: ProxyRules
     private let trust: Mutex<Trust>
 
     private struct Trust {
@@ -20,33 +21,36 @@ package final class HTTPSClient: Sendable {
         var files: FileWatch
         /// Nil for those of the configuration.
         var authority: CertificateFile?
-        var context: NIOSSLContext?
+        /// By whether they are for tunnels.
+        var contexts: [Bool: NIOSSLContext] = [:]
     }
 
-    /// Files among `additionalTrustRoots` are read again for new connections when they have changed.
-    package convenience init(_ configuration: TLSConfiguration) {
+    /// Also trusts the authorities in `SSL_CERT_FILE`. That file and those among `additionalTrustRoots` are read again
+    /// for new connections when they have changed.
+    package convenience init(_ configuration: TLSConfiguration, proxies: ProxyRules = .environment) {
+        var configuration = configuration
+        if let path = ProcessInfo.processInfo.environment["SSL_CERT_FILE"], !path.isEmpty {
+            configuration.additionalTrustRoots.append(.file(path))
+        }
         var paths: [String] = []
         for case .file(let path) in configuration.additionalTrustRoots { paths.append(path) }
-        self.init(configuration, trusting: Trust(files: FileWatch(paths)))
+        self.init(configuration, trusting: Trust(files: FileWatch(paths)), proxies: proxies)
     }
 
-    private init(_ configuration: TLSConfiguration, trusting trust: Trust) {
+    private init(_ configuration: TLSConfiguration, trusting trust: Trust, proxies: ProxyRules) {
         loop = NIOSingletons.posixEventLoopGroup.next()
         executor = LoopTaskExecutor(loop)
         self.configuration = configuration
+        self.proxies = proxies
         self.trust = Mutex(trust)
     }
 
-    /// For the nodes of a cluster. Trusts only the authorities in a file, in PEM or DER form. It is read again for new
+    /// Trusts only the authorities in a file, in PEM or DER form. It is read again for new
     /// connections when it has changed.
-    package convenience init(authorityPath: String) throws(HTTPSError) {
+    package convenience init(authorityPath: String, proxies: ProxyRules = .environment) throws(HTTPSError) {
         var trust = Trust(files: FileWatch([authorityPath]))
-        do throws(CertificateFile.Unusable) {
-            trust.authority = try CertificateFile(path: authorityPath)
-        } catch {
-            throw .authority(authorityPath, error.reason)
-        }
-        self.init(.makeClientConfiguration(), trusting: trust)
+        trust.authority = try Self.authorities(in: authorityPath)
+        self.init(.makeClientConfiguration(), trusting: trust, proxies: proxies)
     }
 
     var authority: CertificateFile? { trust.withLock { $0.authority } }
@@ -72,7 +76,7 @@ package final class HTTPSClient: Sendable {
     /// The executor of the client's loop, for task groups.
     package var loopExecutor: any TaskExecutor { executor }
 
-    /// Opens a connection. The first request waits for the handshake.
+    /// Opens a connection. The first request waits for the handshake, and for the answer of a proxy.
     ///
     /// - Parameters:
     ///   - address: the address to connect to; nil to resolve the host's name.
@@ -84,15 +88,21 @@ package final class HTTPSClient: Sendable {
         let connection = HTTPSConnection(endpoint: endpoint, authority: authority, loop: loop, isBare: isBare)
         // A host name is sent in the handshake and checked. For an IP address, the peer's address is checked.
         let serverName = endpoint.isNumeric ? nil : endpoint.host
+        let number = address?.ipAddress
+        let proxy = try proxies.server(for: endpoint, at: number)
+        let peer = proxy?.endpoint ?? endpoint
         do {
-            let tls = endpoint.isEncrypted ? try tlsContext() : nil
+            let tls = endpoint.isEncrypted ? try tlsContext(isTunnel: proxy != nil) : nil
             let bootstrap = ClientBootstrap(group: loop)
                 .connectTimeout(timeout)
                 .channelOption(.tcpOption(.tcp_nodelay), value: 1)
                 .channelInitializer { channel in
                     channel.eventLoop.makeCompletedFuture {
                         let pipeline = channel.pipeline.syncOperations
-                        if let tls {
+                        if let tls, let proxy {
+                            try pipeline.addHandler(ProxyTunnel(through: proxy, to: endpoint, at: number))
+                            try pipeline.addHandler(ProxyTunnel.encryption(tls, to: endpoint))
+                        } else if let tls {
                             try pipeline.addHandler(NIOSSLClientHandler(context: tls, serverHostname: serverName))
                         }
                         if isBare {
@@ -105,10 +115,11 @@ package final class HTTPSClient: Sendable {
                     }
                 }
             let channel = try await withTaskCancellationHandler {
-                if let address {
+                if let address, proxy == nil {
                     try await bootstrap.connect(to: address).get()
                 } else {
-                    try await bootstrap.connect(host: endpoint.host, port: endpoint.port).get()
+                    try await bootstrap.connect(host: peer.host, port: peer.port).map { connection.settle(on: $0) }
+                        .get()
                 }
             } onCancel: {
                 connection.cancel()
@@ -118,33 +129,54 @@ package final class HTTPSClient: Sendable {
         } catch let error as HTTPSError {
             throw error
         } catch ChannelError.connectTimeout {
-            throw .timeout(endpoint)
+            if proxy == nil { throw .timeout(endpoint) }
+            throw .connection(endpoint, "the proxy \(peer): no answer in time")
         } catch {
-            throw .connection(endpoint, ConnectionFault.reason(error))
+            let reason = ConnectionFault.reason(error)
+            throw .connection(endpoint, proxy == nil ? reason : "the proxy \(peer): \(reason)")
         }
     }
 
     /// Created when it is first needed. After a failure the next use tries again, because configured files may be
     /// missing at first. Files that change and can't be used leave it as it is until they change again.
-    func tlsContext() throws -> NIOSSLContext {
+    func tlsContext(isTunnel: Bool = false) throws -> NIOSSLContext {
         try trust.withLock { trust in
             if trust.files.hasChanged() {
                 if let path = trust.authority?.path, let file = try? CertificateFile(path: path) {
                     trust.authority = file
                 }
-                trust.context = (try? makeContext(trust.authority)) ?? trust.context
+                for (kind, old) in trust.contexts {
+                    let new = try? makeContext(trust.authority, isTunnel: kind)
+                    trust.contexts[kind] = new ?? old
+                }
             }
-            let context = try trust.context ?? makeContext(trust.authority)
-            trust.context = context
+            let context = try trust.contexts[isTunnel] ?? makeContext(trust.authority, isTunnel: isTunnel)
+            trust.contexts[isTunnel] = context
             return context
         }
     }
 
-    private func makeContext(_ authority: CertificateFile?) throws -> NIOSSLContext {
+    private func makeContext(_ authority: CertificateFile?, isTunnel: Bool) throws -> NIOSSLContext {
         var configuration = configuration
         configuration.applicationProtocols = ["http/1.1"]
         if let authority { configuration.trustRoots = .certificates(authority.certificates) }
-        return try NIOSSLContext(configuration: configuration)
+        // `ProxyTunnel.encryption` checks the names.
+        if isTunnel { configuration.certificateVerification = .noHostnameVerification }
+        do {
+            return try NIOSSLContext(configuration: configuration)
+        } catch {
+            // NIOSSL does not say which file it can't use.
+            for case .file(let path) in configuration.additionalTrustRoots { _ = try Self.authorities(in: path) }
+            throw error
+        }
+    }
+
+    private static func authorities(in path: String) throws(HTTPSError) -> CertificateFile {
+        do throws(CertificateFile.Unusable) {
+            return try CertificateFile(path: path)
+        } catch {
+            throw .authority(path, error.reason)
+        }
     }
 
     /// Sends one request over its own connection.

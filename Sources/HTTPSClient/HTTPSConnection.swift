@@ -22,7 +22,8 @@ package final class HTTPSConnection: ChannelInboundHandler, @unchecked Sendable 
     private var response: HTTPSResponse?
     private var keepsAlive = true
     private var deadline = NIODeadline.distantFuture
-    private var timerIsSet = false
+    private var timer: Scheduled<Void>?
+    private var timerDeadline = NIODeadline.distantFuture
     /// Why the connection is closed or about to close.
     private(set) var ending: HTTPSError?
     private var hasEnded: Bool { ending != nil }
@@ -82,7 +83,14 @@ package final class HTTPSConnection: ChannelInboundHandler, @unchecked Sendable 
     }
 
     package func handlerRemoved(context: ChannelHandlerContext) {
-        self.context = nil
+        if self.context === context { self.context = nil }
+    }
+
+    /// Each address of a host that is tried gets a channel with this handler. This is the one that has connected.
+    func settle(on channel: any Channel) -> any Channel {
+        context = try? channel.pipeline.syncOperations.context(handler: self)
+        if hasEnded { context?.close(promise: nil) }
+        return channel
     }
 
     package func channelRead(context: ChannelHandlerContext, data: NIOAny) {
@@ -113,7 +121,9 @@ package final class HTTPSConnection: ChannelInboundHandler, @unchecked Sendable 
 
     package func errorCaught(context: ChannelHandlerContext, error: any Error) {
         let tls = try? context.pipeline.syncOperations.handler(type: NIOSSLClientHandler.self)
-        if error is HTTPParserError {
+        if let known = error as? HTTPSError {
+            end(known)
+        } else if error is HTTPParserError {
             end(.malformed(endpoint, String(describing: error)))
         } else if let reason = ConnectionFault.handshakeReason(
             error, host: endpoint.host, certificate: tls?.peerCertificate, authority: authority)
@@ -140,11 +150,12 @@ package final class HTTPSConnection: ChannelInboundHandler, @unchecked Sendable 
     /// One timer for the whole connection, restarted when it fires early. A timer for each request would cost more than
     /// sending the request.
     private func setTimer() {
-        guard !timerIsSet else { return }
-        timerIsSet = true
-        loop.scheduleTask(deadline: deadline) { [weak self] in
+        guard deadline < timerDeadline else { return }
+        timer?.cancel()
+        timerDeadline = deadline
+        timer = loop.scheduleTask(deadline: deadline) { [weak self] in
             guard let self else { return }
-            timerIsSet = false
+            timerDeadline = .distantFuture
             endIfLate()
             if !hasEnded { setTimer() }
         }

@@ -112,9 +112,10 @@ import struct Security.SealingKey
                 let spelled = any(name, name.uppercased(), "export \(name.uppercased())")
                 lines.append(spelled + any("=", " = ") + any(value, "\"\(value)\"", "'\(value)' # new"))
             }
-            let found = S3Credentials(file: lines.joined(separator: any("\n", "\r\n")))
+            let source = S3CredentialSource.parse(lines.joined(separator: any("\n", "\r\n")))
+            let found: S3Credentials? = if case .keys(let keys)? = source { keys } else { nil }
             #expect(found?.keyID == "KEY" && found?.secret == secret && found?.sessionToken == nil, "\(lines)")
-            #expect(S3Credentials(file: lines.dropLast().joined(separator: "\n")) == nil)
+            #expect(S3CredentialSource.parse(lines.dropLast().joined(separator: "\n")) == nil)
         }
     }
 }

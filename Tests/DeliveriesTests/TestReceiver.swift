@@ -33,11 +33,14 @@ final class TestReceiver: Sendable {
     private final class Books: Sendable {
         let requests = Mutex<[ReceivedRequest]>([])
         let connections = Mutex(0)
+        let tunnels = Mutex<[String]>([])
     }
 
     var port: Int { channel.localAddress!.port! }
     var requests: [ReceivedRequest] { books.requests.withLock { $0 } }
     var connections: Int { books.connections.withLock { $0 } }
+    /// The first lines of the requests that it got as a proxy.
+    var tunnels: [String] { books.tunnels.withLock { $0 } }
 
     private init(channel: any Channel, books: Books) {
         self.channel = channel
@@ -45,7 +48,7 @@ final class TestReceiver: Sendable {
     }
 
     static func run(
-        host: String = "127.0.0.1", port: Int = 0, tls: NIOSSLContext? = nil,
+        host: String = "127.0.0.1", port: Int = 0, tls: NIOSSLContext? = nil, proxyStatus: Int? = nil,
         script: @escaping Script = { _ in .answer(200) },
         _ body: (TestReceiver) async throws -> Void
     ) async throws {
@@ -55,6 +58,9 @@ final class TestReceiver: Sendable {
             .childChannelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
                     books.connections.withLock { $0 += 1 }
+                    if let proxyStatus {
+                        try channel.pipeline.syncOperations.addHandler(Proxy(status: proxyStatus, books: books))
+                    }
                     if let tls { try channel.pipeline.syncOperations.addHandler(NIOSSLServerHandler(context: tls)) }
                     try channel.pipeline.syncOperations.configureHTTPServerPipeline()
                     try channel.pipeline.syncOperations.addHandler(
@@ -71,6 +77,27 @@ final class TestReceiver: Sendable {
             throw error
         }
         try await channel.close()
+    }
+
+    /// Answers CONNECT. The tunnel ends at this receiver.
+    private final class Proxy: ChannelInboundHandler {
+        typealias InboundIn = ByteBuffer
+        typealias OutboundOut = ByteBuffer
+
+        private var status: Int?
+        private let books: Books
+
+        init(status: Int, books: Books) {
+            self.status = status
+            self.books = books
+        }
+
+        func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+            guard let answer = status.take() else { return context.fireChannelRead(data) }
+            let line = String(String(buffer: unwrapInboundIn(data)).prefix { !$0.isNewline })
+            books.tunnels.withLock { $0.append(line) }
+            context.writeAndFlush(wrapOutboundOut(ByteBuffer(string: "HTTP/1.1 \(answer) So\r\n\r\n")), promise: nil)
+        }
     }
 
     private final class Handler: ChannelInboundHandler {

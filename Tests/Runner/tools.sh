@@ -87,6 +87,7 @@ install_system_tools() {
     install_from_pypi "$REDOUBT_TEST_PACKAGES" "${SYSTEM_TEST_PACKAGES[@]}"
     # It checks pages for accessibility. Its script is all that is used.
     install_from_pypi "$REDOUBT_TEST_PACKAGES/axe" --no-deps axe-playwright-python==0.1.8
+    install_from_conda minio-server 2025.01.20.14.49.07 minio || true
     install_kustomize || true
 }
 

@@ -71,7 +71,7 @@ package final class TestCluster: Sendable {
         self.network = network
         self.lock = lock
         layout = Layout(settings)
-        client = try HTTPSClient(authorityPath: layout.authority)
+        client = try HTTPSClient(authorityPath: layout.authority, proxies: .direct)
         operatorToken = try layout.templateText("keys/operator.token")
         ingestToken = try layout.templateText("keys/ingest.token")
         processes = Processes(stateFile: layout.stateFile)

@@ -59,7 +59,7 @@ package struct ClusterOptions: ParsableArguments {
                     + "`redoubt token mint` makes one.")
         }
         return ClusterClient(
-            client: try HTTPSClient(authorityPath: authority), endpoints: endpoints,
+            client: try HTTPSClient(authorityPath: authority, proxies: .direct), endpoints: endpoints,
             token: token.trimmingCharacters(in: .whitespacesAndNewlines))
     }
 

@@ -47,7 +47,7 @@ struct RestoreTest {
         let arguments = [
             "/proc/self/exe", "backup", "verify", "--level", "restore", "--config", configurationPath, "--to",
             "\(index)",
-            "--snapshot", snapshotPath, "--json",
+            "--snapshot", snapshotPath, "--json", "--wait-quietly",
         ]
         let process = Mutex<pid_t?>(nil)
         let (status, output) = try await withTaskCancellationHandler {

@@ -118,7 +118,10 @@ final class NodeDeliveries: Service, NodePart {
         for target in targets where target.isEnabled {
             do throws(WebhookError) {
                 let endpoint = try WebhookEndpoint(target, policy: settings.webhooks.policy)
-                channels.append(WebhookChannel(endpoint, sender: sender, options: settings.channel))
+                let channel = WebhookChannel(endpoint, sender: sender, options: settings.channel) { [self] in
+                    try await coordinator.deliveries.disableWebhook(target.name, goneFrom: target.url)
+                }
+                channels.append(channel)
             } catch {
                 // The webhook was accepted when this or another node's configuration allowed it.
                 logger.error("a webhook is not served", metadata: ["webhook": "\(target.name)", "reason": "\(error)"])

@@ -22,6 +22,8 @@ struct ArchiveOptions: ParsableArguments {
     @Option(name: .long, help: ArgumentHelp("Whose backups, if the target has several clusters.", valueName: "id"))
     var cluster: String?
 
+    @OptionGroup var s3: S3ReadOptions
+
     func node() throws -> NodeConfiguration? {
         try (config ?? ClusterOptions.environment("REDOUBT_CONFIG")).map(NodeConfiguration.load)
     }
@@ -33,12 +35,14 @@ struct ArchiveOptions: ParsableArguments {
         }
         var settings = BackupSettings(target: target, keyPath: keyPath)
         settings.s3 = node?.backup?.s3 ?? settings.s3
+        try s3.apply(to: &settings.s3, target: target)
         if let known = cluster ?? (isNew || from != nil ? nil : node?.clusterID) {
             return try settings.archive(of: known)
         }
         let found = try Archive.clusters(in: try settings.openTarget())
         guard !found.isEmpty else {
-            throw CommandFailure("\(target) has no full backup. A target has a folder for each cluster.")
+            let hint = target.hasPrefix("s3://") ? " In a bucket with versions, try --deleted-since." : ""
+            throw CommandFailure("\(target) has no full backup. A target has a folder for each cluster.\(hint)")
         }
         guard found.count == 1 else {
             throw CommandFailure("\(target) has backups of \(found.joined(separator: ", ")): choose with --cluster.")

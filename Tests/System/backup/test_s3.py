@@ -4,7 +4,8 @@ import base64
 import hashlib
 import http.client
 import logging
-import threading
+import subprocess
+import time
 from collections import Counter, defaultdict
 from contextlib import closing, suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -14,10 +15,12 @@ from botocore.awsrequest import AWSRequest
 from botocore.credentials import Credentials
 from moto.server import ThreadedMotoServer
 
-from clusters import ClusterTest
+from clusters import Cluster, ClusterTest
+from programs import IS_SHORT, PROGRAM, run
+from s3_servers import SECRET, serving
 from waiting import eventually
 
-SECRET = "made/up+secret"
+TARGET = "s3://vault/fraud & risk/"
 FAULTS = ["answer lost", "timeout", "cut off", "busy"]
 
 
@@ -28,6 +31,13 @@ class Proxy(ThreadingHTTPServer):
         # What happens to the next writes, by the kind of file.
         self.faults: dict[str, list[str]] = defaultdict(list)
         self.statuses: Counter[int] = Counter()
+        self.has_conditions = True
+        self.refused_conditions = 0
+        # For so many seconds from its next read of a log file on, a reader gets 503 or no answer.
+        self.outage = 0.0
+        self.outage_end = 0.0
+        # By the client's port.
+        self.requests: Counter[int] = Counter()
 
     def forward(self, method: str, path: str, body: bytes, headers: dict[str, str]) -> tuple[int, bytes]:
         with closing(http.client.HTTPConnection("127.0.0.1", self.port)) as connection:
@@ -39,6 +49,8 @@ class Proxy(ThreadingHTTPServer):
 
 class Handler(BaseHTTPRequestHandler):
     server: Proxy
+    protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True
 
     def serve(self) -> None:
         faults = self.server.faults[self.path.split("/")[-2]] if self.command == "PUT" else []
@@ -46,6 +58,12 @@ class Handler(BaseHTTPRequestHandler):
         length = int(self.headers["Content-Length"])
         body = self.rfile.read(length // 2 if fault == "cut off" else length)
         headers = dict(self.headers)
+        self.server.requests[self.client_address[1]] += 1
+        if self.server.outage and self.command == "GET" and "/log/" in self.path:
+            self.server.outage, self.server.outage_end = 0, time.monotonic() + self.server.outage
+        if time.monotonic() < self.server.outage_end:
+            fault = "busy" if self.server.requests.total() % 2 else "cut off"
+        self.close_connection = fault not in (None, "busy")
         if fault == "timeout":
             # Until the node gives up.
             self.rfile.read(1)
@@ -62,11 +80,15 @@ class Handler(BaseHTTPRequestHandler):
 
     def pass_on(self, body: bytes, headers: dict[str, str]) -> None:
         checksum = base64.b64encode(hashlib.md5(body).digest()).decode()
+        condition = "*" if self.server.has_conditions else None
         if not self.is_signed(body):
             self.refuse(403, "SignatureDoesNotMatch")
         elif self.command == "DELETE":
             self.refuse(403, "AccessDenied")
-        elif self.command == "PUT" and (headers["if-none-match"], headers["content-md5"]) != ("*", checksum):
+        elif "if-none-match" in headers and not condition:
+            self.server.refused_conditions += 1
+            self.refuse(501, "NotImplemented")
+        elif self.command == "PUT" and (headers.get("if-none-match"), headers["content-md5"]) != (condition, checksum):
             self.refuse(400, "InvalidRequest")
         else:
             # Lists come in many pages.
@@ -100,15 +122,13 @@ class S3(ClusterTest):
         moto = ThreadedMotoServer("127.0.0.1", 0, verbose=False)
         moto.start()
         self.addCleanup(moto.stop)
-        proxy = self.enterContext(Proxy(moto.get_host_and_port()[1]))
-        threading.Thread(target=proxy.serve_forever).start()
-        self.addCleanup(proxy.shutdown)
+        proxy = self.enterContext(serving(Proxy(moto.get_host_and_port()[1])))
         self.assertEqual(proxy.forward("PUT", "/vault", b"", {})[0], 200)
         credentials = self.folder / "credentials"
         credentials.write_text(f"[default]\naws_access_key_id = tests\naws_secret_access_key = {SECRET}\n")
         s3 = {"endpoint": f"http://127.0.0.1:{proxy.server_port}", "credentials": str(credentials)}
         backup = {"log_seconds": 1, "s3": s3 | {"timeout_milliseconds": 2_000}}
-        cluster = self.start(target="s3://vault/fraud & risk/", backup=backup)
+        cluster = self.start(target=TARGET, backup=backup)
 
         proxy.faults.update(log=FAULTS[:1], parts=FAULTS[::-1], full=FAULTS[:1])
         with cluster.load():
@@ -122,6 +142,9 @@ class S3(ClusterTest):
         self.assertEqual(cluster.redoubt("backup", "verify", "--level", "blocks")["faults"], [])
         self.assertEqual(len(cluster.redoubt("backup", "list")["restorable"]), 1)
 
+        self.assertGreater(proxy.requests.total(), 2 * len(proxy.requests), "connections are kept")
+        self.check_outage(cluster, self.enterContext(serving(Proxy(proxy.port))))
+
         # Half a file can't be replaced, so a new chain begins.
         proxy.faults["log"].append("half stored")
         cluster.pay(10)
@@ -129,6 +152,28 @@ class S3(ClusterTest):
         self.assertRegex(cluster.refusal("backup", "verify"), r"/log/[0-9-]+ is damaged")
         self.assertEqual(cluster.redoubt("backup", "verify", "--level", "restore")["transactions"], cluster.stored())
 
+        self.check_without_conditional_writes(cluster, proxy)
+
         self.assertIn("NoSuchBucket", cluster.refusal("backup", "list", "--from", "s3://other"))
         credentials.write_text("AWS_ACCESS_KEY_ID=tests\nAWS_SECRET_ACCESS_KEY=wrong\n")
         self.assertIn("403 SignatureDoesNotMatch", cluster.refusal("backup", "now"))
+
+    def check_outage(self, cluster: Cluster, proxy: Proxy) -> None:
+        """The proxy is the command's own, so that no node's read starts the outage."""
+        variables = {"AWS_ACCESS_KEY_ID": "tests", "AWS_SECRET_ACCESS_KEY": SECRET}
+        variables["AWS_ENDPOINT_URL"] = f"http://127.0.0.1:{proxy.server_port}"
+        command = [PROGRAM, "backup", "verify", "--from", TARGET, "--key", str(cluster.keys / "backup.key")]
+        proxy.outage = 1.5 if IS_SHORT else 130
+        done = subprocess.run(command, env=variables, capture_output=True, text=True, check=False)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertRegex(done.stderr, "(?s)Waiting for S3, for up to .*S3 answers again")
+        proxy.outage = 600
+        refusal = run(*command, "--patience", 1, "--wait-quietly", fails=True, environment=variables)
+        self.assertRegex(refusal, "503 SlowDown|no connection")
+        self.assertNotIn("Waiting", refusal)
+
+    def check_without_conditional_writes(self, cluster: Cluster, proxy: Proxy) -> None:
+        proxy.has_conditions = False
+        cluster.pay(10)
+        cluster.wait_for("full", cluster.ask("POST", "/cluster/backup")["index"])
+        self.assertGreater(proxy.refused_conditions, 0)

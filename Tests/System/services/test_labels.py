@@ -168,19 +168,32 @@ class LabelDeliveryTest(ClusterTest):
             self.ask("DELETE", f"/webhooks/{name}")
 
     def check_replay_and_erasure(self) -> None:
-        self.statuses["gone"] = 410
-        self.put("gone", events=BOTH)
-        for reference, user in ("e", "erased"), ("f", "ada"):
+        # Each webhook gives up its first event and is disabled.
+        def is_disabled() -> bool:
+            return not any(hook["enabled"] for hook in self.ask("GET", "/webhooks")["webhooks"])
+
+        rounds = [("e", "erased", {"erased": BOTH}), ("f", "ada", {"gone": BOTH, "verdicts": ["label"]})]
+        for reference, user, hooks in rounds:
+            for name, events in hooks.items():
+                self.statuses[name] = 410
+                self.put(name, events=events)
             self.pay(reference, user_id=user, amount=500)
             self.label(reference, "fraud")
             self.label(reference, "legitimate")
-        eventually("dead letters", lambda: self.ask("GET", "/webhooks/gone")["failure_count"] == 6)
+            eventually("disabled webhooks", is_disabled)
         self.ask("POST", "/users/erased/erasure")
         eventually("the erasure", lambda: self.nodes.request("GET", "/transactions/e", node=self.node)[0] == 404)
-        del self.statuses["gone"]
-        self.assertEqual(self.ask("POST", "/webhooks/gone/replay"), {"delivered": 3, "left": 0, "reason": None})
+        for name, delivered in ("erased", 0), ("gone", 1), ("verdicts", 1):
+            hook = self.ask("GET", f"/webhooks/{name}")
+            self.assertEqual(hook["changed_by"], "receiver:410")
+            del self.statuses[name]
+            answer = self.ask("POST", f"/webhooks/{name}/replay")
+            self.assertEqual(answer, {"delivered": delivered, "left": 0, "reason": None})
+        self.expect("verdicts", ["f fraud"])
+        self.put("gone", enabled=True)
         self.expect("gone", ["f alert", "f fraud", "f legitimate"])
-        self.ask("DELETE", "/webhooks/gone")
+        for name in "erased", "gone", "verdicts":
+            self.ask("DELETE", f"/webhooks/{name}")
 
     def check_backlog_and_election(self) -> None:
         self.statuses["away"] = 503

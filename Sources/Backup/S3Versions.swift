@@ -1,0 +1,58 @@
+import API
+import Foundation
+
+/// The files of a bucket with versions, as if none had been deleted or overwritten since a moment.
+///
+/// Files that were created later count too. A restore would otherwise bring erased customers back.
+package struct S3Versions: Sendable {
+    private struct History {
+        /// The last change before the moment. Without an id it is a deletion.
+        var before: (time: Int64, id: String?) = (.min, nil)
+        /// The first version from the moment on.
+        var after: (time: Int64, id: String?) = (.max, nil)
+
+        var id: String? { before.id ?? after.id }
+    }
+
+    private static let fileLimit = 2_000_000
+
+    private let moment: Int64
+    private var files: [String: History] = [:]
+
+    package init(sinceMicroseconds: Int64) { moment = sinceMicroseconds }
+
+    /// Takes a page of ListObjectVersions, which has the newest version of a key first.
+    package mutating func add(page xml: String) throws {
+        for kind in ["Version", "DeleteMarker"] {
+            for item in xml.components(separatedBy: "<\(kind)>").dropFirst() {
+                let parts = ["Key", "VersionId", "LastModified"].compactMap { S3Target.texts(of: $0, in: item).first }
+                guard parts.count == 3, let time = RFC3339.microseconds(from: parts[2]) else {
+                    throw BackupError("the server lists a version without its key, id or time")
+                }
+                let id: String? = kind == "Version" ? parts[1] : nil
+                var history = files[parts[0]] ?? History()
+                if time < moment, time > history.before.time { history.before = (time, id) }
+                if time >= moment, time <= history.after.time, id != nil { history.after = (time, id) }
+                files[parts[0]] = history
+            }
+        }
+        guard files.count <= Self.fileLimit else {
+            throw BackupError("--deleted-since takes a target of at most \(Self.fileLimit) files, with deleted ones")
+        }
+    }
+
+    /// Nil if there is no such file.
+    package func id(of key: String) -> String? { files[key]?.id }
+
+    /// The files and folders in a folder, in order.
+    ///
+    /// - Parameter folder: empty, or with "/" at its end.
+    package func names(in folder: String) -> [String] {
+        var found: Set<String> = []
+        for (key, history) in files where key.hasPrefix(folder) && history.id != nil {
+            let name = key.utf8.dropFirst(folder.utf8.count).prefix { $0 != UInt8(ascii: "/") }
+            found.insert(String(decoding: name, as: UTF8.self))
+        }
+        return found.sorted()
+    }
+}

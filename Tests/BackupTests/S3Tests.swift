@@ -1,0 +1,57 @@
+import Backup
+import Basics
+import TestSupport
+import Testing
+
+@Suite struct `Temporary credentials and versions of S3` {
+    @Test func `a profile names a process or a role`() {
+        let file = """
+            [default]
+            credential_process = "/opt/my tool" --for 'a = b'
+            [profile pod]
+            role_arn = arn:aws:iam::1:role/backup
+            web_identity_token_file = /run/token
+            """
+        let role = S3CredentialSource.webIdentity(
+            role: "arn:aws:iam::1:role/backup", tokenPath: "/run/token", session: "redoubt")
+        #expect(S3CredentialSource.parse(file) == S3CredentialSource.process("\"/opt/my tool\" --for 'a = b'"))
+        #expect(S3CredentialSource.parse(file, profile: "pod") == role)
+        #expect(S3CredentialSource.parse(file, profile: "other") == nil)
+    }
+
+    @Test(arguments: [
+        ("echo secret; exit 3", 60_000, "ended with status 3; run it by hand to see why"),
+        ("yes", 60_000, "prints more than 64 KiB"), ("sleep 600", 100, "has not ended after 100 ms"),
+    ])
+    func `a process has bounds`(_ command: String, _ limit: Int, _ reason: String) async {
+        let error = await #expect(throws: BackupError.self) {
+            _ = try await onOwnThread("test") {
+                try S3CredentialProcess.output(of: command, timeoutMilliseconds: limit)
+            }
+        }
+        #expect(error?.description == "credential_process \(reason)")
+    }
+
+    @Test func `later deletions and overwrites don't count, and later files do`() throws {
+        for seed: UInt64 in seeds(200) {
+            var random = SeededRandom(seed: seed)
+            let moment = random.next(below: 10)
+            var expected: String?
+            var items: [String] = []
+            for second in 0..<random.next(below: 10) {
+                let id: String? = random.next(below: 2) == 0 ? nil : "v\(second)"
+                if second < moment || expected == nil { expected = id }
+                let kind = id == nil ? "DeleteMarker" : "Version"
+                let time = "<LastModified>1970-01-01T00:00:0\(second).000Z</LastModified>"
+                items.insert("<\(kind)><Key>a/b&amp;c/d</Key><VersionId>v\(second)</VersionId>\(time)</\(kind)>", at: 0)
+            }
+            var versions = S3Versions(sinceMicroseconds: Int64(moment) * 1_000_000)
+            let cut = random.next(below: items.count + 1)
+            try versions.add(page: items[..<cut].joined())
+            try versions.add(page: items[cut...].joined())
+            let folders: [String] = expected == nil ? [] : ["b&c"]
+            #expect(versions.id(of: "a/b&c/d") == expected, "seed \(seed)")
+            #expect(versions.names(in: "a/") == folders, "seed \(seed)")
+        }
+    }
+}
