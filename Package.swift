@@ -181,6 +181,7 @@ let package = Package(
             [
                 "API", "Gateway", "Deliveries", "KafkaIngest", "Kafka", "Services", "Coordinator", "LedgerStore",
                 "Ledger",
+                "CVersion",
                 "Backup", "Replica", "Identity", "RaftLog", "HTTPSClient", "Postgres",
                 "PeerTransport", "EventLoop", "Raft", "Basics", "Detection", "Security", logging, metrics,
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
@@ -191,7 +192,8 @@ let package = Package(
         .module(
             "ClientCommands",
             [
-                "API", "HTTPSClient", "PaymentTables", "Tables", "Detection", "Security", "Basics", arguments,
+                "API", "HTTPSClient", "PaymentTables", "Tables", "Detection", "Security", "Basics",
+                "CArchive", arguments,
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),

@@ -3527,6 +3527,29 @@ paths:
         "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RetryLater" }
         "503": { $ref: "#/components/responses/RetryLater" }
+  /cluster/report:
+    get:
+      tags: [cluster]
+      operationId: getReport
+      summary: Returns this node's settings and latest log messages, without secrets and personal data. Role operator.
+      responses:
+        "200":
+          description: The node's own part of `redoubt cluster report`.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [program, processors, memory_bytes, settings, awaiting_restart, log]
+                properties:
+                  program: { type: string, description: The program's version. }
+                  processors: { type: integer }
+                  memory_bytes: { type: integer }
+                  settings: { type: object, additionalProperties: { type: string } }
+                  awaiting_restart: { type: array, items: { type: string } }
+                  log: { type: array, maxItems: 2000, items: { type: string } }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
   /cluster/history:
     get:
       tags: [cluster]

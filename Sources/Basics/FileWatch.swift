@@ -24,6 +24,7 @@ public struct FileWatch: Sendable {
     }
 
     private static func metadata(of path: String) -> [Int] {
+        if let command = KeyCommand(path) { return [command.version] }
         var status = stat()
         guard stat(path, &status) == 0 else { return [] }
         return [

@@ -63,15 +63,16 @@ package enum SystemCommand {
 
     /// Starts a program in its own session. Returns its process id. The caller must wait for the process.
     /// - Parameter output: the file for the program's output, including standard error.
+    /// - Parameter errors: another file for standard error.
     package static func start(
-        _ arguments: [String], environment: [String: String] = [:], output: Int32
+        _ arguments: [String], environment: [String: String] = [:], output: Int32, errors: Int32? = nil
     ) throws(Failure) -> Int32 {
         var actions = posix_spawn_file_actions_t()
         posix_spawn_file_actions_init(&actions)
         defer { posix_spawn_file_actions_destroy(&actions) }
         posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0)
         posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO)
-        posix_spawn_file_actions_adddup2(&actions, output, STDERR_FILENO)
+        posix_spawn_file_actions_adddup2(&actions, errors ?? output, STDERR_FILENO)
         var attributes = posix_spawnattr_t()
         posix_spawnattr_init(&attributes)
         defer { posix_spawnattr_destroy(&attributes) }

@@ -59,6 +59,9 @@ public final class Gateway: Service {
         _ = try GatewayCertificate(configuration)
     }
 
+    /// Replaces the limits of the configuration.
+    public func limitClients(_ limits: ClientLimits?) { responder.clientLimits.replace(by: limits) }
+
     /// Reads the certificate and its key again, for new connections. Keeps the former ones if it throws.
     public func reloadCertificate() throws(GatewayError) { try certificate.reload() }
 }
@@ -107,6 +110,8 @@ public struct GatewayConfiguration: Sendable {
     /// The longest time that `Prefer: wait=N` can set.
     public var maxDeadlineMilliseconds = 30_000
     public var webhookTargets = TargetPolicy()
+    /// The answer to `GET /cluster/report`; nil if there is none.
+    public var report: @Sendable () async -> [UInt8]? = { nil }
 
     public init(host: String, port: Int, certificateChainPath: String, privateKeyPath: String) {
         self.host = host

@@ -1,3 +1,4 @@
+import Glibc
 import NIOSSL
 import Synchronization
 
@@ -21,18 +22,23 @@ final class GatewayCertificate: Sendable {
         current.withLock { $0 = context }
     }
 
+    /// The library's errors are only names.
+    private static func fault(of path: String) -> String {
+        access(path, R_OK) == 0 ? "it has none, or one that is damaged or encrypted" : String(cString: strerror(errno))
+    }
+
     private static func load(_ chainPath: String, _ keyPath: String) throws(GatewayError) -> NIOSSLContext {
         let chain: [NIOSSLCertificate]
         do {
             chain = try NIOSSLCertificate.fromPEMFile(chainPath)
         } catch {
-            throw .certificate("\(chainPath) cannot be read as PEM certificates: \(error)")
+            throw .certificate("\(chainPath) cannot be read as PEM certificates: \(fault(of: chainPath))")
         }
         let key: NIOSSLPrivateKey
         do {
             key = try NIOSSLPrivateKey(file: keyPath, format: .pem)
         } catch {
-            throw .certificate("\(keyPath) cannot be read as a PEM private key: \(error)")
+            throw .certificate("\(keyPath) cannot be read as a PEM private key: \(fault(of: keyPath))")
         }
         guard !chain.isEmpty else { throw .certificate("\(chainPath) holds no certificate") }
         var tls = TLSConfiguration.makeServerConfiguration(

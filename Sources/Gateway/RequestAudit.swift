@@ -20,7 +20,7 @@ extension Route {
         "/rules/suggestions",
         "/models", "/models/compare", "/models/{id}", "/models/{id}/artifact",
         "/webhooks", "/webhooks/{name}", "/pipeline", "/revocations", "/keys", "/retention", "/erasures/{number}",
-        "/cluster", "/cluster/digest/{index}", "/cluster/history", "/cluster/backup",
+        "/cluster", "/cluster/digest/{index}", "/cluster/history", "/cluster/report", "/cluster/backup",
         "/console/session", "/blocks/setting",
     ]
 
@@ -124,7 +124,9 @@ struct RequestAudit: Sendable {
         var request = request
         let notes = AuditNotes()
         request.notes = notes
-        let reply = await responder.respond(to: request)
+        let reply = await RequestTrace.current.withValue(request.traceparent) { [request] in
+            await responder.respond(to: request)
+        }
         let (content, status) = (notes.content.withLock { $0 }, reply.status.code)
         if content.isRoutine, content.login == nil, status != 401 { return reply }
         if let principal = content.login {
@@ -178,7 +180,9 @@ struct RequestAudit: Sendable {
     private func record(_ kind: AuditRecord.Kind, _ request: Request, detail: String, status: Int) -> AuditRecord {
         AuditRecord(
             kind, timeMicroseconds: responder.backend.nowMicroseconds, subject: request.subject, client: client,
-            action: request.head.method.rawValue + " " + (request.route?.path ?? ""), detail: detail,
+            action: request.head.method.rawValue + " " + (request.route?.path ?? ""),
+            // Refusals are counted together as long as their details are equal.
+            detail: kind == .refusal ? detail : request.traced(detail),
             status: UInt16(status))
     }
 }

@@ -28,7 +28,8 @@ final class Responder: Sendable {
     private let logger: Logger
     private let requestMetrics: RequestMetrics
     private let bodies: BodyBudget
-    private let limiter: ClientLimiter?
+    let clientLimits: CurrentLimits
+    private var limiter: ClientLimiter? { clientLimits.limiter }
     private let requestsInFlight = Atomic<Int>(0)
     private let batchesInFlight = Atomic<Int>(0)
     private let internalErrors = Atomic<UInt64>(0)
@@ -49,7 +50,7 @@ final class Responder: Sendable {
             maxLineBytes: configuration.maxDocumentBytes)
         connections = Connections(limit: configuration.maxConnections)
         bodies = BodyBudget(limit: configuration.maxBodyBytesInMemory)
-        limiter = configuration.clientLimits.map { ClientLimiter($0, registry: registry) }
+        clientLimits = CurrentLimits(configuration.clientLimits, registry: registry)
         requestMetrics = RequestMetrics(registry)
         detectionMetrics = DetectionMetrics(registry)
         func gauge(_ name: String, _ help: String, _ value: @escaping @Sendable (Responder) -> Int) {
@@ -114,7 +115,7 @@ final class Responder: Sendable {
                 let id =
                     "req_" + String(internalErrors.wrappingAdd(1, ordering: .relaxed).newValue, radix: 16)
                     + "_" + String(monotonicNanoseconds(), radix: 16)
-                logger.error("request failed", metadata: ["request_id": "\(id)", "error": "\(error)"])
+                logger.tracing(request).error("request failed", metadata: ["request_id": "\(id)", "error": "\(error)"])
                 return id
             }.reply
         }
@@ -122,6 +123,7 @@ final class Responder: Sendable {
 
     /// Records an answered request in the metrics.
     func record(_ request: Request, _ reply: Reply) {
+        logger.answered(request, status: reply.status.code)
         requestMetrics.record(
             request.path, status: reply.status.code, nanoseconds: monotonicNanoseconds() - request.startNanoseconds)
     }

@@ -4,8 +4,9 @@ public import CRdkafka
 /// partition. They say nothing about durability, transactions or fencing; use them for tests and to try things without
 /// a broker.
 public final class MockBrokers: @unchecked Sendable {
-    public struct Failure: Error {
+    public struct Failure: Error, CustomStringConvertible {
         public var message: String
+        public var description: String { message }
 
         public init(message: String) { self.message = message }
     }

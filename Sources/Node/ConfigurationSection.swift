@@ -76,6 +76,22 @@ struct ConfigurationSection {
 
     var keys: [String] { entries.keys.sorted() }
 
+    /// Every value as it is written, by its dotted key. A section without keys has an empty value.
+    func flattened() throws -> [String: String] {
+        var values: [String: String] = entries.isEmpty ? [path: ""] : [:]
+        for (key, layers) in entries {
+            guard let value = layers.last else { continue }
+            if value.mapping != nil {
+                let section = try ConfigurationSection(file: file, path: full(key), line: nil, layers)
+                values.merge(try section.flattened()) { $1 }
+            } else {
+                let items: [Yams.Node] = value.sequence.map { Array($0) } ?? [value]
+                values[full(key)] = try items.map { try text(key, $0) ?? "" }.joined(separator: ",")
+            }
+        }
+        return values
+    }
+
     mutating func ignoreOtherKeys() { unread = [] }
 
     mutating func string(_ key: String) throws -> String {

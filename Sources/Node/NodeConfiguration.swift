@@ -102,6 +102,8 @@ public struct NodeConfiguration: Sendable {
     public var learning: Learning
     /// Nil: the node makes no backups.
     package var backup: BackupSettings?
+    /// All of the file by dotted keys, with its passwords.
+    package var settings: [String: String]
 
     /// Throws a `ConfigurationError` that names the key.
     public static func load(path: String) throws -> NodeConfiguration {
@@ -156,6 +158,7 @@ public struct NodeConfiguration: Sendable {
         logLevel = try root.choice("log_level") ?? .info
         logFormat = try root.choice("log_format") ?? .text
         try root.finish()
+        settings = try root.flattened()
     }
 
     private static func isAllowedInClusterID(_ byte: UInt8) -> Bool {

@@ -1,5 +1,6 @@
 import API
 import Basics
+import Gateway
 import Glibc
 package import Logging
 
@@ -16,13 +17,18 @@ package struct NodeLogHandler: LogHandler {
     private static let ownFields = ["time", "level", "label", "message"]
 
     private let label: String
-    private let format: LogFormat
-    package var logLevel = Logger.Level.info
+    private let state: LogState
+    private var ownLevel: Logger.Level?
     package var metadata: Logger.Metadata = [:]
 
-    package init(label: String, format: LogFormat) {
+    package init(label: String, state: LogState) {
         self.label = label
-        self.format = format
+        self.state = state
+    }
+
+    package var logLevel: Logger.Level {
+        get { ownLevel ?? state.level }
+        set { ownLevel = newValue }
     }
 
     package subscript(metadataKey key: String) -> Logger.Metadata.Value? {
@@ -31,8 +37,11 @@ package struct NodeLogHandler: LogHandler {
     }
 
     package func log(event: LogEvent) {
+        guard let event = state.admit(event, now: .now) else { return }
+        let now = wallClockMicroseconds()
+        state.keep(event, microseconds: now)
         // A single call, so that lines of several threads are not mixed.
-        line(event, microseconds: wallClockMicroseconds()).withUnsafeBytes { line in
+        line(event, microseconds: now).withUnsafeBytes { line in
             try? FileSystem.write(line, to: STDERR_FILENO, "standard error")
         }
     }
@@ -43,8 +52,13 @@ package struct NodeLogHandler: LogHandler {
     package func line(_ event: LogEvent, microseconds: Int64) -> [UInt8] {
         var metadata = metadata.merging(event.metadata ?? [:]) { $1 }
         if let error = event.error { metadata["error"] = "\(error)" }
+        if let trace = RequestTrace.current.get() { metadata["traceparent"] = .string(trace) }
+        // The standard library gives this error no words.
+        for (name, value) in metadata where value == .string("CancellationError()") {
+            metadata[name] = .string("the work was cancelled")
+        }
         let fields = metadata.sorted { $0.key < $1.key }
-        let line = format == .json ? json(event, fields, microseconds) : text(event, fields, microseconds)
+        let line = state.format == .json ? json(event, fields, microseconds) : text(event, fields, microseconds)
         return line + [UInt8(ascii: "\n")]
     }
 

@@ -32,20 +32,27 @@ public enum NodeService {
     /// Runs until the process gets SIGTERM or SIGINT. Throws if the node can't start. If it can't continue safely
     /// later, the process ends with status 70 and a message.
     public static func run(configurationPath: String) async throws {
+        // First, because the signal would end the process.
+        let hangups = await UnixSignalsSequence(trapping: .sighup)
         let configuration = try NodeConfiguration.load(path: configurationPath)
         let metrics = PrometheusRegistry()
+        metrics.describeSharedMetrics()
+        let log = LogState(level: configuration.logLevel, format: configuration.logFormat)
         LoggingSystem.bootstrap { label in
-            var handler = NodeLogHandler(label: label, format: configuration.logFormat)
-            handler.logLevel = configuration.logLevel
+            var handler = NodeLogHandler(label: label, state: log)
             handler.metadata["node"] = "\(configuration.nodeID.rawValue)"
             return handler
         }
         MetricsSystem.bootstrap(metrics)
         let logger = Logger(label: "redoubt")
+        let reloader = Reloader(configuration, path: configurationPath, log: log, metrics: metrics, logger: logger)
         do {
-            try await run(configuration, at: configurationPath, metrics: metrics, logger: logger)
+            if let failure = await reloader.runKeyCommands().first { throw failure }
+            let reloading = Task { await reloader.run(at: hangups) }
+            defer { reloading.cancel() }
+            try await run(configuration, at: configurationPath, reloader, metrics: metrics, logger: logger)
         } catch {
-            guard configuration.logFormat == .json else { throw error }
+            guard log.format == .json else { throw error }
             // A program reads the log, and expects nothing else there.
             logger.critical("this node cannot start", metadata: ["error": "\(error)"])
             exit(EXIT_FAILURE)
@@ -53,7 +60,8 @@ public enum NodeService {
     }
 
     private static func run(
-        _ configuration: NodeConfiguration, at configurationPath: String, metrics: PrometheusRegistry, logger: Logger
+        _ configuration: NodeConfiguration, at configurationPath: String, _ reloader: Reloader,
+        metrics: PrometheusRegistry, logger: Logger
     ) async throws {
         let ring = try KeyRing.load(path: configuration.sealingKeyPath)
         let sealer = Sealer(ring)
@@ -112,7 +120,7 @@ public enum NodeService {
             core, configurationPath: configurationPath, members: membershipManager, scrubber: scrubber)
         let services = try await services(
             core, identity: outcome, membershipManager, administrator, upgrade, backups, scrubber.damageReport,
-            certificates, serviceManager, metrics: metrics, logger: logger)
+            certificates, serviceManager, reloader, metrics: metrics, logger: logger)
         let watches = Clock {
             while await sleepUntilNext(.seconds(1)) {
                 await clockWatch.tick()
@@ -145,7 +153,7 @@ public enum NodeService {
         _ core: NodeCore, identity: BootClaimDriver.Outcome,
         _ membershipManager: MembershipManager, _ administrator: ClusterAdministrator, _ upgrade: Upgrade,
         _ backups: BackupScheduler?, _ damageReport: DamageReport, _ certificates: CertificateWatcher,
-        _ serviceManager: ServiceManager?, metrics: PrometheusRegistry, logger: Logger
+        _ serviceManager: ServiceManager?, _ reloader: Reloader, metrics: PrometheusRegistry, logger: Logger
     ) async throws -> [ServiceGroupConfiguration.ServiceConfiguration] {
         let (configuration, directory) = (core.configuration, core.directory)
         let (coordinator, replica) = (core.coordinator, core.replica)
@@ -177,11 +185,13 @@ public enum NodeService {
         var gatewayConfiguration = configuration.gatewayConfiguration
         gatewayConfiguration.maxConnections = OpenFiles.makeRoom(
             forConnections: gatewayConfiguration.maxConnections, logger: logger)
+        gatewayConfiguration.report = { [weak reloader] in await reloader?.report.document }
         let gateway = try Gateway(
             configuration: gatewayConfiguration, backend: backend,
             verifier: tokens.verifier, provider: tokens.provider,
             registry: metrics, logger: logger, onListening: { _ in serviceManager?.gatewayListens() })
         await certificates.watch(gateway, configuration.gateway)
+        await reloader.attach(gateway)
 
         let clock = Clock {
             // In tenths of a second. A node that is well and has had no entry for two seconds skips nine of ten.

@@ -1,6 +1,7 @@
+import Basics
 import Glibc
 
-/// The small files that contain keys.
+/// The small files that contain keys, and the commands that stand in for them.
 enum KeyFile {
     static let maxByteCount = 16_384
 
@@ -9,6 +10,13 @@ enum KeyFile {
     static func read<Failure: Error>(
         _ path: String, isSecret: Bool, _ failure: (_ reason: String) -> Failure
     ) throws(Failure) -> [UInt8] {
+        if let command = KeyCommand(path) {
+            do {
+                return try command.output()
+            } catch {
+                throw failure("\(error)")
+            }
+        }
         let descriptor = open(path, O_RDONLY | O_CLOEXEC)
         guard descriptor >= 0 else {
             throw failure("cannot be opened: \(String(cString: strerror(errno)))")

@@ -34,7 +34,7 @@ package struct TokenKeyFiles: Sendable {
     /// A file with a fault keeps the key that it has in `earlier`, and does not hold up changes of the others. A key
     /// whose file is gone is withdrawn.
     package func read(after earlier: TokenKeys? = nil) -> (keys: TokenKeys, faults: [TokenError]) {
-        let earlier = earlier?.entries.filter { FileSystem.exists($0.path) } ?? []
+        let earlier = earlier?.entries.filter { FileSystem.exists($0.path) || KeyCommand($0.path) != nil } ?? []
         var entries: [TokenKeys.Entry] = []
         var faults: [TokenError] = []
         func add(_ path: String, id: String?, _ read: () throws(TokenError) -> [TokenKey]) {

@@ -64,7 +64,7 @@ struct RoleTests {
         "POST /cluster/verify", "GET /cluster/digest/{index}", "GET /cluster/history", "POST /cluster/members",
         "DELETE /cluster/members/{id}", "POST /cluster/replace", "POST /cluster/leader",
         "POST /cluster/upgrade/finish", "POST /cluster/snapshot", "PUT /cluster/maintenance", "POST /cluster/repair",
-        "POST /cluster/backup", "POST /cluster/resume",
+        "POST /cluster/backup", "POST /cluster/resume", "GET /cluster/report",
     ]
 
     private static func isAllowed(_ role: AccessRole, _ route: String) -> Bool {

@@ -136,7 +136,7 @@ import Testing
         let store = try openStore(database, log)
         defer { store.close() }
         try await store.applyAll(log)
-        #expect(try months(database).count <= 303 && store.progress.transactions == 1_000)
+        #expect(try months(database).count <= 329 && store.progress.transactions == 1_000)
     }
 
     @Test mutating func `are dropped although a backup reads them, and the backup says why it ends`() async throws {

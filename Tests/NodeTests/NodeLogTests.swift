@@ -6,12 +6,28 @@ import Testing
     private static let microseconds: Int64 = 1_795_355_100_250_000
 
     private func line(_ format: LogFormat, _ message: Logger.Message, _ metadata: Logger.Metadata) -> String {
-        var handler = NodeLogHandler(label: "redoubt", format: format)
+        var handler = NodeLogHandler(label: "redoubt", state: LogState(level: .info, format: format))
         handler.metadata["node"] = "1"
         let event = LogEvent(
             level: .info, message: message, metadata: metadata, source: "Ledger", file: #fileID, function: #function,
             line: #line)
         return String(decoding: handler.line(event, microseconds: Self.microseconds), as: UTF8.self)
+    }
+
+    @Test func `that repeats a warning comes once a minute, or after a recovery`() {
+        let (state, start) = (LogState(level: .info, format: .text), ContinuousClock.now)
+        func written(at second: Int, _ error: String, _ level: Logger.Level = .warning) -> Logger.Metadata? {
+            let event = LogEvent(
+                level: level, message: "database", metadata: ["attempt": "\(second)", "error": "\(error)"],
+                source: nil, file: #fileID, function: #function, line: #line)
+            return state.admit(event, now: start + .seconds(second))?.metadata
+        }
+        let seconds = (0..<60).filter { written(at: $0, "refused") != nil }
+        #expect(seconds == [0])
+        #expect(written(at: 60, "refused")?["skipped"]?.description == "59")
+        #expect(written(at: 61, "starting up") != nil)
+        #expect(written(at: 62, "none", .info) != nil)
+        #expect(written(at: 63, "refused") != nil)
     }
 
     @Test func `has values in quotes where their end would not be clear`() {

@@ -228,6 +228,19 @@ tests:
           - { labels: '{alertname="RedoubtCertificateExpiresSoon",use="kafka"}', value: 1 }
           - { labels: '{alertname="RedoubtCertificateUnusable",use="peer"}', value: 1 }
 
+  - name: a lost key file and a failed reload
+    interval: 1m
+    input_series:
+      - { series: 'redoubt_sealing_key_stale{node="1"}', values: "1x20" }
+      - { series: 'redoubt_sealing_key_stale{node="2"}', values: "0x20" }
+      - { series: 'redoubt_reload_failing{node="2"}', values: "1x20" }
+      - { series: 'redoubt_reload_failing{node="3"}', values: "0x20" }
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="RedoubtRestartWouldFail",alertstate="firing"})
+        eval_time: 15m
+        exp_samples:
+          - { labels: '{}', value: 2 }
+
   - name: a counter that stays inexact
     interval: 1m
     input_series:

@@ -137,6 +137,13 @@ groups:
         annotations:
           summary: The {{ $labels.use }} certificate of node {{ $labels.node }} has {{ $value }} days left.
           description: After that no new connection succeeds. Replace its files now.
+      - alert: RedoubtRestartWouldFail
+        expr: redoubt_sealing_key_stale == 1 or redoubt_reload_failing == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: Node {{ $labels.node }} could not read its configuration or a key again.
+          description: It goes on with what it has in memory. The node's log says what to correct before a restart.
       - alert: RedoubtCertificateUnusable
         expr: redoubt_certificate_reload_failing == 1
         for: 10m

@@ -10,7 +10,7 @@ struct ClusterCommand: AsyncParsableCommand {
             ClusterStatusCommand.self, ClusterAddCommand.self, ClusterRemoveCommand.self, ClusterReplaceCommand.self,
             ClusterTransferCommand.self, VerifyCommand.self, ClusterSnapshotCommand.self, ClusterHistoryCommand.self,
             ClusterMaintenanceCommand.self, ClusterRepairCommand.self, ClusterUpgradeCommand.self,
-            ClusterResumeCommand.self,
+            ClusterResumeCommand.self, ClusterReportCommand.self,
         ])
 }
 
@@ -109,7 +109,7 @@ package struct ClusterSummary: CommandResult {
         }
         for report in reports {
             notes += (report.problems ?? []).map { "Node \(report.node): \($0.detail)." }
-            guard let identity = report.identity, identity.state != .member || identity.reason != nil else { continue }
+            guard let identity = report.identity, identity.state != .member else { continue }
             notes.append(
                 "Node \(report.node) is \(identity.state.rawValue)" + (identity.reason.map { ": \($0)" } ?? ""))
         }

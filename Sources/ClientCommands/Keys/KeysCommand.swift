@@ -242,6 +242,9 @@ extension KeyID {
 extension KeyRing {
     /// The file keeps its owner, who may be the node's user, and a link stays a link.
     fileprivate func replace(_ file: String) throws {
+        guard KeyCommand(file) == nil else {
+            throw CommandFailure("A command can't be written to. Change a copy in a file, and store that.")
+        }
         let path = URL(fileURLWithPath: file).resolvingSymlinksInPath().path
         var old = stat()
         guard stat(path, &old) == 0 else { throw FileError.lastSystemError(path, "look at it") }

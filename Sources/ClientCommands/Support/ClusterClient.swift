@@ -125,6 +125,10 @@ package struct ClusterClient: Sendable {
 
 extension HTTPSResponse {
     package func decoded<Value: Decodable>(as type: Value.Type = Value.self) throws -> Value {
-        try JSONDocument.decode(type, from: body.readableBytesView)
+        do {
+            return try JSONDocument.decode(type, from: body.readableBytesView)
+        } catch is DecodingError {
+            throw CommandFailure("This program cannot read the answer. Is that a node, and of the same version?")
+        }
     }
 }

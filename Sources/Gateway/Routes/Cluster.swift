@@ -8,6 +8,7 @@ extension Route {
         Route(.GET, "/cluster", .viewer) { r, _ in try .json(r.backend.status) },
         Route(.POST, "/cluster/verify", .operator, query: ["full"], keeps: .reply) { try await $0.postVerify($1) },
         Route(.GET, "/cluster/digest/{index}", .operator) { try await $0.digest($1) },
+        Route(.GET, "/cluster/report", .operator) { r, _ in try await r.nodeReport() },
         Route(.GET, "/cluster/history", .operator, query: ["limit"]) {
             try .json(try await $0.backend.history(limit: try $1.query.limit()))
         },
@@ -85,6 +86,13 @@ extension Responder {
         let target = fields.optionalInteger("target", in: memberNumbers)
         try fields.finish()
         return try await perform(.transfer(to: target), request)
+    }
+
+    /// On another thread, because it would delay the other connections of this event loop.
+    func nodeReport() async throws -> Reply {
+        let report = configuration.report
+        guard let document = try await batch({ await report() }) else { throw Problem(.notFound, "there is no report") }
+        return Reply(.ok, document)
     }
 
     func postRepair(_ request: Request) async throws -> Reply {

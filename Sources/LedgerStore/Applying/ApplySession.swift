@@ -28,6 +28,7 @@ struct ApplySession {
     var defaultReasons = DefaultReasons()
     /// To be read again when anything but `prepare` has changed partitions or days.
     var partitions: Partitions
+    private var presentPartition: PresentPartition
 
     var lacksPartitions: Bool? { position.schema >= LedgerSchema.linksVersion ? partitions.all == nil : nil }
 
@@ -69,6 +70,9 @@ struct ApplySession {
             index: try row.index(0, 2), lastEntryMicroseconds: try row.timestamp(0, 3),
             transactions: Int(try row.int8(0, 4)), schema: schema)
         partitions = try Partitions(connection)
+        presentPartition = PresentPartition(logger: logger)
+        // Before the node is ready, so that in an upgrade one node after the other reads a large partition.
+        try presentPartition.shorten(&partitions, connection)
     }
 
     /// Makes room for the payments of a batch. To be called between transactions: what it leaves does no harm if the
@@ -81,6 +85,7 @@ struct ApplySession {
                 extent.add(record.id.rawValue, occurredAtMicroseconds: record.occurredAtMicroseconds)
             }
         }
+        try presentPartition.shorten(&partitions, connection)
         try partitions.add(for: extent, connection)
         try partitions.noteDays(of: extent, connection)
     }

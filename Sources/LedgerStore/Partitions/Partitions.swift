@@ -1,3 +1,4 @@
+import Basics
 import Glibc
 import Ledger
 import Postgres
@@ -19,6 +20,8 @@ struct Partitions {
     private static let farIDsOfRandomClients = 1_000
     /// A search by time locks every partition and its indexes. At most as many again fill the gaps.
     private static let monthLimit = 150
+    /// Beyond that limit too, the present month and so many after it get partitions of their own.
+    private static let monthsAhead: Int32 = 24
     private static let knownDaysLimit = 10_000
 
     /// In the order of their ids. Nil: the table is not partitioned.
@@ -48,8 +51,7 @@ struct Partitions {
         for id in extent.exampleIDs {
             guard let all, partition(of: id) == nil else { continue }
             let farIDs = try extent.farIDs + connection.farIDs(upTo: Self.farIDsOfRandomClients)
-            let fillsGap = Self.usualIDs ~= id && (farIDs >= Self.farIDsOfRandomClients || all.count >= Self.monthLimit)
-            let wanted = fillsGap ? Self.usualIDs : Self.month(of: id)
+            let wanted = Self.range(for: id, beside: all.count, areRandom: farIDs >= Self.farIDsOfRandomClients)
             let next = all.firstIndex { $0.ids.lowerBound > id } ?? all.endIndex
             let first = next > 0 ? all[next - 1].ids.upperBound + 1 : 0
             let last = next < all.count ? all[next].ids.lowerBound - 1 : .max
@@ -57,6 +59,26 @@ struct Partitions {
             try connection.create(partition)
             self.all?.insert(partition, at: next)
         }
+    }
+
+    /// What a new partition should cover, as far as no other does.
+    private static func range(for id: UInt128, beside count: Int, areRandom: Bool) -> ClosedRange<UInt128> {
+        guard usualIDs ~= id, areRandom || count >= monthLimit else { return month(of: id) }
+        if areRandom { return usualIDs }
+        let now = presentID
+        let (first, last) = (month(of: now).lowerBound, month(of: now, plus: monthsAhead).upperBound)
+        if id < first { return usualIDs.lowerBound...first - 1 }
+        return id > last ? last + 1...usualIDs.upperBound : month(of: id)
+    }
+
+    /// The partition of the present month, with the ids that it should have, if it reaches beyond that month.
+    func overlong(_ connection: PostgresConnection) throws(PostgresError) -> Partition? {
+        let now = Self.presentID
+        let end = Self.month(of: now).upperBound
+        guard let present = partition(of: now), present.ids.upperBound > end,
+            try connection.farIDs(upTo: Self.farIDsOfRandomClients) < Self.farIDsOfRandomClients
+        else { return nil }
+        return Partition(name: present.name, ids: present.ids.lowerBound...end)
     }
 
     /// Notes in `payment_days` which partitions have payments of these days. The partitions must exist.
@@ -86,13 +108,15 @@ struct Partitions {
 
     private static func firstID(at seconds: Int) -> UInt128 { UInt128(seconds * 1_000) << 80 }
 
-    private static func month(of id: UInt128) -> ClosedRange<UInt128> {
+    private static var presentID: UInt128 { firstID(at: Int(wallClockMicroseconds() / 1_000_000)) }
+
+    private static func month(of id: UInt128, plus months: Int32 = 0) -> ClosedRange<UInt128> {
         if id < usualIDs.lowerBound { return 0...usualIDs.lowerBound - 1 }
         if id > usualIDs.upperBound { return usualIDs.upperBound + 1...UInt128.max }
         let date = tm(of: id)
         func start(_ month: Int32) -> UInt128 {
             var first = tm()
-            (first.tm_year, first.tm_mon, first.tm_mday) = (date.tm_year, month, 1)
+            (first.tm_year, first.tm_mon, first.tm_mday) = (date.tm_year, month + months, 1)
             return firstID(at: timegm(&first))
         }
         return start(date.tm_mon)...start(date.tm_mon + 1) - 1
@@ -100,6 +124,14 @@ struct Partitions {
 }
 
 extension Partition {
+    /// The statement that makes its table a partition.
+    var attachment: String {
+        func literal(_ id: UInt128) -> String { "'\(uuidDigits(id))'" }
+        let end = ids.upperBound == .max ? "MAXVALUE" : literal(ids.upperBound + 1)
+        return
+            "ALTER TABLE transactions ATTACH PARTITION \(name) FOR VALUES FROM (\(literal(ids.lowerBound))) TO (\(end))"
+    }
+
     /// Named by its first month, such as `transactions_2026_03`.
     fileprivate init(_ ids: ClosedRange<UInt128>) {
         let date = tm(of: ids.lowerBound)
@@ -124,13 +156,10 @@ extension PostgresConnection {
 
     /// In two steps, because `CREATE TABLE … PARTITION OF` would wait for a backup's lock.
     func create(_ partition: Partition) throws(PostgresError) {
-        func literal(_ id: UInt128) -> String { "'\(uuidDigits(id))'" }
-        let end = partition.ids.upperBound == .max ? "MAXVALUE" : literal(partition.ids.upperBound + 1)
         try execute(
             """
             CREATE TABLE \(partition.name) (LIKE transactions INCLUDING DEFAULTS INCLUDING STORAGE);
-            ALTER TABLE transactions ATTACH PARTITION \(partition.name)
-                FOR VALUES FROM (\(literal(partition.ids.lowerBound))) TO (\(end))
+            \(partition.attachment)
             """)
     }
 

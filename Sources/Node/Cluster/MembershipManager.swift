@@ -200,7 +200,7 @@ actor MembershipManager: NodePart {
         let outcome = await replica.transferLeadership(to: heir)
         logger.notice(
             "PostgreSQL is away or makes no progress: handing over",
-            metadata: ["to": "\(heir)", "outcome": "\(outcome)"])
+            metadata: ["to": "\(heir)", "outcome": "\(outcome.text)"])
     }
 
     /// Gives the next learner its vote. The core refuses learners that are not ready.

@@ -3,6 +3,7 @@ import Coordinator
 import Ledger
 import LedgerStore
 import Logging
+import Metrics
 import Raft
 import Security
 import ServiceLifecycle
@@ -68,9 +69,11 @@ final class Housekeeping: Service, NodePart {
     private func followKeyFile() async {
         // The file may have changed since the start.
         var (watch, isDue) = (FileWatch([keyPath]), true)
+        let stale = Gauge(label: "redoubt_sealing_key_stale")
         await repeating("the key file is not taken, and the keys stay as they were") {
             if watch.hasChanged() { isDue = true }
             guard isDue else { return }
+            defer { stale.record(isDue ? 1.0 : 0.0) }
             let (ring, before) = (try KeyRing.load(path: keyPath), sealer.ring.keyIDs)
             let removed = before.filter { !ring.keyIDs.contains($0) }
             if !removed.isEmpty {
