@@ -43,10 +43,17 @@ struct SocketAddress {
         }
     }
 
+    /// Both families keep it in the same place, in network order.
     var port: Int {
-        withUnsafeBytes(of: storage) { raw in
-            // Both families keep the port in the same place, in network order.
-            Int(UInt16(bigEndian: raw.load(fromByteOffset: 2, as: UInt16.self)))
+        get {
+            withUnsafeBytes(of: storage) { raw in
+                Int(UInt16(bigEndian: raw.load(fromByteOffset: 2, as: UInt16.self)))
+            }
+        }
+        set {
+            withUnsafeMutableBytes(of: &storage) { raw in
+                raw.storeBytes(of: UInt16(newValue).bigEndian, toByteOffset: 2, as: UInt16.self)
+            }
         }
     }
 

@@ -16,6 +16,7 @@ enum NodeMetrics {
         }
         let leader = gauge("redoubt_is_leader", "1 on the node that leads, else 0.")
         let ready = gauge("redoubt_is_ready", "1 when the node serves reads and writes, else 0.")
+        let members = gauge("redoubt_members", "Nodes that are members, with or without a vote, as this node knows.")
         let term = gauge("redoubt_raft_term", "The election term this node is in.")
         let last = gauge("redoubt_raft_last_index", "Last entry of this node's log.")
         let commit = gauge("redoubt_raft_commit_index", "Last entry known to be committed.")
@@ -50,6 +51,7 @@ enum NodeMetrics {
             leader.set(Int64(health.isLeader ? 1 : 0))
             ready.set(Int64(health.isReady ? 1 : 0))
             paused.set(Int64(status.paused == true ? 1 : 0))
+            members.set(Int64(Set(status.members.map(\.id)).count))
             term.set(Int64(clamping: status.term))
             last.set(Int64(clamping: status.lastIndex))
             commit.set(Int64(clamping: status.commitIndex))

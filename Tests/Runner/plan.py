@@ -97,6 +97,7 @@ class Plan:
         areas = [self._area(name) for name in (*AREAS, "pictures") if self._wants(name)]
         lints = {name: self._lint(name) for name in LINTS if self._wants("lint") and self.word in name}
         tools = ["system"] * (bool(areas) and self.speed != "quick") + ["lint"] * bool(lints)
+        tools += ["kubernetes"] * (self.speed == "full" and self._wants("kubernetes") and has_namespaces())
         yield [[self._shell("packages", "install_test_packages", *tools, self.speed)]], 1
 
         # A build leaves a core idle while modules wait for each other. What needs no program takes that time.

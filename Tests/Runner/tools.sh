@@ -41,15 +41,16 @@ python_tool() {
     fi
 }
 
-# install_from_conda NAME VERSION: one program of conda-forge. False if it is missing and there is no micromamba.
+# install_from_conda PACKAGE VERSION [PROGRAM...]: programs of conda-forge, by default the one with the package's name.
+# False if one is missing and there is no micromamba.
 install_from_conda() {
-    local root
-    command -v "$1" >/dev/null && return
+    local root programs=("${3:-$1}" "${@:4}")
+    type "${programs[@]}" >/dev/null 2>&1 && return
     command -v micromamba >/dev/null || return 1
     root=$(mktemp -d)
     micromamba create --quiet --yes --no-deps --root-prefix "$root" --name tool --channel conda-forge "$1=$2" >/dev/null ||
         fail "micromamba could not install $1 $2"
-    install -D "$root/envs/tool/bin/$1" "$TOOLS/bin/$1"
+    install -D -t "$TOOLS/bin" "${programs[@]/#/$root/envs/tool/bin/}"
     rm -rf -- "$root"
 }
 
@@ -89,6 +90,15 @@ install_system_tools() {
     install_from_pypi "$REDOUBT_TEST_PACKAGES/axe" --no-deps axe-playwright-python==0.1.8
     install_from_conda minio-server 2025.01.20.14.49.07 minio || true
     install_kustomize || true
+}
+
+install_kubernetes_tools() {
+    command -v micromamba >/dev/null || return 0
+    # Debian's has no service discovery for Kubernetes.
+    install_from_conda prometheus 2.34.0
+    install_from_conda etcd 3.4.16
+    install_from_conda kubernetes-client 1.34.3 kubectl
+    install_from_conda kubernetes-server 1.34.3 kube-controller-manager kube-apiserver
 }
 
 MYPY=mypy==2.5.0

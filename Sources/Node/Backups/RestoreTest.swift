@@ -51,7 +51,7 @@ struct RestoreTest {
         ]
         let process = Mutex<pid_t?>(nil)
         let (status, output) = try await withTaskCancellationHandler {
-            try await SystemCommand.result(arguments) { started in
+            try await BoundedCommand.result(arguments) { started in
                 setpriority(__priority_which_t(PRIO_PROCESS.rawValue), id_t(started), 19)
                 process.withLock { $0 = started }
                 if Task.isCancelled { kill(started, SIGKILL) }

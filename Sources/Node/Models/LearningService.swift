@@ -156,7 +156,7 @@ final class LearningService: Service, NodePart {
             "/proc/self/exe", "learn", "--node", configurationPath, "--output", modelPath, "--payments",
             "\(settings.payments)", "--time", "\(coordinator.clock.now)",
         ]
-        let (status, output) = try await SystemCommand.result(arguments, environment: ["OPENBLAS_NUM_THREADS": "1"]) {
+        let (status, output) = try await BoundedCommand.result(arguments, environment: ["OPENBLAS_NUM_THREADS": "1"]) {
             process in self.process.withLock { $0 = process }
         }
         process.withLock { $0 = nil }
