@@ -82,13 +82,14 @@ leaders_view() {
     return 1
 }
 
-# kubernetes METHOD API RESOURCE [PATCH]: a request to Kubernetes about something in this pod's namespace.
+# kubernetes METHOD API RESOURCE [BODY]: a request to Kubernetes about something in this pod's namespace.
 kubernetes() {
-    local host=$KUBERNETES_SERVICE_HOST
+    local host=$KUBERNETES_SERVICE_HOST type=json
+    [[ $1 != PATCH ]] || type=merge-patch+json
     [[ $host != *:* ]] || host=[$host]
     curl --silent --show-error --fail --noproxy '*' --max-time 5 --cacert "$ACCOUNT/ca.crt" \
         --header @<(echo "Authorization: Bearer $(<"$ACCOUNT/token")") --request "$1" \
-        ${4:+--header 'Content-Type: application/merge-patch+json' --data "$4"} \
+        ${4:+--header "Content-Type: application/$type" --data "$4"} \
         "https://$host:$KUBERNETES_SERVICE_PORT/$2/namespaces/$(<"$ACCOUNT/namespace")/$3"
 }
 

@@ -27,6 +27,27 @@ tests:
               summary: No node leads, so the cluster accepts nothing.
               description: A majority of the members must run and reach each other. `redoubt cluster status` shows their connections.
 
+  - name: a member vanishes from service discovery, and is removed later
+    interval: 1m
+    input_series:
+      - { series: 'up{job="redoubt",node="1"}', values: "1x90" }
+      - { series: 'up{job="redoubt",node="2"}', values: "1x90" }
+      - { series: 'up{job="redoubt",node="3"}', values: "1x10 stale" }
+      - { series: 'redoubt_is_leader{node="1"}', values: "1x90" }
+      - { series: 'redoubt_is_leader{node="2"}', values: "0x90" }
+      - { series: 'redoubt_members{node="1"}', values: "3x80 2x9" }
+      - { series: 'redoubt_members{node="2"}', values: "3x90" }
+    alert_rule_test:
+      - { eval_time: 14m, alertname: RedoubtMemberMissing, exp_alerts: [] }
+      - eval_time: 79m
+        alertname: RedoubtMemberMissing
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: Prometheus has no target for 1 of the members.
+              description: "`redoubt cluster status` shows which. In Kubernetes look for a pod that is Pending."
+      - { eval_time: 82m, alertname: RedoubtMemberMissing, exp_alerts: [] }
+
   - name: a node drops audit records
     interval: 10s
     input_series:

@@ -9,6 +9,14 @@ groups:
         annotations:
           summary: Node {{ $labels.node }} does not answer.
           description: The others continue as long as a majority of the members runs. Check the node's log.
+      # A pod without an IP address is no target, so it has no `up` that could be 0.
+      - alert: RedoubtMemberMissing
+        expr: max(redoubt_members and redoubt_is_leader == 1) - count(up{job="redoubt"}) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Prometheus has no target for {{ $value }} of the members.
+          description: "`redoubt cluster status` shows which. In Kubernetes look for a pod that is Pending."
       - alert: RedoubtNoLeader
         expr: (sum(redoubt_is_leader) or vector(0)) < 1
         for: 30s

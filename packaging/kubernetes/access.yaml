@@ -1,4 +1,5 @@
-# All that the pods may do with Kubernetes: read how many replicas there are to be, and note that the cluster is founded.
+# All that the pods may do with Kubernetes: read their StatefulSet, evict each other in a rollout,
+# and note that the cluster is founded.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -11,9 +12,17 @@ metadata:
   name: redoubt
 rules:
   - apiGroups: [apps]
-    resources: [statefulsets/scale]
+    resources: [statefulsets, statefulsets/scale]
     resourceNames: [redoubt]
     verbs: [get]
+  - apiGroups: [""]
+    resources: [pods]
+    resourceNames: [redoubt-0, redoubt-1, redoubt-2, redoubt-3, redoubt-4, redoubt-5, redoubt-6]
+    verbs: [get]
+  - apiGroups: [""]
+    resources: [pods/eviction]
+    resourceNames: [redoubt-0, redoubt-1, redoubt-2, redoubt-3, redoubt-4, redoubt-5, redoubt-6]
+    verbs: [create]
   - apiGroups: [""]
     resources: [configmaps]
     resourceNames: [redoubt-state]

@@ -4,6 +4,7 @@ kind: Service
 metadata:
   name: redoubt
 spec:
+  ipFamilyPolicy: PreferDualStack
   selector: { app.kubernetes.io/name: redoubt }
   ports:
     - { name: https, port: 8443, targetPort: https }
@@ -15,6 +16,7 @@ metadata:
   name: redoubt-peers
 spec:
   clusterIP: None
+  ipFamilyPolicy: PreferDualStack
   publishNotReadyAddresses: true
   selector: { app.kubernetes.io/name: redoubt }
   ports:

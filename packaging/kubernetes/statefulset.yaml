@@ -8,7 +8,8 @@ spec:
   serviceName: redoubt-peers
   # No node is ready before a majority runs.
   podManagementPolicy: Parallel
-  updateStrategy: { type: RollingUpdate }
+  # The pods evict each other, in pod-roll. RollingUpdate would take a second pod away while one is down.
+  updateStrategy: { type: OnDelete }
   minReadySeconds: 5
   # With Delete, a scale to 0 would delete all data.
   persistentVolumeClaimRetentionPolicy: { whenDeleted: Retain, whenScaled: Retain }
@@ -82,6 +83,9 @@ spec:
             - name: REDOUBT_POD_IP
               valueFrom:
                 fieldRef: { fieldPath: status.podIP }
+            - name: REDOUBT_POD_IPS
+              valueFrom:
+                fieldRef: { fieldPath: status.podIPs }
             - name: REDOUBT_FOUNDED
               valueFrom:
                 configMapKeyRef: { name: redoubt-state, key: founded, optional: true }

@@ -20,9 +20,24 @@ ADDRESS = f"{NETWORK}.0.1"
 PORT = 6443
 
 
-class API:
+class Objects:
+    """What a kubelet knows of a cluster."""
+
+    objects: dict[tuple[str, str], Manifest]
+    # The pods' service account has it.
+    token: str
+
+    def all(self, kind: str) -> list[Manifest]:
+        return [item for key, item in self.objects.items() if key[0] == kind]
+
+    @property
+    def set(self) -> Manifest:
+        return self.all("StatefulSet")[0]
+
+
+class API(Objects):
     def __init__(self, folder: Path) -> None:
-        self.objects: dict[tuple[str, str], Manifest] = {}
+        self.objects = {}
         self.token = secrets.token_hex()
         self.is_away = False
         self.forbidden: list[str] = []
@@ -61,13 +76,6 @@ class API:
         for item in importlib.import_module("yaml").safe_load_all(text):
             self.objects[item["kind"], item["metadata"]["name"]] = item
 
-    def all(self, kind: str) -> list[Manifest]:
-        return [item for key, item in self.objects.items() if key[0] == kind]
-
-    @property
-    def set(self) -> Manifest:
-        return self.all("StatefulSet")[0]
-
     def _allows(self, verb: str, group: str, resource: str, name: str) -> bool:
         account = {
             "kind": "ServiceAccount",
@@ -96,6 +104,9 @@ class API:
         if part == "/scale":
             replicas = self.objects["StatefulSet", name]["spec"]["replicas"]
             return 200, {"kind": "Scale", "spec": {"replicas": replicas} if replicas else {}}
+        if resource == "statefulsets":
+            # Only the real controllers have revisions, and so rollouts.
+            return 200, self.set | {"status": {"updatedReplicas": self.set["spec"]["replicas"]}}
         if request.headers["Content-Type"] != "application/merge-patch+json":
             return 415, {"kind": "Status"}
         self.objects["ConfigMap", name].setdefault("data", {}).update(json.loads(body)["data"])

@@ -38,6 +38,8 @@ def build_images(folder: Path) -> dict[str, Image]:
         (root / "dev/fd").symlink_to("/proc/self/fd")
         (root / "etc/hosts").symlink_to("names/hosts")
         (root / "etc/nsswitch.conf").write_text("passwd: files\ngroup: files\nhosts: files\n")
+        # As in Debian. Without it only the first address of a name counts.
+        (root / "etc/host.conf").write_text("multi on\n")
         (root / "etc/passwd").write_text(f"{name}:x:{user}:{user}::/:/bin/false\n")
         (root / "etc/group").write_text(f"{name}:x:{user}:\n")
         run("cp", "-a", "/etc/ld.so.cache", "/etc/alternatives", root / "etc")
