@@ -1,7 +1,7 @@
 # Three nodes, each with a PostgreSQL of its own; three Kafka brokers; Prometheus and Grafana. Names, ports and versions
 # stand in .env, which is a copy of .env.template; docs/containers.md explains the rest.
 #
-#   cp .env.template .env && docker compose up --detach --wait
+#   cp .env.template .env && docker compose up -d
 
 x-logging: &logging
   driver: json-file
@@ -21,7 +21,9 @@ x-node-ports: &node-ports
 
 x-image: &image
   image: ${REDOUBT_IMAGE:?copy .env.template to .env}
-  build: { context: ., dockerfile: cluster/Dockerfile }
+  pull_policy: never
+
+x-backups: &backups ${REDOUBT_BACKUP_VOLUME:-backups}:/backups
 
 x-node: &node
   <<: [*image, *confined]
@@ -42,8 +44,9 @@ x-node: &node
 x-postgres: &postgres
   <<: *confined
   image: ${POSTGRES_IMAGE:?}
-  # The image begins as root and becomes its own user.
-  cap_add: [CHOWN, DAC_OVERRIDE, FOWNER, SETGID, SETUID]
+  # From the start, because a process 1 of root without capabilities could not pass the stop signal on to this user.
+  user: postgres
+  entrypoint: [bash, /etc/postgresql/start]
   environment:
     POSTGRES_PASSWORD_FILE: /etc/redoubt/superuser.password
     POSTGRES_INITDB_ARGS: --auth-local=scram-sha-256 --encoding=UTF8 --no-locale --data-checksums
@@ -113,6 +116,8 @@ services:
   # Makes keys, certificates, passwords, tokens and the nodes' configuration files, and ends.
   init:
     <<: *image
+    # Only here: several services that build one tag at once can fail with "already exists".
+    build: { context: ., dockerfile: cluster/Dockerfile }
     user: "0:0"
     restart: "no"
     network_mode: none
@@ -130,11 +135,14 @@ services:
       <<: *node-ports
       REDOUBT_HOME: /authority
       REDOUBT_HANDOUTS: /handouts
+      REDOUBT_SETTINGS: /settings
+      REDOUBT_BACKUP_FOLDER: /backups
       REDOUBT_CLUSTER_ID: ${REDOUBT_CLUSTER_ID:?}
       REDOUBT_PUBLIC_HOST: ${REDOUBT_PUBLIC_HOST:?}
       REDOUBT_PUBLIC_PORTS: ${REDOUBT_PORT_1:?} ${REDOUBT_PORT_2:?} ${REDOUBT_PORT_3:?}
       REDOUBT_LOG_LEVEL: ${REDOUBT_LOG_LEVEL:?}
       KAFKA_BROKERS: kafka-1:9092,kafka-2:9092,kafka-3:9092
+      KAFKA_PUBLIC_PORTS: ${KAFKA_PORT_1:?} ${KAFKA_PORT_2:?} ${KAFKA_PORT_3:?}
       KAFKA_TOPIC: ${KAFKA_TOPIC:?}
       KAFKA_ALERTS_TOPIC: ${KAFKA_ALERTS_TOPIC:?}
       KAFKA_DEAD_LETTER_TOPIC: ${KAFKA_DEAD_LETTER_TOPIC:?}
@@ -154,12 +162,15 @@ services:
       - operator-keys:/handouts/operator
       - prometheus-keys:/handouts/prometheus
       - grafana-keys:/handouts/grafana
+      - first-start:/handouts/first-start
+      - ./cluster/settings:/settings:ro
+      - *backups
 
   node-1:
     <<: *node
     networks: { cluster: { aliases: [peer-1] }, database-1: {} }
     ports: ["${REDOUBT_BIND:?}:${REDOUBT_PORT_1:?}:8443"]
-    volumes: ["node-1-data:/var/lib/redoubt", "node-1-keys:/etc/redoubt:ro"]
+    volumes: ["node-1-data:/var/lib/redoubt", "node-1-keys:/etc/redoubt:ro", *backups]
     depends_on:
       init: { condition: service_completed_successfully }
       postgres-1: { condition: service_healthy }
@@ -169,7 +180,7 @@ services:
     <<: *node
     networks: { cluster: { aliases: [peer-2] }, database-2: {} }
     ports: ["${REDOUBT_BIND:?}:${REDOUBT_PORT_2:?}:8443"]
-    volumes: ["node-2-data:/var/lib/redoubt", "node-2-keys:/etc/redoubt:ro"]
+    volumes: ["node-2-data:/var/lib/redoubt", "node-2-keys:/etc/redoubt:ro", *backups]
     depends_on:
       init: { condition: service_completed_successfully }
       postgres-2: { condition: service_healthy }
@@ -179,11 +190,27 @@ services:
     <<: *node
     networks: { cluster: { aliases: [peer-3] }, database-3: {} }
     ports: ["${REDOUBT_BIND:?}:${REDOUBT_PORT_3:?}:8443"]
-    volumes: ["node-3-data:/var/lib/redoubt", "node-3-keys:/etc/redoubt:ro"]
+    volumes: ["node-3-data:/var/lib/redoubt", "node-3-keys:/etc/redoubt:ro", *backups]
     depends_on:
       init: { condition: service_completed_successfully }
       postgres-3: { condition: service_healthy }
       kafka-topics: { condition: service_completed_successfully }
+
+  # Gives a new cluster the model that ships, and ends.
+  model:
+    <<: [*image, *confined]
+    restart: "no"
+    networks: [cluster]
+    read_only: true
+    tmpfs: [/tmp]
+    healthcheck: { disable: true }
+    entrypoint: [/opt/redoubt/cluster/container/first-model]
+    command: []
+    volumes: ["operator-keys:/etc/redoubt:ro", "first-start:/var/lib/redoubt"]
+    depends_on:
+      node-1: { condition: service_started }
+      node-2: { condition: service_started }
+      node-3: { condition: service_started }
 
   postgres-1:
     <<: *postgres
@@ -191,6 +218,7 @@ services:
     volumes:
       - postgres-1-data:/var/lib/postgresql/data
       - postgres-1-keys:/etc/redoubt:ro
+      - ./cluster/postgres/start:/etc/postgresql/start:ro
       - ./cluster/postgres/redoubt.conf:/etc/postgresql/redoubt.conf:ro
       - ./cluster/postgres/pg_hba.conf:/etc/postgresql/pg_hba.conf:ro
       - ./cluster/postgres/create-database.sh:/docker-entrypoint-initdb.d/create-database.sh:ro
@@ -203,6 +231,7 @@ services:
     volumes:
       - postgres-2-data:/var/lib/postgresql/data
       - postgres-2-keys:/etc/redoubt:ro
+      - ./cluster/postgres/start:/etc/postgresql/start:ro
       - ./cluster/postgres/redoubt.conf:/etc/postgresql/redoubt.conf:ro
       - ./cluster/postgres/pg_hba.conf:/etc/postgresql/pg_hba.conf:ro
       - ./cluster/postgres/create-database.sh:/docker-entrypoint-initdb.d/create-database.sh:ro
@@ -215,6 +244,7 @@ services:
     volumes:
       - postgres-3-data:/var/lib/postgresql/data
       - postgres-3-keys:/etc/redoubt:ro
+      - ./cluster/postgres/start:/etc/postgresql/start:ro
       - ./cluster/postgres/redoubt.conf:/etc/postgresql/redoubt.conf:ro
       - ./cluster/postgres/pg_hba.conf:/etc/postgresql/pg_hba.conf:ro
       - ./cluster/postgres/create-database.sh:/docker-entrypoint-initdb.d/create-database.sh:ro
@@ -298,7 +328,7 @@ services:
       - ./cluster/prometheus/prometheus.yml:/etc/prometheus/prometheus.yml:ro
       - ./cluster/prometheus/rules.yml:/etc/prometheus/rules.yml:ro
     healthcheck:
-      test: [CMD, wget, --quiet, --spider, "http://localhost:9090/-/ready"]
+      test: [CMD, wget, --quiet, -O, /dev/null, "http://localhost:9090/-/ready"]
       interval: 10s
       timeout: 5s
       start_period: 60s
@@ -331,6 +361,8 @@ services:
     depends_on:
       init: { condition: service_completed_successfully }
       prometheus: { condition: service_started }
+      # Some service must wait for it. Otherwise `up -d` returns before it is done, and `up --wait` fails when it ends.
+      model: { condition: service_completed_successfully }
 
   # For people: docker compose run --rm operator cluster status
   operator:
@@ -358,6 +390,8 @@ networks:
 
 volumes:
   authority: {}
+  backups: {}
+  first-start: {}
   node-1-data: {}
   node-2-data: {}
   node-3-data: {}

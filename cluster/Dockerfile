@@ -17,6 +17,7 @@ RUN source cluster/lib.sh && source cluster/install.sh \
     && apt-get install --yes --no-install-recommends "${BUILD_PACKAGES[@]}" \
     && rm -rf /var/lib/apt/lists/*
 
+# The manifest pins the Swift packages.
 COPY Package.swift VERSION ./
 COPY Sources Sources
 # The program embeds scripts, the model and the console.

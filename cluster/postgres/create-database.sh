@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Run once by the image of PostgreSQL when it has made its data directory: the node's role and database, and a role that
-# only reads. Neither is a superuser. The image has set PGPASSWORD to the superuser's.
+# Run once by cluster/postgres/start when it has made the data directory: the node's role and database, and a role that
+# only reads. Neither is a superuser. PGPASSWORD is the superuser's.
 set -euo pipefail
 
 psql --no-psqlrc --quiet --set ON_ERROR_STOP=1 --username "$POSTGRES_USER" --dbname postgres \
