@@ -338,6 +338,14 @@ class TestPackedFiles(ClusterTest):
                 for name in completions:
                     self.assertTrue(option in (share / name).read_text(), f"{name} lacks {option}")
 
+    def test_pages_link_to_packed_files_and_dashboards_are_there(self) -> None:
+        share = shared.unpacked / "usr/share"
+        link = re.compile(r"""(?:\]\(|src=")([\w./-]+)[#)"]""")
+        targets = {page.parent / name for page in share.rglob("*.md") for name in link.findall(page.read_text())}
+        self.assertIn(share / "doc/redoubt/images/queue.png", targets)
+        self.assertEqual([target for target in targets if not target.is_file()], [])
+        run("diff", "-r", REPOSITORY / "cluster/grafana/dashboards", share / "redoubt/dashboards")
+
     def test_archive_has_one_folder_with_the_licenses(self) -> None:
         with tarfile.open(shared.archive) as archive:
             paths = [Path(name) for name in archive.getnames()]
