@@ -13,6 +13,7 @@
 #embed FILE(../../console/counters.js)
 #embed FILE(../../console/diff.js)
 #embed FILE(../../console/dom.js)
+#embed FILE(../../console/feed.js)
 #embed FILE(../../console/filters.js)
 #embed FILE(../../console/icon.svg)
 #embed FILE(../../console/index.html)
