@@ -12,8 +12,14 @@ from programs import IS_SHORT, REPOSITORY
 
 PICTURES = Path(os.environ.get("REDOUBT_CONSOLE_PICTURES", REPOSITORY / ".build/console"))
 AXE = Path(os.environ["REDOUBT_TEST_PACKAGES"], "axe/axe_playwright_python/axe.min.js")
-FINDINGS = """axe.run({ resultTypes: ['violations'], ...%s }).then(all => all.violations.flatMap(rule => rule.nodes.map(
-    node => `${rule.id}: ${node.html.slice(0, 200)} ${node.any[0]?.message ?? ''}`)))"""
+FINDINGS = """axe.run({ exclude: %s }, { resultTypes: ['violations'], ...%s }).then(all => all.violations.flatMap(
+    rule => rule.nodes.map(node => `${rule.id}: ${node.html.slice(0, 200)} ${node.any[0]?.message ?? ''}`)))"""
+# Rows that have the elements, classes and attributes of an earlier one in their list. They take most of axe's time.
+REPEATED = """[...document.querySelectorAll('tbody, #words, #queue')].flatMap(list => {
+    const shape = row => [row, ...row.querySelectorAll('*')].map(part =>
+        [part.tagName, part.classList, part.getAttributeNames(), !part.textContent]).join()
+    return [...Map.groupBy(list.children, shape).values()].flatMap(rows => rows.slice(1))
+})"""
 ALL = {"rules": {"target-size": {"enabled": True}}}
 # What depends on the width of the window and on its colours.
 SOME = {"runOnly": ["color-contrast", "scrollable-region-focusable", "target-size"]}
@@ -32,5 +38,6 @@ class LookTest(ConsoleTest):
                     page.evaluate(AXE.read_text() + ";0")
                 with self.subTest(picture):
                     options = SOME if dark or width < 600 else ALL
-                    self.assertEqual(page.evaluate(FINDINGS % json.dumps(options)), [])
+                    left_out = REPEATED if IS_SHORT else "[]"
+                    self.assertEqual(page.evaluate(FINDINGS % (left_out, json.dumps(options))), [])
                     self.assertLessEqual(page.evaluate("document.documentElement.scrollWidth"), width)

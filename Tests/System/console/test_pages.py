@@ -24,7 +24,7 @@ class PageTests(LookTest):
         things |= {"devices": phone["device_id"], "addresses": phone["ip"], "lists": "watched_merchants"}
         for place in links:
             # A thousand rows would take the check half a minute.
-            desk.show(place, **({"merchant": jewels["merchant"]} if place == "queue" else {}))
+            desk.show(place, **({"merchant": jewels["merchant"]} if place in ("queue", "payments") else {}))
             self.look(desk.page, place)
         for kind, key in things.items():
             desk.show(f"{kind}/{key}")

@@ -9,6 +9,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from urllib.parse import quote
 
 from desk import RUN, ConsoleTest, Desk
+from programs import IS_SHORT
 
 NAMES = [
     """<img class=planted src=x onerror=alert(1)>"'><b class=planted>&amp;{{7*7}}</b>""",
@@ -67,7 +68,7 @@ class SafetyTests(ConsoleTest):
             self.assertEqual(desk.page.evaluate(f"{LOOSE}({json.dumps(name)})"), [])
 
     def test_names_from_outside_show_as_text(self) -> None:
-        for number, text in enumerate(NAMES):
+        for number, text in enumerate([f"{NAMES[1]} {NAMES[0]}"] if IS_SHORT else NAMES):
             name = f"{text} {RUN}"
             # An analyst's name comes from outside too.
             token = self.nodes.token(name, "operator")
