@@ -60,8 +60,6 @@ async function route() {
     link.toggleAttribute('aria-current', false)
     if (link.hash !== `#/${page || start}`) continue
     link.setAttribute('aria-current', 'page')
-    // A phone shows some of them.
-    link.scrollIntoView({ block: 'nearest' })
   }
   main.replaceChildren()
   scrollTo(0, 0)

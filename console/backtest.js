@@ -1,7 +1,7 @@
 // Rules on the stored payments: the frauds and the good payments that they would stop or let through.
 
 import { call, get, path } from './api.js'
-import { amount, count, h, loaded, name, number, percent, table, time } from './dom.js'
+import { amount, count, h, keyFigures, loaded, name, number, percent, rate, table, time } from './dom.js'
 import { hint } from './forms.js'
 import { customerLink, customerOf, decisions, hasMoney } from './payments.js'
 
@@ -10,7 +10,7 @@ const day = 86_400_000
 const period = { from: '', to: '' }
 const midnight = (date, later = 0) => (date ? new Date(Date.parse(date) + later).toISOString() : undefined)
 
-/** Runs the rules, shows the progress in `box`, and then the result. One node runs it and knows it. */
+/** Runs the text that `rules` returns, shows the progress in `box`, and then the result. One node knows it. */
 export async function backtest(rules, box, signal) {
   const again = async () => {
     const { id } = document.activeElement
@@ -21,7 +21,7 @@ export async function backtest(rules, box, signal) {
   const progress = h('span', null, 'Starting … ')
   box.replaceChildren(progress)
   try {
-    const body = { rules, from: midnight(period.from), to: midnight(period.to, day) }
+    const body = { rules: rules(), from: midnight(period.from), to: midnight(period.to, day) }
     const { data } = await call('POST', '/rules/backtest', { body, signal })
     const place = path`/rules/backtest/${data.id}`
     const cancel = () => call('DELETE', place).catch(() => {})
@@ -63,9 +63,13 @@ function periods(run) {
     'div',
     { class: 'buttons', role: 'group', 'aria-label': 'Period' },
     [7, 30, 90, 0].map(last),
-    field('From ', 'from'),
-    field('through (UTC) ', 'to'),
-    button('Run again', run, { id: 'period-own' }),
+    h(
+      'span',
+      { class: 'buttons' },
+      field('From ', 'from'),
+      field('through (UTC) ', 'to'),
+      button('Run again', run, { id: 'period-own' }),
+    ),
   )
 }
 
@@ -84,6 +88,8 @@ function money({ amounts, amount_eur }) {
   return all.length > 1 ? h('span', { title: all.join(', ') }, `about ${number(Math.round(amount_eur))} EUR`) : all[0]
 }
 
+const share = (figure, of) => [number(figure.payments), of && h('small', null, of), hint(money(figure))]
+
 function impact({ groups, days, first_at, last_at, alerts_before, alerts_after }, place, signal) {
   const of = (...ids) => ids.map(id => groups.find(group => group.id === id))
   const [stopped, released, approved] = of('stopped', 'released', 'approved')
@@ -91,6 +97,7 @@ function impact({ groups, days, first_at, last_at, alerts_before, alerts_after }
     const shown = rows.filter(row => row.per_day || ['stopped', 'fired'].includes(row.effect))
     return shown.length > 0 && [h('h3', null, title), figures(title, shown, place, signal), note && hint(note)]
   }
+  const changedFirst = groups.toSorted((a, b) => (a.change === 'unchanged') - (b.change === 'unchanged'))
   const rule = id => {
     const rows = groups.filter(group => group.rule === id)
     const { change, mode } = rows[0]
@@ -99,21 +106,20 @@ function impact({ groups, days, first_at, last_at, alerts_before, alerts_after }
     return part(`${id} (${change}, in shadow)`, rows, note)
   }
   return [
-    h(
-      'p',
-      null,
-      'The live rules would stop ',
-      h('strong', null, `${number(stopped.fraud.payments)} of ${count(approved.fraud.payments, 'known fraud')}`),
-      ` that got through, along with ${number(stopped.legitimate.payments)} known good and `,
-      `${count(stopped.unlabelled.payments, 'unlabelled payment')}. `,
-      released.fraud.payments > 0 &&
-        h('strong', null, `They would let ${count(released.fraud.payments, 'stopped fraud')} through. `),
-      h('strong', null, `Alerts a day: ${number(alerts_after / days)}`),
-      ` instead of ${number(alerts_before / days)}.`,
+    keyFigures(
+      ['Missed frauds it stops', ...share(stopped.fraud, ` of ${number(approved.fraud.payments)}`)],
+      ['Known good it stops', ...share(stopped.legitimate)],
+      ['Unlabelled it stops', ...share(stopped.unlabelled)],
+      released.fraud.payments > 0 && ['Frauds it lets through', h('div', { class: 'bad' }, share(released.fraud))],
+      ['Alerts a day', rate(alerts_after / days), hint(`instead of ${rate(alerts_before / days)}`)],
     ),
-    hint(time(first_at), ' to ', time(last_at), ', against the decisions of the time. A figure opens its payments.'),
+    hint(
+      'This text without its rules in shadow, against the decisions from ',
+      [time(first_at), ' to ', time(last_at)],
+      '. A figure in a table opens its payments.',
+    ),
     part('The whole change', of('stopped', 'released', 'switched'), 'To stop is to block, review or challenge.'),
-    [...new Set(groups.flatMap(group => group.rule ?? []))].map(rule),
+    [...new Set(changedFirst.flatMap(group => group.rule ?? []))].map(rule),
     part(
       'Only the alert budget',
       of('budget_stopped', 'budget_released'),
@@ -142,7 +148,7 @@ function figures(title, groups, place, signal) {
   const row = group => [
     effects[group.effect],
     ...Object.keys(labels).map(label => cell(group, label)),
-    number(group.per_day),
+    rate(group.per_day),
   ]
   return [table(title, ['Effect', ...Object.values(labels), 'A day'], groups.map(row)), list]
 }

@@ -14,7 +14,8 @@ export function backups(signal) {
 }
 
 function content(status) {
-  if (!status.target) return h('p', { class: 'bad' }, 'This node has no target for backups. Tell an operator.')
+  const advice = isOperator() ? 'Name one in its configuration.' : 'Tell an operator.'
+  if (!status.target) return h('p', { class: 'bad' }, `This node has no target for backups. ${advice}`)
   const rows = Object.entries(jobs).map(([key, title]) => {
     const { time: last, failure } = status[key]
     return [

@@ -36,8 +36,8 @@ export async function askToBlock(kind, value, reason = usualReason) {
   const days = h('input', { type: 'number', value: 7, min: 1, max: 3650, required: true })
   const content = [
     h('p', null, 'Every payment with ', name(textOf(value)), ' will be blocked, whatever the rules say.'),
-    h('p', null, h('label', null, 'Reason ', why)),
-    h('p', null, h('label', null, 'Days ', days)),
+    h('label', null, 'Reason', why),
+    h('label', null, 'Days', days),
   ]
   const answer = await ask(`Block this ${noun(kind)}?`, content, [['block', 'Block']])
   return answer && block(kind, value, { reason: why.value, days: days.valueAsNumber })
@@ -59,6 +59,19 @@ export function blockButton(kind, value, { reason, label } = {}) {
   )
   mayBlock().then(isAllowed => button.toggleAttribute('hidden', !isAllowed))
   return button
+}
+
+/** As `blockButton`, and until when the value is blocked. */
+export function blockState(kind, value, signal, options) {
+  const state = h('span')
+  const tag = ({ until }) => h('span', { class: 'tag block' }, 'blocked until ', time(until))
+  const load = async () => {
+    const { blocks } = await get('/blocks', { kind, contains: value }, signal).catch(() => ({}))
+    if (blocks?.length) state.replaceChildren(tag(blocks[0]), ' ')
+  }
+  document.addEventListener('changed', load, { signal })
+  load()
+  return h('span', null, state, blockButton(kind, value, options))
 }
 
 export function blockSettingPanel(signal) {
@@ -96,7 +109,8 @@ export function blocksPanel(offset, signal) {
     h(
       'p',
       null,
-      total ? `${number(blocks.length)} of ${count(total, 'block')}. ` : 'Nothing is blocked by hand.',
+      blocks.length < total && `${number(blocks.length)} of ${count(total, 'block')}. `,
+      !total && 'Nothing is blocked by hand.',
       next_offset && h('a', { href: `#/lists?from=${next_offset}` }, 'Older blocks'),
     ),
   ]

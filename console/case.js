@@ -1,8 +1,9 @@
 // What a case consists of: its figures, what links it, and its payments.
 
-import { blockButton } from './block.js'
-import { sums, ties, tiesOf, wholeCase } from './cases.js'
-import { count, facts, h, name, number, replace, time } from './dom.js'
+import { get } from './api.js'
+import { blockState } from './block.js'
+import { lacksCases, sums, ties, tiesOf, wholeCase } from './cases.js'
+import { count, facts, h, keyFigures, loaded, name, number, replace, table, time } from './dom.js'
 import { link, paymentTable } from './payments.js'
 import { strongest } from './reasons.js'
 import { changes } from './reviews.js'
@@ -10,7 +11,7 @@ import { changes } from './reviews.js'
 /** How many rows each table has at first, and with each "Show more". */
 const lengths = [5, 100, 1000]
 
-function figures(item) {
+function figures(item, blockOf) {
   const { summary } = item
   const tie = ({ kind, value, alerts }) =>
     h(
@@ -19,14 +20,16 @@ function figures(item) {
       `${number(alerts)} of ${number(summary.alert_count)} have the ${ties[kind].noun} `,
       ties[kind].page ? link(ties[kind].page, value) : name(value),
       ' ',
-      blockButton(ties[kind].block, value),
+      blockOf(ties[kind].block, value),
     )
   const more = summary.link_count - summary.links.length
   return [
-    facts(
+    keyFigures(
       ['Customers', number(summary.customer_count)],
-      ['Blocked', `${number(summary.blocked_count)} of ${number(summary.alert_count)}`],
-      ['Expected loss', `about ${number(Math.round(summary.expected_loss_eur))} EUR`],
+      ['Blocked', number(summary.blocked_count), h('small', null, ` of ${number(summary.alert_count)}`)],
+      ['Expected loss', number(Math.round(summary.expected_loss_eur)), h('small', null, ' EUR, if all were approved')],
+    ),
+    facts(
       ['First', time(summary.first_at)],
       ['Last', time(summary.last_at)],
       ['Strongest reason', strongest(item.transaction)],
@@ -51,12 +54,20 @@ export function contents(item, signal) {
     length = lengths.find(other => other > length) ?? length
     load()
   }
+  // Each is asked for once, however often the case grows.
+  const blocks = {}
+  const blockOf = (kind, value) => (blocks[`${kind} ${value}`] ??= blockState(kind, value, signal))
+  const common = list =>
+    tiesOf(item)
+      .filter(({ alerts }) => alerts === item.summary.alert_count)
+      .filter(({ kind, value }) => list.every(payment => ties[kind].of(payment) === value))
+      .map(({ kind }) => ties[kind].noun.toLowerCase())
   const part = (id, title, list, all) =>
     h(
       'div',
       { hidden: !all },
       h('h3', null, title),
-      paymentTable(title, list),
+      paymentTable(title, list, { without: common(list) }),
       all > list.length &&
         h(
           'p',
@@ -68,7 +79,7 @@ export function contents(item, signal) {
     )
   async function load() {
     const own = ++turn
-    replace(top, ...figures(item))
+    replace(top, ...figures(item, blockOf))
     try {
       const { alerts, alert_count, payments, payment_amounts, scope } = await wholeCase(item.id, length, signal)
       if (own !== turn) return
@@ -86,4 +97,22 @@ export function contents(item, signal) {
   changes.addEventListener('change', ({ detail }) => detail === item && !item.isWaiting && load(), { signal })
   load()
   return [top, tables]
+}
+
+/** The newest payments of a busy merchant don't show the attack of some hours ago. Its cases do. */
+export function casesWith(conditions, signal) {
+  const row = one => [
+    h('a', { href: `#/cases/${one.id}` }, time(one.first_at)),
+    number(one.alert_count),
+    sums(one.amounts),
+    one.state,
+  ]
+  const load = () =>
+    get('/cases', { ...conditions, sort: 'newest', limit: 8 }, signal).catch(problem =>
+      lacksCases(problem) ? { total: 0 } : Promise.reject(problem),
+    )
+  return loaded(signal, load, ({ cases, total }) => [
+    total ? table('Cases', ['Since', 'Alerts', 'Amount', 'State'], cases.map(row)) : h('p', null, 'No cases.'),
+    total > cases?.length && h('p', { class: 'quiet' }, `The newest ${cases.length} of ${number(total)}.`),
+  ])
 }

@@ -7,6 +7,7 @@ import {
   customerOf,
   isPayment,
   isSuspicious,
+  kinds,
   link,
   merchantOf,
   nounFor,
@@ -20,12 +21,12 @@ const customerFacts = profile =>
   facts(
     ['Payments', number(profile.payments)],
     ['Known frauds', profile.known_frauds ? h('strong', { class: 'bad' }, number(profile.known_frauds)) : '0'],
-    ['Usual amount', profile.mean_amount_eur && `about ${number(Math.round(profile.mean_amount_eur))} EUR`],
-    ['Largest', profile.largest_amount_eur && `about ${number(Math.round(profile.largest_amount_eur))} EUR`],
+    ['Usual amount', profile.mean_amount_eur > 0 && `about ${number(Math.round(profile.mean_amount_eur))} EUR`],
+    ['Largest', profile.largest_amount_eur > 0 && `about ${number(Math.round(profile.largest_amount_eur))} EUR`],
     ['First payment', profile.first_payment_at && date(profile.first_payment_at)],
     ['Last payment', profile.last_payment_at && date(profile.last_payment_at)],
-    ['Merchants', number(profile.merchants)],
-    ['Devices', number(profile.devices)],
+    ['Merchants', profile.merchants > 0 && number(profile.merchants)],
+    ['Devices', profile.devices > 0 && number(profile.devices)],
     ['Countries', profile.countries.join(', ') || null],
     ['Currencies', profile.currencies.join(', ') || null],
   )
@@ -34,10 +35,10 @@ const merchantFacts = profile =>
   facts(
     ['Payments', number(profile.payments)],
     profile.labelled > 0 && [
-      'Known frauds',
+      'Frauds among the latest labels',
       profile.known_frauds
-        ? h('strong', { class: 'bad' }, `${number(profile.known_frauds)} of ${number(profile.labelled)} labelled`)
-        : `0 of ${number(profile.labelled)} labelled`,
+        ? h('strong', { class: 'bad' }, `${number(profile.known_frauds)} of ${number(profile.labelled)}`)
+        : `0 of ${number(profile.labelled)}`,
     ],
     profile.run.length > 0 && [
       'Frauds in a row',
@@ -209,7 +210,7 @@ const others = (kind, id, payment, signal) =>
           `${next_cursor ? 'The newest 100' : count(list.length, `other ${nounFor(list)}`)}: ${summary(list)}. `,
           link(kind, id, 'Show all'),
         ),
-        paymentTable('Other payments', first, { without: 'merchant' }),
+        paymentTable('Other payments', first, { without: kinds[kind].title.toLowerCase() }),
       ]
     },
   )

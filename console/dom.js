@@ -33,7 +33,10 @@ export const name = text => h('bdi', { title: text }, text)
 
 const numbers = new Intl.NumberFormat('en', { maximumFractionDigits: 2 })
 export const number = value => numbers.format(value)
-export const percent = value => `${Math.round(value * 100)} %`
+/** An average, without more digits than it deserves. */
+export const rate = value => number(value < 10 ? Number(value.toPrecision(2)) : Math.round(value))
+/** Nearly all is not 100 %. */
+export const percent = value => `${Math.min(Math.round(value * 100), value < 1 ? 99 : Infinity)} %`
 export const count = (value, one, many = `${one}s`) => `${number(value)} ${value === 1 ? one : many}`
 
 /** Exact, unlike a number. */
@@ -129,6 +132,9 @@ export const facts = (...pairs) =>
       .filter(pair => isThere(pair?.[1]))
       .map(([title, ...values]) => h('div', null, h('dt', null, title), h('dd', null, values))),
   )
+
+/** The few facts that matter most, in large digits. */
+export const keyFigures = (...pairs) => Object.assign(facts(...pairs), { className: 'facts figures' })
 
 /** Columns of numbers, and of texts that may have several lines. */
 const kinds = {

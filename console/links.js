@@ -67,8 +67,9 @@ function draw(width, { nodes, links }) {
   for (const i of places.keys()) {
     const room = step - 20 - (nodes[i].distance < columns - 1 ? gutter : 0)
     let text = nameOf(nodes[i])
-    const letters = [...text].slice(0, 80)
-    while (ruler.measureText(text).width > room && letters.pop()) text = `${letters.join('')}…`
+    const [start, letters] = [[...text].slice(0, 4).join(''), [...text].slice(4).slice(-80)]
+    // Ids often differ only at their end.
+    while (ruler.measureText(text).width > room && letters.shift()) text = `${start}…${letters.join('')}`
     labels.set(i, text)
   }
   const curve = ([near, far]) => {
@@ -113,11 +114,10 @@ function list({ nodes, links }) {
       svg('svg', { width: 14, height: 14, class: `mark ${look(node)}`, 'aria-hidden': 'true' }, mark(node, 7, 7)),
       ' ',
       link(pages[node.kind], node.id, nameOf(node)),
-      node.shared_by_many && h('small', null, ' used by many'),
+      node.shared_by_many && h('div', { class: 'quiet' }, 'used by many'),
     ],
     near[i].slice(0, 3).map((other, i) => [i ? ', ' : '', name(nameOf(other))]),
-    number(node.payments),
-    number(node.alerts),
+    ...[node.payments, node.alerts].map(value => number(value) + (value && node.shared_by_many ? '+' : '')),
     node.known_frauds ? h('strong', { class: 'bad' }, number(node.known_frauds)) : '0',
   ]
   const box = h('div', { class: 'links' })

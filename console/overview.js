@@ -2,7 +2,7 @@
 
 import { get } from './api.js'
 import { bars, grouped } from './bars.js'
-import { duration, facts, h, loaded, name, number, percent, sheet, table } from './dom.js'
+import { duration, h, keyFigures, loaded, name, number, percent, sheet, table } from './dom.js'
 import { results } from './models.js'
 import { zone } from './search.js'
 import { may } from './session.js'
@@ -86,7 +86,7 @@ function head([{ waiting, analysts }, { last_day }]) {
   )
   const [confirmed, dismissed] = [sum(analysts, 'confirmed'), sum(analysts, 'dismissed')]
   const share = precision({ confirmed, dismissed })
-  const list = facts(
+  return keyFigures(
     ['Waiting alerts', h('a', { href: '#/queue' }, number(sum(waiting, 'alerts')))],
     ['Waiting for over a day', old ? h('strong', { class: 'bad' }, number(old)) : '0'],
     ['Payments in 24 hours', last_day && number(last_day.payments)],
@@ -103,8 +103,6 @@ function head([{ waiting, analysts }, { last_day }]) {
       h('small', null, ` ${number(confirmed)} of ${number(confirmed + dismissed)}`),
     ],
   )
-  list.classList.add('figures')
-  return list
 }
 
 function activity(all, [, , seconds, count, unit]) {
@@ -128,7 +126,7 @@ function activity(all, [, , seconds, count, unit]) {
       h('span', { class: 'key review' }),
       ' for review ',
       h('span', { class: 'key block' }),
-      ` blocked · times in ${zone}`,
+      ` blocked · by time of arrival, in ${zone}`,
     ),
     challenge.some(Boolean) && [
       h('h2', null, `Challenges per ${unit}`),

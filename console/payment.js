@@ -58,7 +58,7 @@ export async function show(main, { page, id, signal }) {
     h(
       'p',
       { class: 'buttons' },
-      h('a', { href: '#/queue' }, 'Queue'),
+      h('a', { href: '#/queue' }, 'Back to the queue'),
       h('button', { id: 'next', type: 'button', onclick: next }, 'Take the next ', h('kbd', null, 'g')),
     ),
     h('div', { class: 'view sheet' }, view(alert, signal, act)),
@@ -180,9 +180,9 @@ function heading(alert, act) {
   const buttons = h(
     'p',
     { class: 'buttons verdict' },
-    button('confirm', 'c', 'Confirm fraud', alert.state === 'confirmed' ? 'chosen' : 'danger'),
+    button('confirm', 'c', 'Confirm fraud', alert.state === 'confirmed' ? 'chosen' : !isDecided(alert) && 'danger'),
     blocking,
-    button('dismiss', 'd', 'Dismiss', alert.state === 'dismissed' ? 'chosen' : 'main'),
+    button('dismiss', 'd', 'Dismiss', alert.state === 'dismissed' ? 'chosen' : !isDecided(alert) && 'main'),
     button('take', 'a', isMine(alert) ? 'Give back' : isDecided(alert) ? reopening : 'Assign to me'),
     button('note', 'n', 'Note'),
   )
@@ -193,7 +193,10 @@ function heading(alert, act) {
       : alert.state === 'confirmed'
         ? 'confirmed as fraud'
         : alert.state
-  if (alert.summary) return [h('h2', null, title), h('p', { class: 'standing' }, state), buttons]
+  if (alert.summary) {
+    const standing = ['highest score ', h('b', null, payment.score.toFixed(2)), ' · ', state]
+    return [h('h2', null, title), h('p', { class: 'standing' }, standing), buttons]
+  }
   return [
     h(act ? 'h2' : 'h3', null, title, merchantName(payment) && [' at ', merchantOf(payment)]),
     h(
@@ -247,11 +250,16 @@ function labelButtons(payment) {
   )
 }
 
+/** The verdict on a case begins by assigning it, also to whoever has it already. */
+const isRenewal = ({ action, assignee, note }, before) =>
+  action === 'assign' && !note && before?.state === 'assigned' && before.assignee === assignee
+
 const reviewList = reviews =>
   h(
     'ol',
     { class: 'reviews' },
     reviews
+      .filter((review, i) => !isRenewal(review, reviews[i - 1]))
       .toReversed()
       .map(review =>
         h(

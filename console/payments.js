@@ -112,9 +112,10 @@ const columns = Object.entries({
   'IP address': ({ ip }) => ip && link('addresses', ip),
 })
 
-/** `without`: the title, in small letters, of a column in which all have the same. Empty columns are left out too. */
+/** `without`: the titles, in small letters, of columns in which all have the same. Empty columns are left out too. */
 export function paymentTable(title, list, { without, current } = {}) {
-  const shown = columns.filter(([title, cell]) => title.toLowerCase() !== without && (!list.length || list.some(cell)))
+  const isWanted = title => ![without].flat().includes(title.toLowerCase())
+  const shown = columns.filter(([title, cell]) => isWanted(title) && (!list.length || list.some(cell)))
   const box = table(
     title,
     shown.map(([title]) => title),

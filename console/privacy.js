@@ -21,7 +21,7 @@ export function privacy(signal, { customer, receipt }) {
     const isHeld = holds.some(hold => hold.user_id === customer)
     return [
       customer && actions(customer, isHeld, signal),
-      h('h3', null, count(holds.length, 'legal hold')),
+      holds.length ? h('h3', null, count(holds.length, 'legal hold')) : hint('No customer is under a legal hold.'),
       rows.length > 0 && table('Legal holds', ['Customer', 'Reason', 'By', 'Since'], rows),
     ]
   }

@@ -1,7 +1,8 @@
 // A customer, merchant, device or address: its record, its payments and who shares it.
 
 import { path } from './api.js'
-import { blockButton } from './block.js'
+import { blockState } from './block.js'
+import { casesWith } from './case.js'
 import { timeline } from './chart.js'
 import { guestNote, otherAlerts, record } from './context.js'
 import { count, h, name, number, sheet, table } from './dom.js'
@@ -32,8 +33,7 @@ export async function show(main, { page, id, query, signal }) {
     h(
       'article',
       { id: 'profile', 'data-id': id },
-      heading,
-      list && !isMerchant && h('p', { class: 'buttons' }, blockButton(list, id, { label: 'Block …' })),
+      h('div', { class: 'title' }, heading, list && !isMerchant && blockState(list, id, signal, { label: 'Block …' })),
       h(
         'div',
         { class: 'columns' },
@@ -56,6 +56,7 @@ export async function show(main, { page, id, query, signal }) {
         h(
           'div',
           null,
+          isMerchant && sheet('Cases', casesWith({ [field]: id }, signal)),
           isMerchant ? customers : sheet('Who else', links(page, id, signal)),
           list && sheet('Lists', listsWith(list, id, signal)),
           listsWithName,

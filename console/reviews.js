@@ -92,6 +92,10 @@ async function sendCase(item, { action, note, assignee = null, withApproved }, r
   const { alerts } = item.scope
   const payments = withApproved ? item.scope.payments : []
   try {
+    // A verdict may have taken two reviews of the first alert. The others still show a change by somebody else.
+    if (action === 'reopen' && alerts.length > 1) {
+      alerts[0].revision = (await get(path`/alerts/${alerts[0].id}`, { consistency: 'linearizable' })).revision
+    }
     const body = { action, note, assignee: assignee ?? undefined, alerts, payments }
     const { data } = await post(path`/cases/${item.id}/review`, { body })
     const skipped = new Set(data.skipped)

@@ -11,7 +11,11 @@ export function cells(item) {
   const cell = (kind, content, title) => h('span', { class: kind, title }, content)
   const who = name(customerName(customerOf(payment)))
   const nouns = [...new Set(tiesOf(item).map(({ kind }) => ties[kind].noun))].join(', ')
-  const since = summary?.last_at ?? item.created_at
+  const blocked = summary
+    ? summary.blocked_count > 0 && `${number(summary.blocked_count)} blocked: `
+    : payment.decision === 'block' && 'Blocked: '
+  // That the alerts of one customer are linked goes without saying.
+  const reason = summary?.customer_count > 1 && nouns ? `same ${nouns}` : strongest(payment)
   return [
     cell('tick', null, 'Select (x)'),
     cell('score', score(payment), 'Score: how suspicious the payment is, from 0 to 1'),
@@ -28,17 +32,8 @@ export function cells(item) {
     summary
       ? cell('amount', [sums(summary.amounts.slice(0, 1)), summary.amounts[1] && ' + …'], sums(summary.amounts))
       : cell('amount', hasMoney(payment) && amount(payment)),
-    cell('age', age(since), since),
-    cell(
-      'reason',
-      summary
-        ? [
-            nouns && `Same ${nouns}. `,
-            summary.blocked_count > 0 && h('b', null, `${number(summary.blocked_count)} blocked`),
-          ]
-        : [payment.decision === 'block' && h('b', null, 'Blocked: '), strongest(payment)],
-      strongest(payment),
-    ),
+    cell('age', age(item.created_at), item.created_at),
+    cell('reason', [blocked && h('b', null, blocked), reason], strongest(payment)),
     cell('where', name(merchantName(payment))),
     cell('assignee', isDecided(item) ? item.state : isMine(item) ? 'you' : item.assignee && name(item.assignee)),
   ]

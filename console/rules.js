@@ -55,6 +55,7 @@ function content({ data: active, etag }, versions, signal, render) {
     'Activate',
   )
   const trial = h('div', { id: 'backtest' })
+  const trialSheet = Object.assign(sheet('Backtest', trial), { hidden: true })
   const tryIt = h('button', { id: 'try', type: 'button', onclick: runBacktest }, 'Try on past payments')
   const texts = new Map([[active.version, active.rules]])
   const fail = problem => signal.aborted || notify(problem.message, { isError: true })
@@ -130,7 +131,10 @@ function content({ data: active, etag }, versions, signal, render) {
 
   async function runBacktest() {
     tryIt.disabled = true
-    await backtest(text.value, trial, signal)
+    trialSheet.hidden = false
+    trialSheet.scrollIntoView({ block: 'center' })
+    await backtest(() => text.value, trial, signal)
+    if (document.activeElement !== text) trialSheet.scrollIntoView({ block: 'nearest' })
     tryIt.disabled = false
   }
 
@@ -199,6 +203,7 @@ function content({ data: active, etag }, versions, signal, render) {
           result,
           isSupervisor() && hint('Ctrl+Space offers names in a condition, Enter takes one. Scroll up for the lists.'),
         ),
+        trialSheet,
         suggestionsPanel(signal, render),
         sheet('Counters', counters(signal)),
         sheet('Results', ruleResults(active.hits ?? [], signal)),
@@ -211,18 +216,16 @@ function content({ data: active, etag }, versions, signal, render) {
           h('p', { class: 'buttons' }, 'Compared with', base),
           changes,
           isSupervisor() && [comment, h('p', { class: 'buttons' }, save, tryIt)],
-          trial,
         ),
         sheet('Features, fields and counters', names.element),
         sheet(
           'Versions',
           table(
             'Versions',
-            ['Version', 'Time', 'By', 'Comment', ''],
+            ['Version', 'Made', 'Comment', ''],
             versions.map(version => [
               `${version.version}${version.active ? ' (active)' : ''}`,
-              version.created_at ? time(version.created_at) : '–',
-              name(version.author),
+              [version.created_at && time(version.created_at), h('div', { class: 'quiet' }, name(version.author))],
               name(version.comment),
               h('button', { type: 'button', onclick: () => edit(version) }, 'Show'),
             ]),
@@ -247,6 +250,7 @@ const ruleResults = (hits, signal) =>
         record: rules.find(rule => rule.rule === id) ?? { alerts: 0, confirmed: 0, dismissed: 0 },
       }))
       .sort((a, b) => b.record.alerts - a.record.alerts || (b.hit?.hits ?? 0) - (a.hit?.hits ?? 0))
+    if (!rows.length) return h('p', null, 'No rule has fired yet.')
     return [
       table(
         'Rules',
@@ -259,7 +263,7 @@ const ruleResults = (hits, signal) =>
           precision(record) === null
             ? '–'
             : `${percent(precision(record))} of ${number(record.confirmed + record.dismissed)}`,
-          hit ? number(hit.hits) : '–',
+          id === 'blocked_by_hand' ? '–' : number(hit?.hits ?? 0),
           number(record.alerts),
           number(record.confirmed),
         ]),

@@ -31,6 +31,8 @@ const filters = {
   from: [`From (${zone})`, moment],
   to: [`Before (${zone})`, moment],
 }
+/** The others show when they are set or asked for. */
+const usual = new Set(['contains', 'reference', 'field', 'decision', 'label', 'min_amount'])
 
 export const chosen = query =>
   Object.fromEntries([...query].filter(([key, text]) => text && Object.hasOwn(filters, key)))
@@ -58,11 +60,26 @@ export function filterForm(query, without) {
       .map(([key, text]) => [key, filters[key][1] === moment ? new Date(text).toJSON() : text.trim()])
     go(Object.fromEntries(values))
   }
+  const fields = Object.entries(filters)
+    .filter(([key]) => key !== without)
+    .map(([key, [title, kind]]) => h('label', { hidden: !usual.has(key) && !query.get(key) }, title, input(key, kind)))
+  const unfold = ({ target }) => {
+    const folded = fields.filter(field => field.hidden)
+    for (const field of folded) field.hidden = false
+    folded[0]?.control.focus()
+    target.remove()
+  }
   return h(
     'form',
     { id: 'filters', 'aria-label': 'Filters', autocomplete: 'off', spellcheck: 'false', onsubmit },
-    Object.entries(filters).map(([key, [title, kind]]) => key !== without && h('label', null, title, input(key, kind))),
-    h('p', { class: 'buttons' }, h('button', { class: 'main' }, 'Find'), h('a', { href: place }, 'Clear')),
+    fields,
+    h(
+      'p',
+      { class: 'buttons' },
+      h('button', { class: 'main' }, 'Find'),
+      h('button', { type: 'button', onclick: unfold }, 'More filters'),
+      h('a', { href: place }, 'Clear'),
+    ),
   )
 }
 

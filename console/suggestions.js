@@ -1,7 +1,8 @@
 // Rules against the frauds that got through. One node searches for them and knows the result.
 
 import { get } from './api.js'
-import { amount, count, facts, h, number, percent, replace, sheet, time } from './dom.js'
+import { amount, count, h, keyFigures, number, percent, rate, replace, sheet, time } from './dom.js'
+import { hint } from './forms.js'
 import { change, notify } from './messages.js'
 import { isSupervisor, may } from './session.js'
 
@@ -12,7 +13,7 @@ const days = period =>
 
 function total({ payments, money }) {
   const sums = Object.entries(money).map(([currency, sum]) => amount({ amount: sum, currency }))
-  return [number(payments), ...sums].join(' · ')
+  return [number(payments), hint(sums.join(' + '))]
 }
 
 /** A sheet. `onChange` is called when a proposal has become a rule. */
@@ -70,12 +71,12 @@ export function suggestionsPanel(signal, onChange) {
       'div',
       { class: 'proposal' },
       h('code', { id }, when),
-      facts(
+      keyFigures(
         ['Frauds', total(frauds)],
         ['Their customers', number(customers)],
         ['Good payments', total(good)],
-        ['Precision', `${share(precision)}, by chance ${share(later.chance)}`],
-        ['Alerts a day', number(alerts_per_day)],
+        ['Precision', share(precision), hint(`by chance ${share(later.chance)}`)],
+        ['Alerts a day', rate(alerts_per_day)],
       ),
       isThere
         ? h('p', { class: 'quiet' }, `In the rules as ${id}.`)

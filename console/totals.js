@@ -1,7 +1,7 @@
 // The money of a period, and the busiest devices and IP addresses.
 
 import { get } from './api.js'
-import { count, facts, h, loaded, number, table, time } from './dom.js'
+import { count, h, keyFigures, loaded, number, table, time } from './dom.js'
 import { link, money } from './payments.js'
 import { scanning } from './search.js'
 import { may } from './session.js'
@@ -53,7 +53,7 @@ function figures(all, from) {
       ? h(
           'div',
           { class: 'totals' },
-          facts(['Fraud rate', h('b', null, rate), `${count(frauds, 'known fraud')} in ${count(payments, 'payment')}`]),
+          keyFigures(['Fraud rate', rate, h('small', null, `${number(frauds)} of ${count(payments, 'payment')}`)]),
           table('Money', ['Which', 'Payments', 'Amount'], rows),
         )
       : h('p', null, 'No payments.'),
@@ -71,7 +71,7 @@ const origins = (kind, title, list) =>
 export const busiest = ({ devices, addresses, scanned }) =>
   h(
     'div',
-    { class: 'totals' },
+    { class: 'totals busiest' },
     origins('devices', 'Device', devices),
     origins('addresses', 'IP address', addresses),
     !devices.length && !addresses.length && h('p', null, 'No device or IP address was used twice.'),

@@ -68,7 +68,7 @@ def take_pictures(cluster: BackOffice) -> None:
     ):
         if alert := alerts.get((customer, shop)):
             cluster.ask("POST", f"/alerts/{alert}/review", json.dumps(review), colleague)
-    cluster.pay(card_test("Gift Card Hub", "android-9f3c", "203.0.113.58", 180))
+    cluster.pay(card_test("Lumen Cinema", "android-9f3c", "203.0.113.58", 180))
     cluster.ask("PUT", "/blocks/setting", '{"analysts_may_block": true}')
     with Browser() as browser:
         desk = Desk(browser, cluster.url, cluster.nodes.token("ada", "analyst"))

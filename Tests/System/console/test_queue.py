@@ -83,8 +83,10 @@ class QueueTests(LookTest):
         desk.page.see("Blocks stay", f"1 case with {alerts + 1} alerts")
         eventually("no label is left", lambda: labels() == {None})
         desk.page.click("option", r"\d alerts")
-        desk.page.see("What links the alerts")
+        desk.page.see("What links the alerts", f"{device} blocked until")
         self.look(desk.page, "cases-one")
+        desk.show(f"merchant-names/{shop}")
+        desk.page.see("Cases", f"\t{alerts + 1}\t")
 
     def test_an_alert_is_compared_with_what_came_before_it(self) -> None:
         shop, customer = f"Abroad {RUN}", {"user_id": f"Traveller {RUN}"}
