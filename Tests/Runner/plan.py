@@ -34,6 +34,7 @@ AREAS = (
     "released",
     "kubernetes",
     "packaging",
+    "compose",
 )
 DRILL_AREAS = ("console", "drills", "released")
 LINTS = ("format", "scripts", "python", "warnings", "deployment")
@@ -98,6 +99,7 @@ class Plan:
         lints = {name: self._lint(name) for name in LINTS if self._wants("lint") and self.word in name}
         tools = ["system"] * (bool(areas) and self.speed != "quick") + ["lint"] * bool(lints)
         tools += ["kubernetes"] * (self.speed == "full" and self._wants("kubernetes") and has_namespaces())
+        tools += ["compose"] * (self._wants("compose") and has_namespaces())
         yield [[self._shell("packages", "install_test_packages", *tools, self.speed)]], 1
 
         # A build leaves a core idle while modules wait for each other. What needs no program takes that time.
@@ -151,6 +153,10 @@ class Plan:
             command[:0] = UNSHARE
             if not shutil.which("kustomize") and not shutil.which("micromamba"):
                 lack = NEEDS_MICROMAMBA
+            lack = lack if has_namespaces() else NEEDS_ROOT
+        if name == "compose":
+            command[:0] = UNSHARE
+            lack = None if shutil.which("micromamba") else NEEDS_MICROMAMBA
             lack = lack if has_namespaces() else NEEDS_ROOT
         limit = 120 if self.speed == "full" else 30
         return Step(name, command, environment, selector="--test", is_late=ends_as_late, lack=lack, limit_minutes=limit)

@@ -79,7 +79,7 @@ install_test_packages() {
         more+=(git dpkg-dev binutils xz-utils systemd)
         if grep -qsx ID=debian /etc/os-release; then more+=(chromium-headless-shell); fi
         if ((EUID == 0)); then more+=(pgbouncer jq procps); fi
-        if [[ $* == *full* ]]; then more+=(debootstrap lintian); fi
+        if [[ $* == *full* ]]; then more+=(debootstrap lintian wget); fi
     fi
     ensure_packages "${PACKAGES[@]}" "${more[@]}"
 }
@@ -106,6 +106,13 @@ RUFF=ruff==0.17.8
 CHECKOV=checkov==3.3.30
 KUBERNETES_VALIDATE=kubernetes-validate==1.37.0
 CHECK_JSONSCHEMA=check-jsonschema==0.40.0
+
+install_compose_tools() {
+    command -v micromamba >/dev/null || return 0
+    install_compose
+    install_from_conda tini 0.19.0
+    install_from_conda prometheus 2.34.0
+}
 
 install_lint_tools() {
     local tool
