@@ -237,7 +237,7 @@ let package = Package(
         .executableTarget(
             name: "redoubt",
             dependencies: [
-                "Commands", "CJemalloc", arguments,
+                "Commands", "CJemalloc", "COpenSSL", arguments,
                 // Only other packages use these two, but SwiftPM warns of a pin that no target names.
                 .product(name: "AsyncAlgorithms", package: "swift-async-algorithms"),
                 .product(name: "Atomics", package: "swift-atomics"),

@@ -2,12 +2,15 @@ import ArgumentParser
 // Importing it links it, and then it serves every allocation: requests are many small ones that threads hand to each
 // other, which costs a node 5 to 8 % less processor time so than with the C library's allocator.
 import CJemalloc
+import COpenSSL
 import Commands
 
 @main
 enum Main {
     static func main() async {
         returnMemoryInBackground()
+        // Otherwise OpenSSL frees its state at the exit, while threads of librdkafka may still use it.
+        _ = OPENSSL_init_crypto(UInt64(OPENSSL_INIT_NO_ATEXIT), nil)
         await Redoubt.start()
     }
 
