@@ -32,13 +32,14 @@ package enum SystemCommand {
     /// Returns the exit status (128 plus the number for a signal) and the output.
     /// - Parameter onStart: gets the process id.
     package static func result(
-        _ arguments: [String], environment: [String: String] = [:], onStart: (Int32) -> Void = { _ in }
+        _ arguments: [String], environment: [String: String] = [:], inheritsFiles: Bool = true,
+        onStart: (Int32) -> Void = { _ in }
     ) async throws -> (status: Int32, output: String) {
         var path = Array("/tmp/redoubt-command-XXXXXX".utf8CString)
         let file = mkstemp(&path)
         unlink(path)
         defer { close(file) }
-        let process = try start(arguments, environment: environment, output: file)
+        let process = try start(arguments, environment: environment, output: file, inheritsFiles: inheritsFiles)
         onStart(process)
         let status: Int32 = await withCheckedContinuation { continuation in
             _ = DedicatedThread(name: "command") {
@@ -64,8 +65,11 @@ package enum SystemCommand {
     /// Starts a program in its own session. Returns its process id. The caller must wait for the process.
     /// - Parameter output: the file for the program's output, including standard error.
     /// - Parameter errors: another file for standard error.
+    /// - Parameter inheritsFiles: SwiftNIO's sockets stay open across `exec`, so a program that outlives a node would keep
+    ///   its port.
     package static func start(
-        _ arguments: [String], environment: [String: String] = [:], output: Int32, errors: Int32? = nil
+        _ arguments: [String], environment: [String: String] = [:], output: Int32, errors: Int32? = nil,
+        inheritsFiles: Bool = true
     ) throws(Failure) -> Int32 {
         var actions = posix_spawn_file_actions_t()
         posix_spawn_file_actions_init(&actions)
@@ -73,6 +77,12 @@ package enum SystemCommand {
         posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0)
         posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO)
         posix_spawn_file_actions_adddup2(&actions, errors ?? output, STDERR_FILENO)
+        if !inheritsFiles, let names = try? FileSystem.names(in: "/proc/self/fd") {
+            // glibc ignores those that are closed by now.
+            for name in names {
+                if let file = Int32(name), file > STDERR_FILENO { posix_spawn_file_actions_addclose(&actions, file) }
+            }
+        }
         var attributes = posix_spawnattr_t()
         posix_spawnattr_init(&attributes)
         defer { posix_spawnattr_destroy(&attributes) }

@@ -80,7 +80,7 @@ extension IdentityProvider {
         if let token = login.refreshToken, endpoints.revocationEndpoint != nil {
             let fields: [String: String?] = ["token": token, "token_type_hint": "refresh_token"]
             // The log has the provider's failure, which must not keep the cookie in the browser.
-            _ = try? await ask("logout", fields, hiding: token, within: renewals) { $0.revocationEndpoint }
+            _ = try? await ask("logout", fields, hiding: token, within: logouts) { $0.revocationEndpoint }
         }
         var fields: [String: String?] = ["client_id": console.clientID]
         if settings.policy.issuer.contains("cognito-idp.") {

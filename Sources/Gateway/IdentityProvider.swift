@@ -40,6 +40,8 @@ public final class IdentityProvider: Sendable {
     let signOns = Atomic<Int>(0)
     /// For people who are logged in, so that strangers cannot use it up.
     let renewals = Allowance(200, per: .seconds(5))
+    /// Apart from these, because a login that has ended or is revoked can still log out.
+    let logouts = Allowance(50, per: .seconds(5))
     /// The provider has last accepted the client's secret by HTTP Basic.
     let prefersBasic = Atomic<Bool>(false)
 
@@ -49,11 +51,16 @@ public final class IdentityProvider: Sendable {
         self.verifier = verifier
         self.logger = logger
         state = Mutex(State(client: try settings.client()))
-        _ = try settings.console?.secret()
+        try readClientSecret()
         if settings.policy.takesRolesFromScopes {
             logger.warning("roles come from scopes: people choose their own role unless the provider restricts scopes")
         }
         if case .file(let path) = settings.keys { try take(Self.keySet(inFile: path), from: path) }
+    }
+
+    /// Gives it to the verifier, which keeps the last one if this throws.
+    package func readClientSecret() throws {
+        if let secret = try settings.console?.secret() { verifier.replace(clientSecret: secret) }
     }
 
     /// The last attempt to get the keys has failed.

@@ -29,7 +29,8 @@ package final class HTTPSClient: Sendable {
     /// for new connections when they have changed.
     package convenience init(_ configuration: TLSConfiguration, proxies: ProxyRules = .environment) {
         var configuration = configuration
-        if let path = ProcessInfo.processInfo.environment["SSL_CERT_FILE"], !path.isEmpty {
+        // Hosts set it for all their programs, and OpenSSL also ignores a file that it can't read.
+        if let path = ProcessInfo.processInfo.environment["SSL_CERT_FILE"], access(path, R_OK) == 0 {
             configuration.additionalTrustRoots.append(.file(path))
         }
         var paths: [String] = []

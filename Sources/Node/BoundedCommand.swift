@@ -20,7 +20,9 @@ package enum BoundedCommand {
     ) async throws -> (status: Int32, output: String) {
         let watch = Monitor(Watch())
         defer { watch.update { $0.hasEnded = true } }
-        let (status, output) = try await SystemCommand.result(arguments, environment: environment) { process in
+        let (status, output) = try await SystemCommand.result(
+            arguments, environment: environment, inheritsFiles: false
+        ) { process in
             makeFirstVictim(process)
             // Not a task, because a busy pool would look too late.
             if !limits.isEmpty { _ = DedicatedThread(name: "memory") { keep(process, within: limits, watch) } }

@@ -53,7 +53,8 @@ package struct ProviderLogin: Codable, Equatable, Sendable {
     }
 }
 
-/// Turns logins into text and back with the cluster's encryption keys.
+/// Turns logins into text and back. The cluster's encryption keys hide them, and another secret signs them: a person who
+/// may read the stored data must not be able to act as somebody else.
 package struct LoginSeal: Sendable {
     /// No JWT begins like this.
     static let prefix = "login."
@@ -61,6 +62,9 @@ package struct LoginSeal: Sendable {
     private let sealer: Sealer
     /// A login opens only under the settings that gave it its subject and roles.
     private let context: [UInt8]
+    /// HMAC keys, of which the first signs. As part of `context` a secret would not do: with the encryption key, one
+    /// cookie shows all that GCM derives from it.
+    var signers: [TokenKey] = []
 
     init(_ sealer: Sealer, _ policy: ProviderPolicy) {
         self.sealer = sealer
@@ -74,15 +78,19 @@ package struct LoginSeal: Sendable {
 
     package func text(of login: ProviderLogin) throws -> String {
         let json = [UInt8](try JSONEncoder().encode(login))
-        return Self.prefix + Base64URL.encode(sealer.seal(json, associatedData: context))
+        let signed: [UInt8] = signers[0].signature(of: context + json) + json
+        return Self.prefix + Base64URL.encode(sealer.seal(signed, associatedData: context))
     }
 
     /// Nil for any other text. The login may have ended.
     package func login(in text: String) -> ProviderLogin? {
         guard text.hasPrefix(Self.prefix), text.utf8.count <= TokenVerifier.maxTokenBytes,
             let sealed = Base64URL.decode(text.dropFirst(Self.prefix.count).utf8),
-            let json = try? sealer.open([UInt8](sealed), associatedData: context)
+            let signed = try? sealer.open([UInt8](sealed), associatedData: context)
         else { return nil }
+        let signature = [UInt8](signed.prefix(SHA256Digest.byteCount))
+        let json = [UInt8](signed.dropFirst(SHA256Digest.byteCount))
+        guard signers.contains(where: { $0.accepts(signature, of: context + json) }) else { return nil }
         return try? JSONDecoder().decode(ProviderLogin.self, from: Data(json))
     }
 }

@@ -41,8 +41,8 @@ public final class TokenVerifier: Sendable {
     static let maxProviderTokenBytes = 12_288
     static let maxSubjectBytes = 256
 
-    /// Nil if the console has no sign-on.
-    package let logins: LoginSeal?
+    private let sealWithoutSigners: LoginSeal?
+    private let clientSecret = Mutex<[UInt8]>([])
     private let keySets: Mutex<(own: TokenKeys, provider: TokenKeys?)>
     private let policy: TokenPolicy
     private let cache: TokenCache
@@ -59,7 +59,7 @@ public final class TokenVerifier: Sendable {
         keySets = Mutex((keys, nil))
         self.policy = policy
         self.clock = clock
-        logins = loginSealer.flatMap { sealer in policy.provider.map { LoginSeal(sealer, $0) } }
+        sealWithoutSigners = loginSealer.flatMap { sealer in policy.provider.map { LoginSeal(sealer, $0) } }
         cache = TokenCache(capacity: policy.cacheCapacity)
     }
 
@@ -87,6 +87,21 @@ public final class TokenVerifier: Sendable {
     public func replace(providerKeys: TokenKeys) {
         keySets.withLock { $0.provider = providerKeys }
         cache.removeAll()
+    }
+
+    /// That of the console at the provider.
+    package func replace(clientSecret secret: String) { clientSecret.withLock { $0 = Array(secret.utf8) } }
+
+    /// Nil if the console has no sign-on, or the node has no secret to sign logins with.
+    package var logins: LoginSeal? {
+        guard var seal = sealWithoutSigners else { return nil }
+        // Their holders can make any token already.
+        seal.signers = keys.entries.map(\.key).filter { $0.algorithm == "HS256" }
+        guard seal.signers.isEmpty else { return seal }
+        let secret: [UInt8] = clientSecret.withLock { $0 }
+        guard !secret.isEmpty else { return nil }
+        seal.signers = [.hs256(secret: secret)]
+        return seal
     }
 
     /// Whether the token claims to be the provider's and names none of its known keys.

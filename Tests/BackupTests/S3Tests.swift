@@ -20,8 +20,8 @@ import Testing
     }
 
     @Test(arguments: [
-        ("echo secret; exit 3", 60_000, "ended with status 3; run it by hand to see why"),
-        ("yes", 60_000, "prints more than 64 KiB"), ("sleep 600", 100, "has not ended after 100 ms"),
+        ("echo secret; echo secret >&2; exit 3", 60_000, "ended with status 3"),
+        ("yes", 60_000, "prints more than 65536 bytes"), ("sleep 600", 100, "has not ended within 100 ms"),
     ])
     func `a process has bounds`(_ command: String, _ limit: Int, _ reason: String) async {
         let error = await #expect(throws: BackupError.self) {
@@ -29,7 +29,7 @@ import Testing
                 try S3CredentialProcess.output(of: command, timeoutMilliseconds: limit)
             }
         }
-        #expect(error?.description == "credential_process \(reason)")
+        #expect(error?.description == "credential_process \(reason); run it by hand to see why")
     }
 
     @Test func `later deletions and overwrites don't count, and later files do`() throws {

@@ -1,4 +1,5 @@
 import Basics
+import Glibc
 import Testing
 
 @Suite struct `A command that prints a key` {
@@ -14,6 +15,15 @@ import Testing
         let after = watch.hasChanged()
         #expect(second != first && !before && after)
         #expect(KeyCommand("./command:x") == nil)
+    }
+
+    @Test func `inherits no open file`() async throws {
+        let file = fcntl(STDERR_FILENO, F_DUPFD, 100)
+        try #require(file >= 100)
+        defer { close(file) }
+        let command = try #require(KeyCommand("command:test -L /proc/self/fd/\(file) && echo open || echo closed"))
+        let printed = try await onOwnThread("test") { try command.run() }
+        #expect(printed == Array("closed\n".utf8))
     }
 
     @Test(arguments: [

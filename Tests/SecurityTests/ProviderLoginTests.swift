@@ -16,8 +16,10 @@ struct ProviderLoginTests {
     private func node(_ sealer: Sealer?, now: Int64 = 1000, analysts: String = "fraud") throws -> TokenVerifier {
         var provider = ProviderPolicy(issuer: "https://login.bank.example", audiences: ["redoubt"])
         provider.roleNames = [.analyst: [analysts]]
-        return TokenVerifier(
+        let verifier = TokenVerifier(
             keys: try keySet(), policy: TokenPolicy(provider: provider), loginSealer: sealer, clock: { now })
+        verifier.replace(clientSecret: "the client's secret")
+        return verifier
     }
 
     private func login(token: String? = nil) -> ProviderLogin {
@@ -42,6 +44,33 @@ struct ProviderLoginTests {
             (try node(nil), .loginEnded),
         ]
         for (verifier, error) in refusing { #expect(throws: error) { try verifier.verify(bearer: text) } }
+    }
+
+    @Test("The encryption key alone makes none")
+    func secondSecret() throws {
+        let (verifier, text) = (try node(Sealer(ring)), try cookie())
+        for secret in ["another secret", ""] {
+            verifier.replace(clientSecret: secret)
+            #expect(throws: TokenError.loginEnded) { try verifier.verify(bearer: text) }
+        }
+    }
+
+    @Test("Where there are secrets of tokens, only they sign it, each until it is withdrawn")
+    func tokenSecrets() throws {
+        let (verifier, folder) = (try node(Sealer(ring)), try KeyDirectory())
+        func write(_ name: String, _ letter: String) throws {
+            _ = try folder.file(name, String(repeating: letter, count: 32))
+            let files = TokenKeyFiles(hs256SecretPath: nil, es256PublicKeyPath: nil, folder: folder.path)
+            verifier.replace(keys: files.read().keys)
+        }
+        try write("previous.secret", "a")
+        let seal = try #require(verifier.logins)
+        let (text, ofClientSecret) = (try seal.text(of: login()), try cookie())
+        #expect(throws: TokenError.loginEnded) { try verifier.verify(bearer: ofClientSecret) }
+        try write("next.secret", "b")
+        #expect(try verifier.verify(bearer: text) == Self.first)
+        try write("previous.secret", "c")
+        #expect(throws: TokenError.loginEnded) { try verifier.verify(bearer: text) }
     }
 
     @Test("A renewal changes the roles, but neither the end nor what revocations look at")

@@ -77,7 +77,8 @@ extension Responder {
         guard version >= .v0_3, let seal = verifier.logins, let console = provider.settings.console else {
             let tokens = [access ?? fallback, fallback]
             guard let token = tokens.first(where: { $0.utf8.count <= Self.maxCookieBytes }) else {
-                throw Problem.unauthorized("the token is too long for a login until the cluster's upgrade is finished")
+                let remedy = version >= .v0_3 ? "the console has a client_secret" : "the cluster's upgrade is finished"
+                throw Problem.unauthorized("the token is too long for a login until \(remedy)")
             }
             return try logIn(with: token, request)
         }

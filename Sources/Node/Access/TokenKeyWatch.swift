@@ -37,6 +37,8 @@ final class TokenKeyWatch: Service {
             var (paths, watch) = first
             repeat {
                 provider?.refreshIfDue()
+                // The next sign-on reports a file that can't be read.
+                try? provider?.readClientSecret()
                 let now = files.paths
                 let hasChanged = now != paths || watch.hasChanged()
                 if hasChanged { (paths, watch) = (now, FileWatch(now)) }

@@ -100,6 +100,7 @@ class RealServer(ClusterTest):
     def test_authorities_come_from_the_environment(self) -> None:
         self.assertEqual(self.verify(), self.verify(AWS_CA_BUNDLE="", SSL_CERT_FILE=str(self.s3.certificate)))
         self.assertIn("not signed by an authority known here", self.verify(fails=True, AWS_CA_BUNDLE=""))
+        self.verify(SSL_CERT_FILE=str(self.folder / "none.crt"))
         self.assertIn("none.crt cannot be used", self.verify(fails=True, AWS_CA_BUNDLE=str(self.folder / "none.crt")))
 
     def test_a_proxy_is_the_way_out(self) -> None:

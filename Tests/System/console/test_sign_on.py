@@ -130,6 +130,20 @@ class SignOn(unittest.TestCase):
         self.assertEqual(self.cookie, "redoubt=")
 
     @only_full
+    def test_repeated_logouts_leave_room_for_renewals(self) -> None:
+        self.balancer = cycle([2])
+        self.sign_on()
+        ended = self.cookie
+        self.sign_on()
+        self.wait_until_due()
+        with closing(self.nodes.connect(2)) as connection:
+            for _ in range(400):
+                connection.request("DELETE", "/console/session", None, {"Redoubt-Console": "1", "Cookie": ended})
+                connection.getresponse().read()
+        self.send("POST", RENEW)
+        self.assertEqual(self.now.renewals, 1)
+
+    @only_full
     def test_a_login_outlasts_its_token_and_restarts_but_keeps_its_subject(self) -> None:
         self.now.seconds = 10
         self.sign_on()
