@@ -51,6 +51,7 @@ package final class Restore {
         progress: (String) -> Void
     ) throws -> (report: RestoreReport, state: LedgerState, term: Term) {
         progress("Installing the full backup of entry \(plan.full.index), with \(plan.full.transactions) payments")
+        if plan.full.pieceTags == nil { try database.prepareForBackupWithoutPieces() }
         let restore = try Restore(plan, database, keys)
         defer { restore.store.close() }
         try restore.replay(through: plan.recorded.index, progress)

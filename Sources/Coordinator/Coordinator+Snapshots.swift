@@ -91,6 +91,8 @@ extension Coordinator {
         }
     }
 
+    public var unfinishedSnapshot: String? { installation.unfinished }
+
     private func gatherPieces(ofSnapshot path: String) async throws {
         let header = try LedgerSnapshot.header(path: path, clusterID: checkpoints.clusterID)
         guard header.schemaVersion >= ClusterVersion.v0_3.version(of: .schema) else { return }

@@ -115,7 +115,10 @@ final class PieceTransfer: Sendable {
         let term = status.term
         var estimate = Estimate(totalBytes: pieces.totalBytes)
         defer { store.showInstallation(nil) }
+        var renewal = PieceLoan.Renewal(pieces)
         try folder.gather(pieces) { bytes in
+            // Nobody waits for the answer.
+            if let summary = renewal.due() { send(.request, 0, id.encoded + summary.encoded, to: leader) }
             store.showInstallation("it has fetched \(estimate.text(at: bytes))")
         } fetch: { [self] summary in
             try check(term)

@@ -48,7 +48,11 @@ package final class SnapshotInstallation: Sendable {
     // MARK: Begin and end
 
     package func begin(_ outline: SnapshotOutline, path: String) throws {
-        try disk.sync { try FileSystem.replace(note, by: Array(path.utf8)) }
+        try disk.sync {
+            let earlier = unfinished
+            try FileSystem.replace(note, by: Array(path.utf8))
+            if let earlier, earlier != path { remove(earlier) }
+        }
         // The snapshot's tables may be ahead of its index until the log follows.
         try expectDatabaseAhead()
         pending.withLock { $0 = .commit(of: outline.index, path: path) }

@@ -146,9 +146,10 @@ package struct DataDirectory: Sendable {
 
     /// Removes partial snapshots and those that were made for other nodes before this start, because nobody will
     /// request them again. Keeps the one that is being received.
-    func removeForgottenSnapshots() {
+    package func removeForgottenSnapshots() {
         remove(in: snapshots) { $0.hasPrefix("ledger-") }
-        PieceFolder(ofSnapshot: snapshots + "/ledger-test.snapshot").remove()
+        // No erasure reaches the rows that a test or an abandoned restore has left.
+        for kind in ["test", "restored"] { PieceFolder(ofSnapshot: "\(snapshots)/ledger-\(kind).snapshot").remove() }
         remove(in: keptSnapshots) { $0.hasSuffix(FileWriter.temporarySuffix) }
     }
 

@@ -71,7 +71,11 @@ extension Raft {
     public var isInTouch: Bool { role == .leader || role == .follower && hearsLeader }
 
     /// As follower: the snapshot that is being received or installed.
-    public var incomingSnapshot: SnapshotOutline? { incoming?.outline }
+    public var incomingSnapshot: SnapshotOutline? {
+        // Another leader may have sent the entries instead.
+        guard let incoming, incoming.isInstalling || incoming.outline.index > commitIndex else { return nil }
+        return incoming.outline
+    }
 
     /// As leader: the snapshots that are being sent or may yet be. Their files must stay, and so must the log after the
     /// lowest of their indexes: without it a follower that installs that snapshot would need another at once.

@@ -43,7 +43,7 @@ extension Replica {
     func store(_ outline: SnapshotOutline, offset: Int, byteCount: Int, payloads: [[UInt8]]) {
         let bytes = byteCount > 0 ? payloads[0] : []
         precondition(bytes.count == byteCount, "a chunk comes with its bytes")
-        snapshots.store(outline, offset: offset, bytes: bytes) { [self] through in
+        snapshots.store(outline, offset: offset, bytes: bytes, for: delegate) { [self] through in
             loop.execute {
                 self.assumeIsolated { replica in
                     replica.incomingSnapshotBytes = through
@@ -78,6 +78,14 @@ public struct SnapshotFile: Sendable {
         self.outline = outline
         self.path = path
         self.hold = hold
+    }
+
+    /// Removes the received files other than those at these paths.
+    package static func removeIncoming(in directory: String, except paths: [String?]) {
+        for name in (try? FileSystem.names(in: directory)) ?? [] where name.hasPrefix("incoming-") {
+            if paths.contains(where: { $0?.hasSuffix("/\(name)") == true }) { continue }
+            try? FileSystem.remove("\(directory)/\(name)")
+        }
     }
 }
 
@@ -134,11 +142,14 @@ final class SnapshotFiles: Sendable {
 
     /// Puts a piece where it belongs, if the file reaches that far, and reports how far it reaches, durably.
     func store(
-        _ outline: SnapshotOutline, offset: Int, bytes: [UInt8], completion: @escaping @Sendable (Int) -> Void
+        _ outline: SnapshotOutline, offset: Int, bytes: [UInt8], for delegate: (any ReplicaDelegate)?,
+        completion: @escaping @Sendable (Int) -> Void
     ) {
         let path = incomingPath(outline.id)
         queue.async { [self] in
-            if bytes.isEmpty || offset == 0 { removeIncoming(except: path) }
+            if bytes.isEmpty || offset == 0 {
+                SnapshotFile.removeIncoming(in: directory, except: [path, delegate?.unfinishedSnapshot])
+            }
             let file = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
             defer { if file >= 0 { close(file) } }
             let length = file < 0 ? 0 : Int(lseek(file, 0, SEEK_END))
@@ -158,12 +169,6 @@ final class SnapshotFiles: Sendable {
                 if file >= 0 { ftruncate(file, off_t(length)) }
                 completion(length)
             }
-        }
-    }
-
-    private func removeIncoming(except path: String) {
-        for name in (try? FileSystem.names(in: directory)) ?? [] where name.hasPrefix("incoming-") {
-            if "\(directory)/\(name)" != path { try? FileSystem.remove("\(directory)/\(name)") }
         }
     }
 }

@@ -253,6 +253,8 @@ public protocol ReplicaDelegate: AnyObject, Sendable {
     /// The state machine is to become what the snapshot in this file holds; true once it has, durably. A crash before
     /// that leaves the old one or the new. The file is the delegate's to remove.
     func install(_ outline: SnapshotOutline, path: String, _ answer: @escaping @Sendable (Bool) -> Void)
+    /// The received file that a restart would need, if any. Blocks, and is not read on the event loop.
+    var unfinishedSnapshot: String? { get }
     /// The node can't go on: damage or a failed disk.
     func failed(_ error: any Error)
 }

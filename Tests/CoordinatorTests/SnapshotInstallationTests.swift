@@ -178,6 +178,21 @@ import struct Security.SealingKey
         SnapshotOutline(id: index, index: LogIndex(index), term: Term(1), membership: .none, byteCount: 1)
     }
 
+    @Test func `keeps its snapshot while the next one arrives`() throws {
+        let directory = NSTemporaryDirectory() + "redoubt-installation-\(UUID().uuidString)"
+        try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
+        defer { try? FileManager.default.removeItem(atPath: directory) }
+        let paths = (1...3).map { "\(directory)/incoming-\($0).part" }
+        for path in paths { try Data().write(to: URL(fileURLWithPath: path)) }
+        func left() -> [String] { paths.filter { FileManager.default.fileExists(atPath: $0) } }
+        let installation = SnapshotInstallation(dataDirectory: directory)
+        try installation.begin(outline(5), path: paths[0])
+        SnapshotFile.removeIncoming(in: directory, except: [paths[2], installation.unfinished])
+        #expect(left() == [paths[0], paths[2]])
+        try installation.begin(outline(9), path: paths[2])
+        #expect(left() == [paths[2]])
+    }
+
     @Test func `is there until the log follows the snapshot, and is not removed for another`() async throws {
         let directory = NSTemporaryDirectory() + "redoubt-installation-\(UUID().uuidString)"
         try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)

@@ -82,6 +82,29 @@ import Testing
         #expect(both == [digest, digest])
     }
 
+    @Test func `stay on loan through a small request each minute`() async throws {
+        let tables = try await PiecedTables()
+        defer { tables.store.close() }
+        var renewal = PieceLoan.Renewal(try await tables.store.pieces())
+        let start = ContinuousClock.now
+        let asked: [Int?] = [0, 59, 60].map { (seconds: Int) in renewal.due(now: start + .seconds(seconds))?.rows }
+        #expect(asked == [0, nil, 0])
+    }
+
+    @Test func `leave a database before an older backup is restored, and come again with the upgrade`() async throws {
+        let tables = try await PiecedTables()
+        tables.store.close()
+        try RestoredDatabase(connectionString: tables.database, owner: .init(clusterID: "test", nodeID: NodeID(1)))
+            .prepareForBackupWithoutPieces()
+        #expect(try connect(tables.database).query("SELECT max(version) FROM schema_migrations").int4(0, 0) == 4)
+        try connect(tables.database).execute("UPDATE ledger SET applied_index = 0, transactions = 0")
+        let store = try openStore(tables.database, tables.log)
+        defer { store.close() }
+        try await store.applyAll(tables.log)
+        let again = try await store.pieces()
+        #expect(again.withRows.count >= 3)
+    }
+
     @Test func `are decoded as they were encoded, or refused`() throws {
         var random = SeededRandom(seed: 2)
         for _ in 0..<500 {

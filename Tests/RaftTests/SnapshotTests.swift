@@ -78,6 +78,19 @@ struct SnapshotTests {
         #expect(follower.durableIndex == .zero && follower.commitIndex == LogIndex(7))
     }
 
+    @Test("does not wait for one that its log has overtaken")
+    mutating func overtakenByEntries() {
+        _ = receive(.snapshotChunk(snapshot(1, index: 3), offset: 0, byteCount: 5))
+        #expect(follower.incomingSnapshot != nil)
+        let entries = Array(repeating: EntryOutline(term: Term(1), kind: .command, byteCount: 1), count: 3)
+        _ = receive(
+            .append(
+                previousIndex: .zero, previousTerm: .zero, entries: entries, commit: LogIndex(3), compactionFloor: .zero
+            ))
+        _ = step(.persisted(PersistTicket(1)))
+        #expect(follower.incomingSnapshot == nil)
+    }
+
     @Test("reports no commit while it installs (B38)")
     mutating func commitsWait() {
         let entries = Array(repeating: EntryOutline(term: Term(1), kind: .command, byteCount: 1), count: 3)

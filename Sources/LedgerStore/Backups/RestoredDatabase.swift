@@ -53,6 +53,17 @@ package struct RestoredDatabase: Sendable {
         try connection.execute("TRUNCATE \(tables.map(\.rawValue).joined(separator: ", "))")
     }
 
+    /// Empties a database that an earlier restore has brought to the schema of pieces, and takes that schema back. Digests
+    /// and some rows depend on the schema, so an older backup would look damaged in it.
+    package func prepareForBackupWithoutPieces() throws {
+        let connection = try connect()
+        guard try connection.query("SELECT to_regclass('piece_edition') IS NOT NULL").bool(0, 0),
+            try LedgerSchema.foundVersion(connection) == LedgerSchema.piecesVersion
+        else { return }
+        try empty()
+        try connection.execute(PieceCatalog.removal)
+    }
+
     private func connect() throws -> PostgresConnection {
         let configuration = PostgresConfiguration(
             connectionString: connectionString, applicationName: "redoubt restore",

@@ -68,6 +68,12 @@ enum PieceCatalog {
 
         """ + LedgerTable.all(inSchema: LedgerSchema.piecesVersion).map { triggers(on: $0) }.joined()
 
+    /// Takes the migration back.
+    static let removal = """
+        DROP FUNCTION note_touches, touch_pieces CASCADE; DROP TABLE pieces, piece_edition, piece_touches;
+        DELETE FROM schema_migrations WHERE version = \(LedgerSchema.piecesVersion)
+        """
+
     static func triggers(on table: LedgerTable) -> String {
         guard let key = table.keyColumn, key != .key else { return "" }
         let call = "EXECUTE FUNCTION note_touches('\(key.rawValue)');"

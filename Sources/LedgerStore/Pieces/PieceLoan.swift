@@ -34,3 +34,20 @@ package protocol PieceSink: Sendable {
     func lacking(among pieces: [PieceSummary]) throws -> [PieceSummary]
     func add(_ rows: [UInt8], as summary: PieceSummary) throws
 }
+
+extension PieceLoan {
+    /// Keeps a loan open while its receiver checks the pieces that it has already, which can take hours.
+    package struct Renewal {
+        private let smallest: PieceSummary?
+        private var next = ContinuousClock.now
+
+        package init(_ pieces: [PieceSummary]) { smallest = pieces.min { $0.byteCount < $1.byteCount } }
+
+        /// A piece to ask for, once a minute.
+        package mutating func due(now: ContinuousClock.Instant = .now) -> PieceSummary? {
+            guard now >= next else { return nil }
+            next = now + .seconds(60)
+            return smallest
+        }
+    }
+}
