@@ -288,24 +288,31 @@ extension LedgerStore {
 
     /// The open alerts, the highest score first, then the oldest. The alert that the review `number` has assigned to
     /// `assignee`, if there is one, comes before them.
+    /// - Parameter sparingCases: leaves out the alerts in cases that others have.
     // The number is the first parameter: further back, Swift 6.3 without optimization makes an async call that crashes.
     public func openAlerts(
         assignedBy number: UInt128, to assignee: String, decision: Decision? = nil, limit: Int,
-        atLeast: LogIndex = .zero,
-        deadline: ContinuousClock.Instant = .now
+        sparingCases: Bool = false, atLeast: LogIndex = .zero, deadline: ContinuousClock.Instant = .now
     ) async throws -> [StoredAlert] {
         try check(limit, Self.pageLimits)
-        return try await read(atLeast: atLeast, deadline: deadline) { connection in
+        let find: @Sendable (PostgresConnection, [UInt128]) throws -> ([StoredAlert], applied: LogIndex)
+        find = { connection, spared in
             let result = try connection.query(
                 """
                 SELECT l.applied_index, \(Self.transactionColumns), \(Self.alertColumns) FROM ledger l LEFT JOIN LATERAL (
                     (SELECT * FROM alerts WHERE state = 'assigned' AND assignee = $1 AND last_review = $2 LIMIT 1)
                     UNION ALL
                     (SELECT * FROM alerts WHERE state = 'open' \(Self.only(decision))
+                        AND id NOT IN (SELECT unnest($4::uuid[]))
                         ORDER BY \(AlertOrder.score.columns()) LIMIT $3)
                 ) a ON true \(Self.withTransaction) ORDER BY a.state DESC, \(AlertOrder.score.columns("a."))
-                """, [.text(assignee), .uuid(number), .int8(Int64(limit))])
+                """, [.text(assignee), .uuid(number), .int8(Int64(limit)), .uuidArray(spared)])
             return (try StoredAlert.all(result, limit: result.rowCount), try result.index(0, 0))
+        }
+        guard sparingCases else { return try await read(atLeast: atLeast, deadline: deadline) { try find($0, []) } }
+        // In one snapshot, because the case of an attack grows all the time.
+        return try await readCases(atLeast: atLeast, deadline: deadline) { reader -> [StoredAlert] in
+            try find(reader.connection, reader.openAlerts(ofOthersThan: assignee)).0
         }
     }
 

@@ -101,7 +101,7 @@ extension LedgerStore {
         return try await readCases(atLeast: atLeast, deadline: deadline) { try $0.detail(id, limit: limit) }
     }
 
-    private func readCases<Value: Sendable>(
+    func readCases<Value: Sendable>(
         atLeast: LogIndex, deadline: ContinuousClock.Instant, _ body: @escaping @Sendable (CaseReader) throws -> Value
     ) async throws -> Value {
         try await read(atLeast: atLeast, deadline: deadline, in: casePool) { [self] connection in

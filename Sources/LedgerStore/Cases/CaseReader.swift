@@ -68,6 +68,17 @@ struct CaseReader {
             paymentAmounts: Self.sums(amounts), isComplete: isComplete)
     }
 
+    /// The ids of the open alerts that have joined the cases of other analysts.
+    func openAlerts(ofOthersThan analyst: String) -> [UInt128] {
+        var found: [UInt128] = []
+        for one in index.grouping.cases where one.state == .assigned && one.assignee != analyst {
+            for place in index.grouping.places(of: one) where index.alerts[place].state == .open {
+                found.append(index.alerts[place].payment.id.rawValue)
+            }
+        }
+        return found
+    }
+
     /// The lowest comes first.
     private func rank(_ one: CaseGrouping.Case, _ order: AlertOrder) -> Double {
         switch order {

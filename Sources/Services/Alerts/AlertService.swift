@@ -177,7 +177,8 @@ public final class AlertService: LedgerService {
 
     /// Assigns the open alert with the highest score to the author. Nil if no alert is open.
     ///
-    /// The review names the revision that was read, so no alert goes to two people.
+    /// The review names the revision that was read, so no alert goes to two people. Alerts in the cases of others are
+    /// left to them.
     /// - Parameter number: identifies the request. Until the upgrade to 0.3 is finished, its repetition returns the same
     ///   alert only if that has had no other review.
     public func assignNextAlert(number: UInt128, decision: Decision? = nil, author: Author) async throws(BackendError)
@@ -189,12 +190,14 @@ public final class AlertService: LedgerService {
         }
         if let first = author.first { return try await assigned(first.map(Self.reviews)) }
         let deadline = coordinator.requestDeadline
+        let hasCases = try await coordinator.currentVersion() >= ClusterVersion.v0_3
         var conflicts = 0
         while ContinuousClock.now < deadline, !Task.isCancelled {
             let floor = try await coordinator.freshness(.linearizable, deadline: deadline)
             let open = try await coordinator.reading {
                 try await store.openAlerts(
-                    assignedBy: number, to: assignee, decision: decision, limit: 32, atLeast: floor, deadline: deadline)
+                    assignedBy: number, to: assignee, decision: decision, limit: 32, sparingCases: hasCases,
+                    atLeast: floor, deadline: deadline)
             }
             guard !open.isEmpty else { return nil }
             // Requests at one node take different alerts, so only those at other nodes can be faster. They are about to take

@@ -10,6 +10,7 @@ import Security
 /// Cases. The log knows none: a review of a case is reviews of its alerts, and labels.
 ///
 /// The first alert is reviewed alone and with its revision. Of two requests for one case only one gets beyond that.
+/// A verdict assigns that alert first and decides it last, so what is left of the case is never open in between.
 public struct CaseService: LedgerService {
     let coordinator: Coordinator
 
@@ -52,11 +53,11 @@ public struct CaseService: LedgerService {
             guard !candidates.isEmpty else { return nil }
             for members in candidates.map(\.members) {
                 let made = try await commit(action, [members[0]], by: author)
-                guard made.outcome[0] else { continue }
+                guard made.outcome[0] != nil else { continue }
                 // Another one if a request with the same key was faster.
                 let id = try made.memo(as: TransactionID.self)
                 if id == members[0].id {
-                    // The case is the author's already. This keeps its other alerts from `POST /alerts/next`.
+                    // The case is the author's already. This makes its other alerts say so too.
                     for piece in Self.pieces(Array(members.prefix(CaseScope.limit).dropFirst())) {
                         guard (try? await commit(action, piece, by: Author(author.name))) != nil else { break }
                     }
@@ -72,6 +73,8 @@ public struct CaseService: LedgerService {
     public func reviewCase(_ review: CaseReview, author: Author) async throws(BackendError) -> CaseReviewAnswer {
         let changed = BackendError.conflict(
             code: .alertChanged, detail: "the case no longer has these alerts at these revisions, or these payments")
+        let isVerdict = review.action == .confirm || review.action == .dismiss
+        var opening: (action: ReviewAction, note: String?) = (review.alertAction, review.note)
         if author.first == nil {
             let now = try await storedDetail(review.id, limit: 1, .linearizable)
             guard Set(now.head.members).isSuperset(of: review.alerts),
@@ -82,15 +85,27 @@ public struct CaseService: LedgerService {
                 guard again.first != nil else { throw changed }
                 return try await reviewCase(review, author: again)
             }
+            let state = AlertState(name: now.head.summary.state)
+            if isVerdict, review.alerts.count > 1, state == AlertState.open || state == AlertState.assigned {
+                let holder: String = now.head.summary.assignee ?? author.name
+                if ProposedReview.isValid(assignee: holder) { opening = (ReviewAction.assign(to: holder), nil) }
+            }
         }
-        let first = try await commit(review.alertAction, [review.alerts[0]], note: review.note, by: author)
-        guard first.outcome[0] else { throw changed }
+        // A repetition gets the first request's outcome, whatever it proposes.
+        let first = try await commit(opening.action, [review.alerts[0]], note: opening.note, by: author)
+        guard let standing = first.outcome[0] else { throw changed }
         var (answer, part) = (CaseReviewAnswer(id: "\(review.alerts[0].id)"), 0)
         do throws(BackendError) {
             for piece in Self.pieces(Array(review.alerts.dropFirst())) {
                 part += 1
                 let made = try await commit(review.alertAction, piece, by: author.part(part))
-                for (alert, isMade) in zip(piece, made.outcome) where !isMade { answer.skipped.append("\(alert.id)") }
+                for (alert, new) in zip(piece, made.outcome) where new == nil { answer.skipped.append("\(alert.id)") }
+            }
+            if isVerdict, standing.state == .assigned {
+                part += 1
+                let held = CaseMember(id: review.alerts[0].id, revision: standing.revision)
+                let made = try await commit(review.alertAction, [held], note: review.note, by: author.part(part))
+                if made.outcome[0] == nil { answer.skipped.append("\(held.id)") }
             }
             answer.alerts = review.alerts.count - answer.skipped.count
             for piece in Self.pieces(review.payments) {
@@ -128,10 +143,10 @@ public struct CaseService: LedgerService {
         return stride(from: 0, to: all.count, by: size).map { Array(all[$0...].prefix(size)) }
     }
 
-    /// For each alert, whether it was reviewed. The memo is the first one's id.
+    /// For each alert its new standing, or nil if it was not reviewed. The memo is the first one's id.
     private func commit(
         _ action: ReviewAction, _ alerts: [CaseMember], note: String? = nil, by author: Author
-    ) async throws(BackendError) -> Committed<[Bool]> {
+    ) async throws(BackendError) -> Committed<[AlertStanding?]> {
         let reviews = alerts.map { alert -> ProposedReview in
             let number = UInt128.random(in: .min ... .max)
             return ProposedReview(
@@ -139,12 +154,12 @@ public struct CaseService: LedgerService {
                 note: note.map { ReviewNote.seal($0, of: number, sealer) })
         }
         let made = try await coordinator.commit(.reviews(reviews), by: author, memo: alerts[0].id.encoded)
-        return try made.map { answer -> [Bool]? in
+        return try made.map { answer -> [AlertStanding?]? in
             guard case .reviews(let outcomes) = answer, outcomes.count == alerts.count else { return nil }
-            return outcomes.map { outcome -> Bool in
+            return outcomes.map { outcome -> AlertStanding? in
                 switch outcome {
-                case .reviewed, .repeated: true
-                case .conflict, .unknownAlert: false
+                case .reviewed(let standing, _), .repeated(let standing): return standing
+                case .conflict, .unknownAlert: return nil
                 }
             }
         }

@@ -33,6 +33,11 @@ def check_verdicts(test: TestCase, nodes: Cluster, client: redoubt.Client) -> No
         made = client.cases.review(case.id, "confirm", alerts, [approved], note="a test", idempotency_key="case")
         test.assertEqual((made.alerts, made.payments, made.skipped), (600, 1, ()))
     test.assertEqual(labels(), ["fraud", "fraud", "fraud", None])
+    # The case was held from before the first verdict until after the last, so nobody could be given the rest of it.
+    first, second, last = (nodes.ask("GET", f"/alerts/{alerts[place].id}")["reviews"] for place in (0, 1, -1))
+    test.assertEqual([(one["state"], one["note"]) for one in first], [("assigned", None), ("confirmed", "a test")])
+    entries = [one["log_index"] for one in (first[0], *second, *last, first[1])]
+    test.assertEqual(entries, sorted(set(entries)))
     test.assertRaises(redoubt.ConflictError, client.cases.review, case.id, "dismiss", alerts)
     scope = client.cases.get(case.id).scope
     client.cases.review(case.id, "reopen", scope.alerts, scope.payments)
@@ -65,3 +70,10 @@ def check_analysts(test: TestCase, nodes: Cluster, client: redoubt.Client) -> No
         test.assertLessEqual({client.cases.get(case.id).assignee for case in share}, {f"analyst-{number}"})
     pages = [nodes.ask("GET", "/cases?sort=expected_loss", node=node) for node in (1, 2, 3)]
     test.assertEqual(pages, pages[:1] * 3)
+    # The alerts that have joined since are open, but only for the analyst who has their case.
+    test.assertIsNone(client.alerts.take_next())
+    for number, token in enumerate(tokens):
+        with redoubt.Client(token=token) as analyst:
+            own = analyst.alerts.take_next()
+        ids = {case.id for case in shares[number] if case.links[0].kind == "user"}
+        test.assertIn(own and client.cases.get(own.id).id, ids or {None})
