@@ -24,13 +24,13 @@ Phase = tuple[Sequence[Chain], int]
 
 # The folders of Tests/System, the longest first.
 AREAS = (
-    "security",
-    "backup",
     "console",
-    "client",
-    "imports",
-    "services",
     "drills",
+    "security",
+    "imports",
+    "client",
+    "backup",
+    "services",
     "released",
     "kubernetes",
     "packaging",
@@ -208,9 +208,8 @@ class Plan:
         for number, (name, _) in enumerate(scenarios):
             # It needs no root, so that every user's run has a scenario.
             is_volume = name == "kafka-volume"
-            if self.word in name and (
-                name in (*chosen, "everything") or is_volume or self.speed == "full" or self.word
-            ):
+            is_usual = name in (*chosen, "everything") or (is_volume and not has_namespaces())
+            if self.word in name and (is_usual or self.speed == "full" or self.word):
                 words = ["run", name, "--seed", self.seed, "--output", REPOSITORY / ".build/test-logs/faults"]
                 words += ["--minutes", 0.5] * (is_volume and self.speed != "full")
                 words += ["--minutes", 0.6] * (name == "everything" and self.speed != "full")

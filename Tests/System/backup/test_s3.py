@@ -16,7 +16,7 @@ from botocore.credentials import Credentials
 from moto.server import ThreadedMotoServer
 
 from clusters import Cluster, ClusterTest
-from programs import IS_SHORT, PROGRAM, run
+from programs import PROGRAM, only_full, run
 from s3_servers import SECRET, serving
 from waiting import eventually
 
@@ -117,6 +117,7 @@ class Handler(BaseHTTPRequestHandler):
 
 
 class S3(ClusterTest):
+    @only_full
     def test_backups_survive_a_server_that_fails(self) -> None:
         logging.getLogger("werkzeug").setLevel(logging.ERROR)
         moto = ThreadedMotoServer("127.0.0.1", 0, verbose=False)
@@ -163,7 +164,7 @@ class S3(ClusterTest):
         variables = {"AWS_ACCESS_KEY_ID": "tests", "AWS_SECRET_ACCESS_KEY": SECRET}
         variables["AWS_ENDPOINT_URL"] = f"http://127.0.0.1:{proxy.server_port}"
         command = [PROGRAM, "backup", "verify", "--from", TARGET, "--key", str(cluster.keys / "backup.key")]
-        proxy.outage = 1.5 if IS_SHORT else 130
+        proxy.outage = 130
         done = subprocess.run(command, env=variables, capture_output=True, text=True, check=False)
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertRegex(done.stderr, "(?s)Waiting for S3, for up to .*S3 answers again")

@@ -36,6 +36,7 @@ class Learning(ClusterTest):
         _, text = cluster.request("POST", "/transactions", json.dumps(payment(number, shipping)), {"Prefer": "wait=20"})
         return json.loads(text)
 
+    @only_full
     def test_the_thirtieth_fraud_brings_a_model_that_reads_own_fields(self):
         cluster = self.taught(enabled=True)
         eventually("an active model", lambda: cluster.ask("GET", "/models").get("active"), seconds=400)

@@ -13,7 +13,7 @@ import unittest
 from contextlib import ExitStack, suppress
 
 from clusters import ClusterTest
-from programs import IS_SHORT, PROGRAM, free_port, only_full, runs
+from programs import PROGRAM, free_port, only_full, runs
 from waiting import PATIENCE_SECONDS, eventually
 
 AS_POSTGRES = ["setpriv", "--reuid=postgres", "--regid=postgres", "--init-groups"] if os.geteuid() == 0 else []
@@ -178,11 +178,12 @@ class PostgresTest(ClusterTest):
         eventually("a free lock", lambda: not self.sql("SELECT 1 FROM pg_locks WHERE locktype = 'advisory'"), 30)
         print(f"after {time.monotonic() - began:.0f} s", end=" ")
 
+    @only_full
     def test_nodes_end_in_every_state_of_the_server(self) -> None:
         server = self.start_server()
         self.start_node()
         self.expect(10)
-        states = ["frozen"] if IS_SHORT else ["well", "locked", "frozen", "frozen at the start", "down"]
+        states = ["well", "locked", "frozen", "frozen at the start", "down"]
         for state in states:
             for node in (1, 2, 3):
                 self.nodes.script("start", node)
