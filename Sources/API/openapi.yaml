@@ -5448,7 +5448,19 @@ components:
             required: [transaction_id, label, source, labelled_at, log_index]
             properties:
               transaction_id: { $ref: "#/components/schemas/TransactionID" }
-              label: { enum: [fraud, legitimate, null], description: Null takes a label back. }
+              label: { enum: [fraud, legitimate] }
+              source: { type: string }
+              labelled_at: { type: string, format: date-time }
+              log_index: { type: integer }
+        label_withdrawals:
+          type: array
+          description: Each takes back the label of its transaction that has the next lower `log_index`.
+          items:
+            type: object
+            required: [transaction_id, source, labelled_at, log_index]
+            properties:
+              transaction_id: { $ref: "#/components/schemas/TransactionID" }
+              label: { type: "null" }
               source: { type: string }
               labelled_at: { type: string, format: date-time }
               log_index: { type: integer }

@@ -120,11 +120,13 @@ extension Responder {
             json.json(lists)
             json.name("transactions")
             json.array(export.payments) { $0.write($1) }
-            json.name("labels")
-            json.array(export.labels) { json, labelled in
-                json.object { json in
-                    json.field("transaction_id", labelled.id.description)
-                    json.writeFields(of: labelled.label)
+            for (name, hasVerdict) in [("labels" as StaticString, true), ("label_withdrawals", false)] {
+                json.name(name)
+                json.array(export.labels.filter { ($0.label.verdict != nil) == hasVerdict }) { json, labelled in
+                    json.object { json in
+                        json.field("transaction_id", labelled.id.description)
+                        json.writeFields(of: labelled.label)
+                    }
                 }
             }
             json.name("alerts")
