@@ -43,8 +43,8 @@ package struct BackupSettings: Sendable {
         return FolderTarget(path: folder, pace: Pace(bytesPerSecond: max(32 << 20, 2 * bytesPerSecond)))
     }
 
-    package func archive(of clusterID: String) throws -> Archive {
-        Archive(target: try openTarget(), clusterID: clusterID, key: try SealingKey.load(path: keyPath))
+    package func archive(of clusterID: String, in opened: (any BackupTarget)? = nil) throws -> Archive {
+        Archive(target: try opened ?? openTarget(), clusterID: clusterID, key: try SealingKey.load(path: keyPath))
     }
 
     /// For full backups and tests. A new chain is of no use before its first full backup.

@@ -39,7 +39,8 @@ struct ArchiveOptions: ParsableArguments {
         if let known = cluster ?? (isNew || from != nil ? nil : node?.clusterID) {
             return try settings.archive(of: known)
         }
-        let found = try Archive.clusters(in: try settings.openTarget())
+        let opened = try settings.openTarget()
+        let found = try Archive.clusters(in: opened)
         guard !found.isEmpty else {
             let hint = target.hasPrefix("s3://") ? " In a bucket with versions, try --deleted-since." : ""
             throw CommandFailure("\(target) has no full backup. A target has a folder for each cluster.\(hint)")
@@ -47,7 +48,7 @@ struct ArchiveOptions: ParsableArguments {
         guard found.count == 1 else {
             throw CommandFailure("\(target) has backups of \(found.joined(separator: ", ")): choose with --cluster.")
         }
-        return try settings.archive(of: found[0])
+        return try settings.archive(of: found[0], in: opened)
     }
 }
 
