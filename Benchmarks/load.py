@@ -60,7 +60,7 @@ class Connection:
 
 
 def payment(seconds: float) -> str:
-    """Two customers share a device, and three an address. Each address has its own network, or all would be an attack."""
+    """Two customers share a device, and three an address. Addresses in one network would look like an attack."""
     user, merchant = random.randrange(CUSTOMERS), random.randrange(MERCHANTS)
     home = user // 3
     return (

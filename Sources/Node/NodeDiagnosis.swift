@@ -24,7 +24,7 @@ struct NodeDiagnosis: Sendable {
 
     let settings: [String: String]
     let awaitingRestart: [String]
-    let log: [LogState.Entry]
+    let log: [LoggingState.Entry]
 
     var document: [UInt8] {
         var json = JSONWriter()
@@ -54,7 +54,7 @@ struct NodeDiagnosis: Sendable {
         return value.allSatisfy { $0.isNumber || $0 == "_" } && !privateSections.contains { key.hasPrefix($0) }
     }
 
-    private static func line(_ entry: LogState.Entry) -> String {
+    private static func line(_ entry: LoggingState.Entry) -> String {
         let event = entry.event
         let details: [String] = (event.metadata ?? [:]).map { name, value in
             name + "=" + (plainDetails.contains(name) ? value.description : Redaction.withheld(value.description))

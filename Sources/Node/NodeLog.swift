@@ -17,11 +17,11 @@ package struct NodeLogHandler: LogHandler {
     private static let ownFields = ["time", "level", "label", "message"]
 
     private let label: String
-    private let state: LogState
+    private let state: LoggingState
     private var ownLevel: Logger.Level?
     package var metadata: Logger.Metadata = [:]
 
-    package init(label: String, state: LogState) {
+    package init(label: String, state: LoggingState) {
         self.label = label
         self.state = state
     }

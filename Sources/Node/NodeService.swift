@@ -37,7 +37,7 @@ public enum NodeService {
         let configuration = try NodeConfiguration.load(path: configurationPath)
         let metrics = PrometheusRegistry()
         metrics.describeSharedMetrics()
-        let log = LogState(level: configuration.logLevel, format: configuration.logFormat)
+        let log = LoggingState(level: configuration.logLevel, format: configuration.logFormat)
         LoggingSystem.bootstrap { label in
             var handler = NodeLogHandler(label: label, state: log)
             handler.metadata["node"] = "\(configuration.nodeID.rawValue)"

@@ -8,7 +8,7 @@ actor Reloader {
     private static let reloadable: Set<Substring> = ["log_level", "log_format", "client_limits"]
 
     private let path: String
-    private let log: LogState
+    private let log: LoggingState
     private let logger: Logger
     private let failing: PrometheusGauge
     private let awaiting: PrometheusGauge
@@ -18,7 +18,9 @@ actor Reloader {
     private var clientLimits: ClientLimits?
     private var gateway: Gateway?
 
-    init(_ configuration: NodeConfiguration, path: String, log: LogState, metrics: PrometheusRegistry, logger: Logger) {
+    init(
+        _ configuration: NodeConfiguration, path: String, log: LoggingState, metrics: PrometheusRegistry, logger: Logger
+    ) {
         self.path = path
         self.log = log
         self.logger = logger

@@ -121,7 +121,7 @@ private final class CaseScene {
         let scene = CaseScene()
         var alerts = VariedAlerts(seed: 7)
         for _ in 0..<4 { alerts.append(15, to: scene.log) }
-        alerts.review(30, scene.log)
+        alerts.review(alerts.all.count / 2, scene.log)
         let store = try scene.open()
         defer { store.close() }
         try await store.applyAll(scene.log)

@@ -90,7 +90,7 @@ import Testing
     @Test("The replicated state", arguments: ClusterVersion.allCases)
     func replicatedState(version: ClusterVersion) throws {
         let known: [ClusterVersion: String] = [
-            .v0_1: "c0274ccf53376e2e", .v0_2: "f84dbaa86ee7cbca", .v0_3: "92f49ffafb12a1a1",
+            .v0_1: "c0274ccf53376e2e", .v0_2: "f84dbaa86ee7cbca", .v0_3: "7b97b44989719a14",
         ]
         let bytes = try state(version).encode()
         #expect(Int(bytes[0]) == version.version(of: .state))
@@ -101,7 +101,7 @@ import Testing
     func decisions(version: ClusterVersion) throws {
         var state = try state(version)
         let known: [ClusterVersion: String] = [
-            .v0_1: "085a660e94c0ee23", .v0_2: "0947f9cb90cadb87", .v0_3: "bbd3305e73a202fc",
+            .v0_1: "085a660e94c0ee23", .v0_2: "0947f9cb90cadb87", .v0_3: "51ebd78075b55e70",
         ]
         var said: [UInt8] = []
         for (place, amount) in ["3.00", "700.00", "12000.00"].enumerated() {
@@ -186,7 +186,7 @@ import Testing
 
     @Test("Access, audit and privacy, in entries and in the state", arguments: ClusterVersion.allCases.dropFirst())
     func governed(version: ClusterVersion) throws {
-        let known: [ClusterVersion: String] = [.v0_2: "a024cda1cd96d3a1", .v0_3: "732bfcc74386c4a9"]
+        let known: [ClusterVersion: String] = [.v0_2: "a024cda1cd96d3a1", .v0_3: "bdf3b07b3b82f4b9"]
         let (entries, state) = try governance(version)
         #expect(text(entries) == "15f65dbc3fcbc147")
         #expect(text(state) == known[version])

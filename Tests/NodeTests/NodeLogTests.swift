@@ -6,7 +6,7 @@ import Testing
     private static let microseconds: Int64 = 1_795_355_100_250_000
 
     private func line(_ format: LogFormat, _ message: Logger.Message, _ metadata: Logger.Metadata) -> String {
-        var handler = NodeLogHandler(label: "redoubt", state: LogState(level: .info, format: format))
+        var handler = NodeLogHandler(label: "redoubt", state: LoggingState(level: .info, format: format))
         handler.metadata["node"] = "1"
         let event = LogEvent(
             level: .info, message: message, metadata: metadata, source: "Ledger", file: #fileID, function: #function,
@@ -15,7 +15,7 @@ import Testing
     }
 
     @Test func `that repeats a warning comes once a minute, or after a recovery`() {
-        let (state, start) = (LogState(level: .info, format: .text), ContinuousClock.now)
+        let (state, start) = (LoggingState(level: .info, format: .text), ContinuousClock.now)
         func written(at second: Int, _ error: String, _ level: Logger.Level = .warning) -> Logger.Metadata? {
             let event = LogEvent(
                 level: level, message: "database", metadata: ["attempt": "\(second)", "error": "\(error)"],

@@ -138,7 +138,7 @@ class MockNodes:
                     nodes._has_ended.wait()
                 self.close_connection = reply.then != "go on"
 
-            do_POST = do_PUT = do_GET
+            do_POST = do_PUT = do_DELETE = do_GET
 
         class Server(ThreadingHTTPServer):
             request_queue_size = 128

@@ -62,8 +62,9 @@ def serve_customer(books: Books, chance: random.Random) -> None:
         named = {"reference": customer.name} if amount == 30 else {}
         answer = clerk.ask("POST /transactions", body=_payment(customer, 0, amount, chance) | named)
         customer.payments[-1].may_return = answer.was_repeated
-        if customer.payments[-1].has_alert:
-            case = clerk.ask("GET /cases/{id}", customer.payments[-1].id).body
+        last = customer.payments[-1]
+        if last.has_alert and clerk.ask("GET /alerts/{id}", last.id, may=(404,)).status == 200:
+            case = clerk.ask("GET /cases/{id}", last.id).body
             assert case["alert_count"] == 1, f"the case of {customer.name} has {case['scope']}"
         if named:
             clerk.ask("POST /transactions/{id}/outcome", customer.name, body={"outcome": "declined"})

@@ -2,7 +2,7 @@ package import Logging
 import Synchronization
 
 /// What all loggers of a node share: level and format, the warnings that repeat, and the latest messages.
-package final class LogState: Sendable {
+package final class LoggingState: Sendable {
     struct Entry: Sendable {
         let microseconds: Int64
         let event: LogEvent
