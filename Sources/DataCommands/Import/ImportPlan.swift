@@ -52,8 +52,11 @@ final class ImportPlan {
                     if isInDoubt(payment) { part.append((payment, isNew)) } else { try add(payment, isNew: isNew) }
                 })
             {}
+            let wereNew = part.map(\.isNew)
             try await match(&part, ask)
-            for (payment, isNew) in part { try add(payment, isNew: isNew) }
+            for ((payment, isNew), wasNew) in zip(part, wereNew) {
+                try add(payment, isNew: isNew, isStored: wasNew && !isNew)
+            }
             progress.show(fraction: Double(done) / Double(rows.sorted.count), "sorting: \(done) rows")
         }
         for (name, labels) in rows.unusedLabels { try add(labels, ofEarlier: name) }
@@ -151,8 +154,8 @@ final class ImportPlan {
     // MARK: The order of time
 
     /// Payments with equal times keep the order of their files. A label comes after its payment, and before all others that
-    /// are not earlier.
-    private func add(_ payment: StagedPayment, isNew: Bool) throws(TableError) {
+    /// are not earlier. Labels of stored payments keep their places, so an interrupted import ends like a whole one.
+    private func add(_ payment: StagedPayment, isNew: Bool, isStored: Bool = false) throws(TableError) {
         var payment = payment
         if !target.takesEvents { payment.reference = "" }
         let number = UInt64(payment.number) ^ (sources[payment.source].isNewestFirst ? 1 << 40 - 2 : 0)
@@ -165,8 +168,10 @@ final class ImportPlan {
         }
         // The cluster may have an exported payment under another id.
         let reference = payment.isIDGiven && !payment.reference.isEmpty ? payment.reference : nil
+        // A repeated row may come before the row that counts.
+        let place = isNew || isStored ? order : .max
         for label in payment.labels {
-            try add(label, label.json(id: payment.id, reference: reference), from: time, order: isNew ? order : .max)
+            try add(label, label.json(id: payment.id, reference: reference), from: time, order: place)
         }
     }
 

@@ -411,3 +411,15 @@ class Export(ImportTest):
         self.assertEqual(sum(cluster.ask("GET", "/activity")["approve"]), 0)
         self.assertEqual(cluster.redoubt("rules", "backtest", "--version", "as-they-were")["report"]["changed"], 0)
         self.assertEqual(cluster.redoubt("verify")["transactions"], 2501)
+        self.check_the_order_of_labels_after_an_interruption(cluster)
+
+    def check_the_order_of_labels_after_an_interruption(self, cluster: Cluster) -> None:
+        """Labels of one time follow the file, also if the cluster has half of their payments already."""
+        same = {"user_id": "ada", "amount": 5, "label": "fraud", "labelled_at": "2024-06-02T00:00:00Z"}
+        rows = [same | {"reference": f"r{n}", "occurred_at": f"2024-06-01T0{n}:00:00Z"} for n in range(10)]
+        cluster.redoubt("import", write_lines(self.folder / "half.ndjson", rows[:5]), "--no-labels")
+        result = cluster.redoubt("import", write_lines(self.folder / "whole.ndjson", rows))
+        self.assertEqual((result["payments"], result["labels"]), (5, 10))
+        cluster.digest()
+        ids = cluster.query("SELECT transaction_id FROM labels ORDER BY log_index, position").split()[-10:]
+        self.assertEqual(ids, sorted(ids))

@@ -109,7 +109,8 @@ class Lived(ImportTest):
         self.assertEqual(cluster.ask("GET", "/alerts")["alerts"], [])
         live(cluster, self.day)
         found = judgements(cluster)
-        self.assertEqual([id_ for id_ in expected if found.get(id_) != expected[id_]], [])
+        differences = [(id_, row, found.get(id_)) for id_, row in expected.items() if found.get(id_) != row]
+        self.assertEqual(len(differences), 0, differences[:3])
         self.assertTrue(list(found) == list(expected), "the log has another order")
         self.assertTrue(labels(cluster) == expected_labels, "the labels differ")
         # A receiver gets alerts in the order of the log, so those of the past would be there by now.
