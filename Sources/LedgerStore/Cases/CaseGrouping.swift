@@ -39,13 +39,15 @@ struct CaseGrouping: Sendable {
             if let root = roots[place] { analysts[root] = alerts[place].assignee }
         }
         var parts: [Part: Int] = [:]
-        for (place, alert) in alerts.enumerated() {
-            var (state, assignee, number) = (alert.state, alert.assignee, cases.count)
+        cases.reserveCapacity(alerts.count)
+        caseOf.reserveCapacity(alerts.count)
+        for place in alerts.indices {
+            let score = alerts[place].score
+            var (state, assignee, number) = (alerts[place].state, alerts[place].assignee, cases.count)
             if let root = roots[place] {
                 if state == .open, let analyst = analysts[root] { (state, assignee) = (.assigned, analyst) }
                 let part = Part(root: root, state: state, analyst: state == .assigned ? assignee : nil)
-                number = parts[part] ?? number
-                parts[part] = number
+                if let known = parts[part] { number = known } else { parts[part] = number }
             }
             if number == cases.count {
                 cases.append(Case(state: state, assignee: assignee, first: place, last: place, top: place))
@@ -55,9 +57,9 @@ struct CaseGrouping: Sendable {
             caseOf.append(number)
             cases[number].last = place
             cases[number].count += 1
-            cases[number].blocked += alert.isBlocked ? 1 : 0
-            cases[number].expectedLoss += Double(alert.score) * alert.payment.euros
-            if alert.score > alerts[cases[number].top].score { cases[number].top = place }
+            cases[number].blocked += alerts[place].isBlocked ? 1 : 0
+            cases[number].expectedLoss += Double(score) * alerts[place].payment.euros
+            if score > alerts[cases[number].top].score { cases[number].top = place }
         }
     }
 

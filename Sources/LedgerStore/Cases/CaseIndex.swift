@@ -165,9 +165,13 @@ struct CaseIndex: Sendable {
         guard !stale.isEmpty else { return }
         let (all, first, kinds) = (alerts, dropped, CaseLink.Kind.allCases)
         var users: [CaseKey: [Int]] = [:]
+        // Keys are hashes already, and their last bits rule out nearly all of them.
+        var endings = [Bool](repeating: false, count: 1 << 12)
+        for key in stale { endings[Int(key.value & 0xFFF)] = true }
         for place in all.indices {
             for kind in kinds {
-                if let key = all[place].payment.key(kind), stale.contains(key) { users[key, default: []].append(place) }
+                guard let key = all[place].payment.key(kind), endings[Int(key.value & 0xFFF)] else { continue }
+                if stale.contains(key) { users[key, default: []].append(place) }
             }
         }
         var survey = OriginSurvey(connection, reader)
