@@ -5,6 +5,7 @@ import LedgerStore
 import Logging
 import Metrics
 import Raft
+import Replica
 import Security
 import ServiceLifecycle
 import Services
@@ -133,6 +134,10 @@ final class Housekeeping: Service, NodePart {
         }
         guard coordinator.hasCompacted(through: purge.last) else { return }
         try directory.purge(through: purge.last)
+        // A transfer that was given up has left a copy of the state.
+        if replica.overview.current.incomingSnapshot == nil {
+            SnapshotFile.removeIncoming(in: directory.snapshots, except: [coordinator.unfinishedSnapshot])
+        }
         let keys =
             purge.isAfterResealing ? try await coordinator.keys.storedKeys().sorted { $0.rawValue < $1.rawValue } : nil
         purged.withLock { $0 = (purge.number, keys ?? $0.keys) }

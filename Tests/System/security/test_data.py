@@ -87,6 +87,7 @@ class StoredData(ClusterTest):
         self.assertEqual(places_with("ada.lovelace", cluster, keys), EVERYWHERE | {"data/snapshots/kept"})
         export = self.export(cluster, "ada.lovelace")
         parts = {name: len(part) for name, part in export.items() if isinstance(part, list)}
+        self.assertEqual(parts.pop("label_withdrawals"), 0)
         self.assertEqual(parts, {"lists": 1, "transactions": 2, "labels": 1, "alerts": 1, "dead_letters": 1})
         self.assertEqual(export["alerts"][0]["reviews"][0]["note"], "Called ada.lovelace")
         self.assertEqual((export["profile"]["payments"], export["hold"]["reason"]), (2, "case 17"))
@@ -99,12 +100,15 @@ class StoredData(ClusterTest):
         cluster.redoubt("retention", "set", "--days", 400)
         stream = self.open_stream()
         self.pay("ada.lovelace")
+        abandoned = cluster.home / "node-2/data/snapshots/incoming-1.part"
+        abandoned.touch()
         cluster.script("stop", 3)
         receipt = cluster.redoubt("users", "erase", "ada.lovelace", "--wait", 0)
         self.assertEqual((receipt["payments"], receipt["complete"]), (3, False))
         self.assertTrue(receipt["customer_known"])
         cluster.script("start", 3)
         eventually("a complete receipt", lambda: cluster.redoubt("users", "receipt", receipt["number"])["complete"])
+        self.assertFalse(abandoned.exists())
         self.assertEqual(places_with("card-ecalevol.ada", cluster, keys), set())
         self.assertEqual(places_with("ada.lovelace", cluster, keys), set())
         self.assertEqual(places_with("grace.hopper", cluster, keys), EVERYWHERE - {"data/log"})
