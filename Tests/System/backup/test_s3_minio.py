@@ -132,6 +132,7 @@ class RealServer(ClusterTest):
         answers.write_text(f"{json.dumps(good | {'AccessKeyId': 'revoked'})}\n{json.dumps(good)}\nleft\n")
         self.verify()
         self.assertEqual(answers.read_text(), "left\n")
+        config.write_text("[profile backup]\ncredential_process = echo no JSON\n")
         self.assertIn("credential_process must print a JSON object", self.verify(fails=True))
 
     def test_locked_files_are_read_behind_delete_markers_and_newer_versions(self) -> None:
