@@ -89,7 +89,8 @@ public final class SuggestionService: LedgerService {
         }
         return try RuleSuggestions(rules: rules, fraudTimes: Array(frauds.values), check: report) { program, visit in
             var replay = LedgerHistoryReplay(configuration: coordinator.capacities, sealer: sealer, trial: program)
-            try history.read { item in
+            // A replay with rules on trial asks the history nothing.
+            try history.readAhead { item in
                 try replay.take(item, of: history) { moment, _ in
                     done += 1
                     if done.isMultiple(of: 1_000) { try report() }
