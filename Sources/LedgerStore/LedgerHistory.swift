@@ -52,7 +52,7 @@ public struct HistoryChange: Sendable, Equatable {
 }
 
 /// Reads all that a node's database holds, in the order of the log, over a connection of its own. Blocks; confined to
-/// one thread. What comes meanwhile does not disturb, and what is deleted meanwhile is left out.
+/// one thread at a time. What comes meanwhile does not disturb, and what is deleted meanwhile is left out.
 public final class LedgerHistory {
     let connection: PostgresConnection
     /// The last entry that the database had applied at the beginning: nothing after it is read.

@@ -2,7 +2,7 @@ import Basics
 import CLibpq
 import Glibc
 
-/// A session with a server over libpq. Every call blocks. Confined to the thread that created it.
+/// A session with a server over libpq. Every call blocks. One thread at a time may use it.
 public final class PostgresConnection {
     let handle: OpaquePointer
     /// The process that serves this session. Behind a proxy it is not the one that the handshake names.
