@@ -95,6 +95,24 @@ private final class OffsetLedger: KafkaConsumerDelegate {
         await producer.close(flushMilliseconds: 1_000)
     }
 
+    /// The library's end races with requests about partitions, so there are many of them.
+    @Test func `closes with paused partitions`() async throws {
+        let brokers = try MockBrokers(1)
+        try brokers.createTopic("payments", partitions: 64)
+        let consumers = try (0..<16).map {
+            try brokers.makeConsumer(of: "payments", group: "group-\($0)", RecordingDelegate { _ in .hold })
+        }
+        try await eventually("all are paused") { consumers.allSatisfy { $0.pausedPartitions.count == 64 } }
+        let closed = Atomic(0)
+        for consumer in consumers {
+            Task { @Sendable in
+                await consumer.close()
+                closed.add(1, ordering: .relaxed)
+            }
+        }
+        try await eventually("all have closed") { closed.load(ordering: .relaxed) == consumers.count }
+    }
+
     @Test func `reads a partition that was paused when it went away, and has come back`() async throws {
         let brokers = try MockBrokers(1)
         try brokers.createTopic("payments", partitions: 2)

@@ -15,6 +15,7 @@ final class KafkaHandle: @unchecked Sendable {
     private let polled: OpaquePointer?
     /// The client has only its address, so it must live as long.
     let callbacks: KafkaCallbacks
+    private var isClosing = false
     private var isDestroyed = false
 
     /// The callbacks run during polls. Only the logger may be called by any thread of the library.
@@ -226,7 +227,10 @@ extension KafkaHandle {
         guard code == RD_KAFKA_RESP_ERR_NO_ERROR else { throw KafkaError(code: code) }
     }
 
+    /// Does nothing once `close` has begun. When the library leaves the group it drops such requests, and the call would
+    /// wait for ever.
     func setPaused(_ isPaused: Bool, _ partitions: [KafkaPartition]) throws(KafkaError) {
+        guard !isClosing else { return }
         let list = PartitionList(partitions)
         let change = isPaused ? rd_kafka_pause_partitions : rd_kafka_resume_partitions
         let code = change(pointer, list.pointer)
@@ -249,6 +253,7 @@ extension KafkaHandle {
     /// session times out.
     /// - Returns: whether it finished in time.
     func close(timeoutMilliseconds: Int) -> Bool {
+        isClosing = true
         guard let queue = rd_kafka_queue_new(pointer) else { return false }
         defer { rd_kafka_queue_destroy(queue) }
         if let error = rd_kafka_consumer_close_queue(pointer, queue) {
