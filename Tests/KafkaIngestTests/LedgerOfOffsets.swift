@@ -14,6 +14,8 @@ final class LedgerOfOffsets: StreamSink {
         /// So many of a hundred are refused; as many are taken, and nobody hears of it; and answers take a moment.
         case troubled(percent: Int, seed: UInt64)
         case refusing(BatchOutcome)
+        /// Takes batches, but answers those after the first only in another mood.
+        case silent
     }
 
     private struct State {
@@ -80,7 +82,7 @@ final class LedgerOfOffsets: StreamSink {
             state.mostUnderWay = max(state.mostUnderWay, state.underWay)
             let away = BatchOutcome.unavailable(reason: "no leader", retryAfterMilliseconds: 1)
             switch state.mood {
-            case .well: return (Self.apply(batch, &state), 0)
+            case .well, .silent: return (Self.apply(batch, &state), 0)
             case .away: return (away, 1)
             case .refusing(let outcome): return (outcome, 1)
             case .troubled(let percent, _):
@@ -91,6 +93,7 @@ final class LedgerOfOffsets: StreamSink {
             }
         }
         if delay > 0 { try? await Task.sleep(for: .milliseconds(delay)) }
+        while calls > 1, case .silent = mood { try? await Task.sleep(for: .milliseconds(1)) }
         state.withLock { $0.underWay -= 1 }
         return outcome
     }

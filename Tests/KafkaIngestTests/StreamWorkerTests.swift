@@ -143,11 +143,13 @@ import Testing
         let brokers = try MockBrokers()
         try brokers.createTopic("payments")
         try await brokers.send((0..<2_000).map { envelope($0, topic: "payments", partition: 0) })
-        let ledger = LedgerOfOffsets(.troubled(percent: 0, seed: 3))
+        let ledger = LedgerOfOffsets(.silent)
         let worker = try brokers.makeWorker(ledger) {
             $0.batchRecords = 50
             $0.batchesUnderWay = 4
         }
+        try await eventually { ledger.mostUnderWay >= 4 && worker.report.heldRecords > 1_000 }
+        ledger.mood = .well
         try await eventually { ledger.count == 2_000 }
         #expect(ledger.mostUnderWay == 4 && ledger.conflicts == 0)
         await worker.stop()
