@@ -77,7 +77,8 @@ def fill(payments: int) -> None:
     def post(lane: int) -> None:
         connection = Connection(lane, "REDOUBT_INGEST_TOKEN")
         for first in range(lane * 1_000, payments, 3_000):
-            lines = (payment(now - span + span * number / payments) for number in range(first, first + 1_000))
+            numbers = range(first, min(first + 1_000, payments))
+            lines = (payment(now - span + span * number / payments) for number in numbers)
             connection.ask("POST", "/transactions/batch", "\n".join(lines))
 
     with ThreadPoolExecutor(3) as pool:
