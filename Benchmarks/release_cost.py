@@ -27,7 +27,8 @@ def cluster(program: Path, scripts: Path, home: Path, offset: int) -> Iterator[d
         "REDOUBT_PORT_OFFSET": str(offset),
     }
     try:
-        subprocess.run([scripts / "cluster/up", "--no-sample"], env=environment, check=True, stdout=subprocess.DEVNULL)
+        # Version 0.2.0 gets its model only together with the sample.
+        subprocess.run([scripts / "cluster/up"], env=environment, check=True, stdout=subprocess.DEVNULL)
         words = shlex.split((home / "env").read_text(), comments=True)
         yield environment | dict(word.split("=", 1) for word in words if "=" in word)
     finally:
@@ -55,7 +56,10 @@ def main() -> None:
             for turn in range(options.turns + 1):
                 for name in order(clusters, turn):
                     os.sync()
-                    for load in json.loads(subprocess.check_output(command, env=clusters[name]))["loads"]:
+                    result = json.loads(subprocess.check_output(command, env=clusters[name]))
+                    if "model" not in result["scoring"]:
+                        raise SystemExit(f"the {name} cluster scores by {result['scoring']}")
+                    for load in result["loads"]:
                         whole = load["nodes"] + load["parts"]["postgres"]
                         found[f"{load['name']}, nodes alone"][name].append(load["nodes"])
                         found[f"{load['name']}, with PostgreSQL"][name].append(whole)
