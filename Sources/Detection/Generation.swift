@@ -85,7 +85,10 @@ public struct Generation<Key: MapKey, Value: Sendable>: Sendable {
     mutating func append(_ key: Key, _ value: Value) {
         if 2 * count >= slots.count {
             slots = [UInt32](repeating: 0, count: 2 * slots.count)
-            for position in keys.indices { enter(keys[position], at: position) }
+            for position in keys.indices {
+                prefetch(keys[min(position + 16, count - 1)])
+                enter(keys[position], at: position)
+            }
         }
         enter(key, at: count)
         keys.append(key)
