@@ -84,7 +84,7 @@ def fill(payments: int) -> None:
     with ThreadPoolExecutor(3) as pool:
         list(pool.map(post, range(3)))
     for number in range(3):
-        Connection(number).ask("GET", "/transactions?limit=1&consistency=linearizable")
+        Connection(number).ask("GET", "/transactions?user_id=nobody&consistency=linearizable")
 
 
 _stop = multiprocessing.Event()
