@@ -23,7 +23,18 @@ def card_test() -> None:
         Connection(0, "REDOUBT_INGEST_TOKEN").ask("POST", "/transactions/batch", "\n".join(lines))
 
 
-def requests(alert: str, attack: str, rule: str) -> dict[str, Callable[[], str]]:
+def theft() -> str:
+    """An alert with an approved payment in its case. Only such a case needs a search of the 90 days before."""
+    name = f"thief-{time.time_ns()}"
+    thief = {"user_id": name, "device_id": name, "amount": 20, "currency": "EUR"}
+    for shop in (WATCHED, 0):
+        Connection(0, "REDOUBT_INGEST_TOKEN").ask(
+            "POST", "/transactions", json.dumps(thief | {"merchant": f"shop {shop}"})
+        )
+    return str(Connection().ask("GET", f"/alerts?user_id={name}&consistency=linearizable")["alerts"][0]["id"])
+
+
+def requests(alert: str, attack: str, stolen: str, rule: str) -> dict[str, Callable[[], str]]:
     queue = "/alerts?limit=100&state=open&sort=score"
     cases = "/cases?limit=100&state=open&sort="
     return {
@@ -46,6 +57,7 @@ def requests(alert: str, attack: str, rule: str) -> dict[str, Callable[[], str]]
         "cases of a rule": lambda: f"{cases}score&rule={rule}",
         "cases of a merchant": lambda: f"{cases}score&merchant=shop%20{random.randrange(WATCHED)}",
         "a small case": lambda: f"/cases/{alert}",
+        "a case with a payment": lambda: f"/cases/{stolen}",
         "the card test's case": lambda: f"/cases/{attack}",
         "counts": lambda: "/alerts/counts",
         "links of a customer": lambda: f"/links?user_id=user-{random.randrange(CUSTOMERS)}",
@@ -70,7 +82,7 @@ def main() -> None:
     began = time.time()
     attack = node.ask("GET", "/cases?user_id=bot-2999")["cases"][0]
     print(f"the first request for cases took {time.time() - began:.1f} s; {attack['alert_count']} alerts in one")
-    paths = requests(alert["id"], attack["id"], alert["transaction"]["reasons"][0]["code"])
+    paths = requests(alert["id"], attack["id"], theft(), alert["transaction"]["reasons"][0]["code"])
     times: dict[str, list[float]] = {name: [] for name in paths}
     began = time.time()
     with steady_load(options.rate, lanes=12) as payments:

@@ -3,72 +3,8 @@ import Basics
 import Detection
 import Ledger
 import LedgerStore
-import PostgresFixture
 import Raft
 import Testing
-
-import struct Security.BlindIndex
-import class Security.Sealer
-
-/// Payments and reviews, each in an entry of its own.
-private final class CaseScene {
-    let log = TestLog()
-    private let sealer = Sealer(key: testKey)
-    private let blindIndex = BlindIndex(key: testKey)
-
-    init() { log.finishUpgrade() }
-
-    func open(capacity: Int = 1_000) throws -> LedgerStore {
-        try openStore(try SharedPostgres.get().makeDatabase(), log) { $0.alertsInCases = capacity }
-    }
-
-    @discardableResult
-    func pay(
-        _ user: String, _ decision: Decision, minute: Int = 0, euros: Int64 = 1, device: String? = nil,
-        ip: String? = nil, card: String? = nil
-    ) -> TransactionID {
-        let time = TestCommands.start + Int64(minute) * 60_000_000
-        var transaction = Transaction(
-            userID: user, amount: Amount(minorUnits: euros * 100, currency: Currency("EUR")!)!, merchant: "shop",
-            location: "Berlin, DE", deviceID: device, ip: ip, occurredAtMicroseconds: time)
-        if let card { transaction.fields = OwnFields([OwnFields.Field("card", card)]) }
-        let (id, body) = (TestCommands.id(Int(log.last.rawValue)), TransactionBody.encode(transaction, blindIndex))
-        let record = LedgerRecord(
-            ProposedRecord(
-                id: id, fingerprint: blindIndex.fingerprint(of: body),
-                userKey: blindIndex.index(transaction.customer(of: id), in: .user), occurredAtMicroseconds: time,
-                body: TransactionBody.seal(body, of: id, sealer)),
-            ScoredDecision(decision: decision, score: 0.5, reasons: Array("[]".utf8)), token: .zero)
-        log.append(
-            .transactions(timeMicroseconds: TestCommands.start, groups: [LedgerGroup(key: nil, records: [record])]))
-        return id
-    }
-
-    func assign(_ id: TransactionID, to name: String) {
-        let standing = AlertStanding(state: .assigned, assignee: name, revision: 1, lastReview: 1)
-        let review = LedgerReview(
-            id: id, author: name, action: .assign(to: name), note: nil, standing: standing, label: nil)
-        log.append(.reviews(timeMicroseconds: TestCommands.start, [review]))
-    }
-
-    func erase(_ user: String) {
-        let erasure = PrivacyChange.erase(request: 1, userKeys: [blindIndex.index(user, in: .user)], payments: 0)
-        log.append(.change(timeMicroseconds: TestCommands.start, author: "", erasure))
-    }
-
-    func queue(_ store: LedgerStore, _ order: AlertOrder = .oldest) async throws -> [CaseSummary] {
-        try await store.applyAll(log)
-        var (filter, found) = (CaseFilter(), [CaseSummary]())
-        filter.alerts.order = order
-        var cursor: CaseCursor?
-        repeat {
-            let page = try await store.cases(filter, limit: 7, after: cursor)
-            found += page.cases.map(\.summary)
-            cursor = try page.next.map { try CaseCursor($0.description) }
-        } while cursor != nil
-        return found
-    }
-}
 
 @Suite(.serialized) struct `A case` {
     @Test(arguments: [true, false])
@@ -148,6 +84,24 @@ private final class CaseScene {
         #expect(try await scene.queue(store).map(\.alertCount) == [1, 2])
         scene.pay("ada", .review, card: "c")
         #expect(try await scene.queue(store).map(\.assignee) == ["ann", "ben"])
+    }
+
+    @Test func `is offered once, with its first alert, while nobody has it`() async throws {
+        let scene = CaseScene()
+        let ids = [Float(0.5), 0.9, 0.7].map { scene.pay("ada", .review, score: $0) }
+        let store = try scene.open()
+        defer { store.close() }
+        func offers(_ name: String) async throws -> [AlertOffer] {
+            try await store.applyAll(scene.log)
+            return try await store.openAlerts(assignedBy: 9, to: name, limit: 9, sparingCases: true)
+        }
+        let free = try await offers("ann")
+        #expect(free.map(\.alert.transaction.id) == [ids[1]])
+        #expect(free.first?.firstOfCase == CaseMember(id: ids[0], revision: 0))
+        scene.assign(ids[1], to: "ann")
+        let (own, other) = (try await offers("ann"), try await offers("ben"))
+        #expect(own.map(\.firstOfCase) == [nil, nil])
+        #expect(other.isEmpty)
     }
 
     @Test func `is the same on a node that has followed and on one that reads all at once`() async throws {

@@ -108,7 +108,7 @@ extension Request {
 
     fileprivate func reply(with detail: CaseDetail) throws -> Reply {
         notes?.name(.user, detail.alerts.map(\.transaction.customer) + detail.payments.map(\.customer))
-        let (amounts, scope) = (try JSONDocument.encode(detail.paymentAmounts), try JSONDocument.encode(detail.scope))
+        let amounts = try JSONDocument.encode(detail.paymentAmounts)
         let bytes = try document(of: detail.head) { json in
             json.name("alerts")
             json.array(detail.alerts) { json, alert in json.json(shown(alert).document) }
@@ -117,9 +117,27 @@ extension Request {
             json.name("payment_amounts")
             json.json(amounts)
             json.name("scope")
-            json.json(scope)
+            json.write(scope: detail.scope)
         }
         return Reply(.ok, bytes)
+    }
+}
+
+extension JSONWriter {
+    /// `Encodable` is slow for thousands of alerts.
+    fileprivate mutating func write(scope: CaseScope) {
+        object { json in
+            json.name("alerts")
+            json.array(scope.alerts) { json, alert in
+                json.object { json in
+                    json.field("id", alert.id)
+                    json.field("revision", alert.revision)
+                }
+            }
+            json.field("complete", scope.complete)
+            json.name("payments")
+            json.array(scope.payments) { json, id in json.string(id) }
+        }
     }
 }
 

@@ -7,7 +7,8 @@ import Ledger
 struct CaseGrouping: Sendable {
     struct Case: Sendable {
         let state: AlertState
-        let assignee: String?
+        /// The alert whose assignee is that of the case.
+        let holder: Int
         let first: Int
         var last: Int
         /// The oldest of those with the highest score.
@@ -19,72 +20,65 @@ struct CaseGrouping: Sendable {
     }
 
     private struct Part: Hashable {
-        let root: Int
         let state: AlertState
         let analyst: String?
     }
 
-    private(set) var cases: [Case] = []
-    /// For each alert, the place of its case.
-    private(set) var caseOf: [Int] = []
-    /// For each alert, the next one of its case.
-    private var next: [Int?]
+    /// Each at the place of its first alert.
+    private(set) var cases: [Case?] = []
+    /// For each alert, the first one of its case.
+    private var firsts: [Int] = []
+    /// For each alert but the last of its case, the next one.
+    private var next: [Int] = []
 
-    /// - Parameter runs: the alerts of each are linked.
-    init(_ alerts: [CaseAlert], runs: [[Int]]) {
-        next = Array(repeating: nil, count: alerts.count)
-        let roots = Self.roots(alerts.count, runs)
-        var analysts: [Int: String] = [:]
-        for place in alerts.indices.reversed() where alerts[place].state == .assigned {
-            if let root = roots[place] { analysts[root] = alerts[place].assignee }
+    /// Makes the cases of the `changed` alerts again, and of all that are linked to them. New alerts must be among them.
+    mutating func update(_ changed: [Int], _ alerts: [CaseAlert], from start: Int, _ graph: CaseGraph) {
+        for place in cases.count..<alerts.count {
+            cases.append(nil)
+            firsts.append(place)
+            next.append(place)
         }
-        var parts: [Part: Int] = [:]
-        cases.reserveCapacity(alerts.count)
-        caseOf.reserveCapacity(alerts.count)
-        for place in alerts.indices {
-            let score = alerts[place].score
-            var (state, assignee, number) = (alerts[place].state, alerts[place].assignee, cases.count)
-            if let root = roots[place] {
-                if state == .open, let analyst = analysts[root] { (state, assignee) = (.assigned, analyst) }
-                let part = Part(root: root, state: state, analyst: state == .assigned ? assignee : nil)
-                if let known = parts[part] { number = known } else { parts[part] = number }
-            }
-            if number == cases.count {
-                cases.append(Case(state: state, assignee: assignee, first: place, last: place, top: place))
-            } else {
-                next[cases[number].last] = place
-            }
-            caseOf.append(number)
-            cases[number].last = place
-            cases[number].count += 1
-            cases[number].blocked += alerts[place].isBlocked ? 1 : 0
-            cases[number].expectedLoss += Double(score) * alerts[place].payment.euros
-            if score > alerts[cases[number].top].score { cases[number].top = place }
+        var seen = [Bool](repeating: false, count: alerts.count)
+        for place in changed where place >= start && !seen[place] {
+            divide(graph.group(of: place, seen: &seen), alerts)
         }
     }
 
-    func places(of found: Case) -> [Int] { Array(sequence(first: found.first) { next[$0] }) }
+    func caseOf(_ place: Int) -> Case { cases[firsts[place]]! }
 
-    /// Union-find. Nil for an alert without links.
-    private static func roots(_ count: Int, _ runs: [[Int]]) -> [Int?] {
-        var parents = Array(0..<count)
-        func root(_ start: Int) -> Int {
-            var place = start
-            while parents[place] != place {
-                parents[place] = parents[parents[place]]
-                place = parents[place]
-            }
-            return place
+    func places(of found: Case) -> [Int] { Array(sequence(first: found.first) { $0 == found.last ? nil : next[$0] }) }
+
+    func hasAlert(in found: Case, where isWanted: (Int) -> Bool) -> Bool {
+        var place = found.first
+        while !isWanted(place) {
+            if place == found.last { return false }
+            place = next[place]
         }
-        for run in runs {
-            let common = root(run[0])
-            for place in run {
-                let own = root(place)
-                parents[own] = common
+        return true
+    }
+
+    /// Sums go in the order of the log, so their rounding does not depend on when a node was asked.
+    private mutating func divide(_ group: [Int], _ alerts: [CaseAlert]) {
+        let oldestAssigned = group.first { alerts[$0].state == .assigned }
+        var parts: [Part: Int] = [:]
+        for place in group {
+            let holder = alerts[place].state == .open ? oldestAssigned ?? place : place
+            let (state, score) = (alerts[holder].state, alerts[place].score)
+            var first = place
+            if group.count > 1 {
+                let part = Part(state: state, analyst: state == .assigned ? alerts[holder].assignee : nil)
+                if let known = parts[part] { first = known } else { parts[part] = place }
             }
+            cases[place] = nil
+            var one = cases[first] ?? Case(state: state, holder: holder, first: place, last: place, top: place)
+            next[one.last] = place
+            one.last = place
+            one.count += 1
+            one.blocked += alerts[place].isBlocked ? 1 : 0
+            one.expectedLoss += Double(score) * alerts[place].payment.euros
+            if score > alerts[one.top].score { one.top = place }
+            cases[first] = one
+            firsts[place] = first
         }
-        var found = [Int?](repeating: nil, count: count)
-        for place in runs.joined() { found[place] = root(place) }
-        return found
     }
 }

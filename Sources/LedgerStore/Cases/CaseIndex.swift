@@ -1,4 +1,3 @@
-import API
 import Detection
 import Ledger
 import Postgres
@@ -9,24 +8,16 @@ import Raft
 /// Cases are a function of the tables, and this is its cache. So all nodes have the same cases at the same entry, nothing
 /// is stored or replicated for them, and payments don't wait for them. A refresh that fails goes on at the next one.
 struct CaseIndex: Sendable {
-    /// Two or more alerts with one key, each close in time to the next.
-    private struct Run: Sendable {
-        let numbers: [Int]
-        /// Equal for the same alerts, whatever their numbers.
-        let signature: Int
-        let isPublic: Bool
-    }
-
     private let capacity: Int
-    /// In the order of the log. An alert's number is its place plus `dropped`.
+    /// In the order of the log. Those before `start` are beyond the capacity, and stay so that places don't change.
     private(set) var alerts: [CaseAlert] = []
-    private(set) var grouping = CaseGrouping([], runs: [])
-    private var numbers: [TransactionID: Int] = [:]
-    private var dropped = 0
-    private var runs: [CaseKey: [Run]] = [:]
-    /// Keys whose runs are out of date.
-    private var stale: Set<CaseKey> = []
-    private var isGrouped = true
+    private(set) var start = 0
+    private(set) var graph = CaseGraph()
+    /// Valid from `start` on.
+    private(set) var grouping = CaseGrouping()
+    private var places: [TransactionID: Int] = [:]
+    /// Alerts whose cases are out of date.
+    private var changed: [Int] = []
     private var applied = LogIndex.zero
     /// Changes when a snapshot or a repair replaces rows.
     private var content = ""
@@ -36,26 +27,9 @@ struct CaseIndex: Sendable {
     init(capacity: Int) { self.capacity = capacity }
 
     /// Older alerts are in no case. Nil: all are in one.
-    var coversFrom: Int64? { alerts.count < capacity ? nil : alerts.first?.createdAt }
+    var coversFrom: Int64? { alerts.count < capacity ? nil : alerts[start...].first?.createdAt }
 
-    func place(of id: TransactionID) -> Int? { numbers[id].map { $0 - dropped } }
-
-    /// What several of these alerts share and are linked by, with their places; the most common first.
-    func links(among places: [Int]) -> [(key: CaseKey, places: [Int])] {
-        guard places.count > 1 else { return [] }
-        let own = Set(places)
-        var links: [(key: CaseKey, places: [Int])] = []
-        for key in Set(places.flatMap { alerts[$0].payment.keys }) {
-            let linked = (runs[key] ?? []).filter { !$0.isPublic }.flatMap(\.numbers).map { $0 - dropped }
-            let shared = linked.filter { own.contains($0) }
-            if shared.count > 1 { links.append((key, shared)) }
-        }
-        return links.sorted {
-            ($1.places.count, $0.key.kind.rawValue, $0.key.value) < (
-                $0.places.count, $1.key.kind.rawValue, $1.key.value
-            )
-        }
-    }
+    func place(of id: TransactionID) -> Int? { places[id] }
 
     /// Catches up with the snapshot that the connection sees, which is at `index`.
     mutating func refresh(to index: LogIndex, _ connection: PostgresConnection, _ reader: LinkReader) throws {
@@ -65,39 +39,40 @@ struct CaseIndex: Sendable {
         if newContent != content { self = CaseIndex(capacity: capacity) }
         if newDeletions != deletions || index < applied {
             let all = try read(after: .zero, connection, reader)
-            (alerts, numbers, dropped) = ([], [:], 0)
             // Fewer payments make no origin public.
-            runs = runs.mapValues { $0.filter { !$0.isPublic } }
-            stale = Set(runs.keys)
-            isGrouped = false
-            append(all)
+            graph.forgetPublicRuns()
+            replaceAlerts(with: all)
         } else if index > applied {
             try readReviews(connection)
             append(try read(after: applied, connection, reader))
+            if start > capacity / 8 { replaceAlerts(with: Array(alerts[start...])) }
         }
         (applied, content, deletions) = (index, newContent, newDeletions)
-        guard !isGrouped else { return }
-        try findRuns(connection, reader)
-        let first = dropped
-        let links = runs.values.joined().filter { !$0.isPublic }.map { run in run.numbers.map { $0 - first } }
-        grouping = CaseGrouping(alerts, runs: links)
-        isGrouped = true
+        var survey = OriginSurvey(connection, reader)
+        try graph.update(alerts, from: start, changed: &changed, &survey)
+        grouping.update(changed, alerts, from: start, graph)
+        changed = []
+    }
+
+    private mutating func replaceAlerts(with all: [CaseAlert]) {
+        (alerts, start, places, changed) = ([], 0, [:], [])
+        graph.removeAlerts()
+        grouping = CaseGrouping()
+        append(all)
     }
 
     private mutating func append(_ new: [CaseAlert]) {
         for alert in new {
-            numbers[alert.payment.id] = dropped + alerts.count
+            places[alert.payment.id] = alerts.count
+            changed.append(alerts.count)
             alerts.append(alert)
-            stale.formUnion(alert.payment.keys)
-            isGrouped = false
+            graph.append(alert.payment)
         }
-        let excess = max(0, alerts.count - capacity)
-        for place in 0..<excess {
-            numbers[alerts[place].payment.id] = nil
-            stale.formUnion(alerts[place].payment.keys)
+        while alerts.count - start > capacity {
+            places[alerts[start].payment.id] = nil
+            graph.drop(alerts[start].payment)
+            start += 1
         }
-        alerts.removeFirst(excess)
-        dropped += excess
     }
 
     /// The newest alerts behind an entry. Only the payments of unknown ones are decrypted.
@@ -156,45 +131,9 @@ struct CaseIndex: Sendable {
             """, [.bits(applied.rawValue)])
         for row in 0..<rows.rowCount {
             guard let known = place(of: try rows.id(row, 0)) else { continue }
-            isGrouped = false
+            changed.append(known)
             try alerts[known].readStanding(rows, row)
         }
-    }
-
-    private mutating func findRuns(_ connection: PostgresConnection, _ reader: LinkReader) throws {
-        guard !stale.isEmpty else { return }
-        let (all, first, kinds) = (alerts, dropped, CaseLink.Kind.allCases)
-        var users: [CaseKey: [Int]] = [:]
-        // Keys are hashes already, and their last bits rule out nearly all of them.
-        var endings = [Bool](repeating: false, count: 1 << 12)
-        for key in stale { endings[Int(key.value & 0xFFF)] = true }
-        for place in all.indices {
-            for kind in kinds {
-                guard let key = all[place].payment.key(kind), endings[Int(key.value & 0xFFF)] else { continue }
-                if stale.contains(key) { users[key, default: []].append(place) }
-            }
-        }
-        var survey = OriginSurvey(connection, reader)
-        for key in stale {
-            var chains: [[Int]] = []
-            for place in (users[key] ?? []).sorted(by: { (all[$0].payment.time, $0) < (all[$1].payment.time, $1) }) {
-                if let last = chains.last?.last, all[place].payment.time - all[last].payment.time <= key.gap {
-                    chains[chains.count - 1].append(place)
-                } else {
-                    chains.append([place])
-                }
-            }
-            var found: [Run] = []
-            for chain in chains where chain.count > 1 {
-                let own = chain.map { all[$0] }
-                let signature = own.map(\.position).hashValue
-                var isPublic = runs[key]?.first { $0.signature == signature }?.isPublic
-                if isPublic == nil, key.isOrigin { isPublic = try survey.isPublic(key, of: own) }
-                found.append(Run(numbers: chain.map { $0 + first }, signature: signature, isPublic: isPublic ?? false))
-            }
-            runs[key] = found.isEmpty ? nil : found
-        }
-        stale = []
     }
 }
 

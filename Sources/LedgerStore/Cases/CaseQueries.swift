@@ -53,6 +53,13 @@ public struct CaseMember: Sendable, Hashable {
     }
 }
 
+/// An alert that an analyst may be given.
+public struct AlertOffer: Sendable, Equatable {
+    public let alert: StoredAlert
+    /// The first alert of its case, if that is another one and nobody has the case.
+    public internal(set) var firstOfCase: CaseMember?
+}
+
 public struct StoredCase: Sendable, Equatable {
     public let summary: CaseSummary
     /// The alert with the highest score.

@@ -16,7 +16,7 @@ struct CaseReader {
 
     func page(_ filter: CaseFilter, limit: Int, after cursor: CaseCursor?) throws -> StoredCasePage {
         let (wanted, all) = (filter.alerts, index.grouping.cases)
-        let matching = matches(wanted)
+        let (everyAlert, grouping, isWanted) = (index.alerts, index.grouping, condition(wanted))
         var (best, total) = ([(cursor: CaseCursor, number: Int)](), 0)
         var border: CaseCursor?
         func trim() {
@@ -24,12 +24,16 @@ struct CaseReader {
             best.removeLast(max(0, best.count - limit - 1))
             border = best.last?.cursor
         }
-        for (number, one) in all.enumerated() where matching[number] {
+        for step in 0..<all.count - index.start {
+            // From the end at which the best are, so that few pass the border.
+            let number = wanted.order == .newest ? all.count - 1 - step : index.start + step
+            guard let one = all[number] else { continue }
             guard filter.hasSingleBlocks || one.count > 1 || one.blocked == 0 else { continue }
             if let state = wanted.state, state != one.state { continue }
-            if let assignee = wanted.assignee, assignee != one.assignee ?? "" { continue }
+            if let assignee = wanted.assignee, assignee != everyAlert[one.holder].assignee ?? "" { continue }
+            guard grouping.hasAlert(in: one, where: isWanted) else { continue }
             total += 1
-            let place = CaseCursor(rank: rank(one, wanted.order), position: index.alerts[one.first].position)
+            let place = CaseCursor(rank: rank(one, wanted.order), position: everyAlert[one.first].position)
             if let cursor, place <= cursor { continue }
             if let border, place > border { continue }
             best.append((place, number))
@@ -37,13 +41,13 @@ struct CaseReader {
         }
         trim()
         return StoredCasePage(
-            cases: try stored(best.prefix(limit).map { all[$0.number] }), total: total,
+            cases: try stored(best.prefix(limit).map { all[$0.number]! }), total: total,
             next: best.count > limit ? best[limit - 1].cursor : nil, coversFromMicroseconds: index.coversFrom)
     }
 
     func detail(_ id: TransactionID, limit: Int) throws -> StoredCaseDetail? {
         guard let place = index.place(of: id) else { return nil }
-        let found = index.grouping.cases[index.grouping.caseOf[place]]
+        let found = index.grouping.caseOf(place)
         let places = index.grouping.places(of: found)
         var survey = OriginSurvey(connection, links)
         let (candidates, isComplete) = try survey.payments(of: places.map { index.alerts[$0] })
@@ -71,10 +75,29 @@ struct CaseReader {
     /// The ids of the open alerts that have joined the cases of other analysts.
     func openAlerts(ofOthersThan analyst: String) -> [UInt128] {
         var found: [UInt128] = []
-        for one in index.grouping.cases where one.state == .assigned && one.assignee != analyst {
+        for case let one? in index.grouping.cases[index.start...] where one.state == .assigned {
+            guard index.alerts[one.holder].assignee != analyst else { continue }
             for place in index.grouping.places(of: one) where index.alerts[place].state == .open {
                 found.append(index.alerts[place].payment.id.rawValue)
             }
+        }
+        return found
+    }
+
+    /// Of the candidates in one open case, only the first is offered.
+    func offers(_ candidates: [StoredAlert]) -> [AlertOffer] {
+        var (found, offered) = ([AlertOffer](), Set<Int>())
+        for alert in candidates {
+            var offer = AlertOffer(alert: alert)
+            if let place = index.place(of: alert.transaction.id), index.grouping.caseOf(place).state == .open {
+                let first = index.grouping.caseOf(place).first
+                guard offered.insert(first).inserted else { continue }
+                if first != place {
+                    offer.firstOfCase = CaseMember(
+                        id: index.alerts[first].payment.id, revision: index.alerts[first].revision)
+                }
+            }
+            found.append(offer)
         }
         return found
     }
@@ -91,38 +114,36 @@ struct CaseReader {
         }
     }
 
-    /// For each case, whether one of its alerts meets the conditions on alerts. PostgreSQL would take a tenth of a second
+    /// Whether the alert at a place meets the conditions on alerts. PostgreSQL would take a tenth of a second
     /// to list 100,000 that do.
-    private func matches(_ filter: AlertFilter) -> [Bool] {
+    private func condition(_ filter: AlertFilter) -> (Int) -> Bool {
         let rule = filter.rule?.hashValue
         let name = filter.merchant.map { links.blindIndex.merchant(name: $0.inNormalForm) }
         let merchantID = filter.merchantID.map { links.blindIndex.merchant(id: $0.inNormalForm) }
-        var matching = [Bool](repeating: false, count: index.grouping.cases.count)
-        for (alert, number) in zip(index.alerts, index.grouping.caseOf) {
-            let payment = alert.payment
-            if let decision = filter.decision, (decision == .block) != alert.isBlocked { continue }
-            if let score = filter.minimumScore, alert.score < score { continue }
-            if let from = filter.fromMicroseconds, alert.createdAt < from { continue }
-            if let to = filter.toMicroseconds, alert.createdAt >= to { continue }
-            if !filter.userKeys.isEmpty, !filter.userKeys.contains(payment.user) { continue }
-            if let rule, !payment.rules.contains(rule) { continue }
-            if let name, name != payment.merchant { continue }
-            if let merchantID, merchantID != payment.merchantID { continue }
-            if let currency = filter.currency, currency != payment.amount.currency { continue }
+        let all = index.alerts
+        return { (place: Int) -> Bool in
+            if let decision = filter.decision, (decision == .block) != all[place].isBlocked { return false }
+            if let score = filter.minimumScore, all[place].score < score { return false }
+            if let from = filter.fromMicroseconds, all[place].createdAt < from { return false }
+            if let to = filter.toMicroseconds, all[place].createdAt >= to { return false }
+            if !filter.userKeys.isEmpty, !filter.userKeys.contains(all[place].payment.user) { return false }
+            if let rule, !all[place].payment.rules.contains(rule) { return false }
+            if let name, name != all[place].payment.merchant { return false }
+            if let merchantID, merchantID != all[place].payment.merchantID { return false }
+            if let currency = filter.currency, currency != all[place].payment.amount.currency { return false }
             if let units = filter.minimumAmount?.minorUnits {
-                if filter.currency == nil, payment.euros < Double(units) / 100 { continue }
-                if filter.currency != nil, payment.amount.minorUnits < units { continue }
+                if filter.currency == nil, all[place].payment.euros < Double(units) / 100 { return false }
+                if filter.currency != nil, all[place].payment.amount.minorUnits < units { return false }
             }
-            matching[number] = true
+            return true
         }
-        return matching
     }
 
     private func stored(_ cases: [CaseGrouping.Case]) throws -> [StoredCase] {
         let places = cases.map { index.grouping.places(of: $0) }
-        let shared = places.map { index.links(among: $0) }
+        let shared = places.map { index.graph.links(among: $0, index.alerts) }
         // The value of a link is in the body of any alert that has it.
-        let examples = shared.flatMap { own in own.prefix(Self.linksShown).map { $0.places[0] } }
+        let examples = shared.flatMap { own in own.prefix(Self.linksShown).map { $0.example } }
         let needed = Array(Set(cases.map(\.top) + examples))
         let whole = Dictionary(uniqueKeysWithValues: zip(needed, try alerts(at: needed)))
         var (found, reader) = ([StoredCase](), links)
@@ -130,7 +151,7 @@ struct CaseReader {
             let own = places[number].map { index.alerts[$0] }
             let times = own.map(\.payment.time)
             var summary = CaseSummary(
-                id: own[0].payment.id.description, state: one.state.name, assignee: one.assignee,
+                id: own[0].payment.id.description, state: one.state.name, assignee: index.alerts[one.holder].assignee,
                 firstAt: RFC3339.text(times.min()!), lastAt: RFC3339.text(times.max()!))
             summary.alertCount = one.count
             summary.blockedCount = one.blocked
@@ -140,9 +161,9 @@ struct CaseReader {
             summary.expectedLossEUR = Double(Int128(one.expectedLoss * 100 + 0.5)) / 100
             summary.linkCount = shared[number].count
             for link in shared[number].prefix(Self.linksShown) {
-                let example = whole[link.places[0]]!.transaction
+                let example = whole[link.example]!.transaction
                 let value = try reader.transaction(example.id, example.body).value(of: link.key.kind)
-                summary.links.append(CaseLink(kind: link.key.kind, value: value ?? "", alerts: link.places.count))
+                summary.links.append(CaseLink(kind: link.key.kind, value: value ?? "", alerts: link.count))
             }
             let members = own.map { CaseMember(id: $0.payment.id, revision: $0.revision) }
             found.append(StoredCase(summary: summary, top: whole[one.top]!, members: members))

@@ -43,16 +43,20 @@ struct OriginSurvey {
         let origins = telling.sorted { ($1.value.count, $0.key.value) < ($0.value.count, $1.key.value) }
         var found: [TransactionID: CasePayment] = [:]
         for (key, own) in origins.prefix(Self.maximumOrigins) {
-            guard let (earlier, during) = try approved(key, around: own, days: 90, through: nil) else { continue }
-            let regulars = Set(earlier.map(\.user))
+            guard let during = try approved(key, around: own, days: 0, through: nil)?.during else { continue }
             let (suspects, merchants) = (Set(own.map(\.payment.user)), Set(own.map(\.payment.merchant)))
             let euros = own.map(\.payment.euros).sorted()
             let (least, most) = (euros[0], euros[euros.count - 1])
             let amounts: ClosedRange<Double> = (least / 2)...(most * 2)
-            for payment in during where !regulars.contains(payment.user) {
+            let candidates = during.filter { (payment: CasePayment) -> Bool in
                 let isAlike = suspects.count >= 3 && merchants.contains(payment.merchant) && amounts ~= payment.euros
-                if isAlike || key.kind == .device && suspects.contains(payment.user) { found[payment.id] = payment }
+                return isAlike || key.kind == .device && suspects.contains(payment.user)
             }
+            // The long search can only rule payments out.
+            guard !candidates.isEmpty, let earlier = try approved(key, around: own, days: 90, through: nil)?.earlier
+            else { continue }
+            let regulars = Set(earlier.map(\.user))
+            for payment in candidates where !regulars.contains(payment.user) { found[payment.id] = payment }
         }
         let isComplete = origins.count <= Self.maximumOrigins
         return (found.values.sorted { ($0.time, $0.id) < ($1.time, $1.id) }, isComplete)

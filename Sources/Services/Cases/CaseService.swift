@@ -30,7 +30,9 @@ public struct CaseService: LedgerService {
         let stored = try await storedDetail(id, limit: limit, consistency)
         let members = stored.head.members
         let scope = CaseScope(
-            alerts: members.prefix(CaseScope.limit).map { CaseScope.Alert(id: "\($0.id)", revision: $0.revision) },
+            alerts: members.prefix(CaseScope.limit).map {
+                CaseScope.Alert(id: $0.id.description, revision: $0.revision)
+            },
             payments: stored.payments.prefix(CaseScope.limit).map { "\($0.id)" },
             complete: stored.isComplete && max(members.count, stored.payments.count) <= CaseScope.limit)
         return CaseDetail(
@@ -119,6 +121,24 @@ public struct CaseService: LedgerService {
             throw Self.afterChange(error)
         }
         return answer
+    }
+
+    /// Holds an open case by its `first` alert, if there is one, while `assign` gives the analyst another of its alerts.
+    /// Nil if somebody else was faster. After a failure the analyst keeps the first alert.
+    func holding<Value>(
+        _ first: CaseMember?, for analyst: String, _ assign: () async throws(BackendError) -> Value
+    ) async throws(BackendError) -> Value? {
+        guard let first else { return try await assign() }
+        let made = try await commit(.assign(to: analyst), [first], by: Author(analyst))
+        guard let standing = made.outcome[0] else { return nil }
+        do throws(BackendError) {
+            let value = try await assign()
+            let held = CaseMember(id: first.id, revision: standing.revision)
+            _ = try await commit(.assign(to: nil), [held], by: Author(analyst))
+            return value
+        } catch {
+            throw Self.afterChange(error)
+        }
     }
 
     /// A refusal would say that nothing has changed.

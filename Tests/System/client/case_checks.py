@@ -77,3 +77,22 @@ def check_analysts(test: TestCase, nodes: Cluster, client: redoubt.Client) -> No
             own = analyst.alerts.take_next()
         ids = {case.id for case in shares[number] if case.links[0].kind == "user"}
         test.assertIn(own and client.cases.get(own.id).id, ids or {None})
+    _check_free_case(test, client, urls, tokens)
+
+
+def _check_free_case(test: TestCase, client: redoubt.Client, urls: list[str], tokens: list[str]) -> None:
+    """Six analysts ask at once for a blocked alert. All of these are in one case, whose first alert is not blocked."""
+    first = client.payments.submit(payment(user_id="wanted", merchant="kiosk"))
+    client.request("PUT", "/lists/blocked_users", json={"kind": "user", "entries": ["wanted"]})
+    blocked = client.payments.submit_many([payment(user_id="wanted") for _ in range(8)])
+
+    def take(url: str, token: str) -> None:
+        with redoubt.Client([url], token=token) as analyst:
+            while analyst.alerts.take_next(decision="block"):
+                pass
+
+    with ThreadPoolExecutor(6) as pool:
+        list(pool.map(take, urls * 2, tokens))
+    case = client.cases.get(blocked[0])
+    test.assertEqual((case.id, case.state, case.alert_count), (first, "assigned", 9))
+    test.assertEqual((case.alerts[0].state, case.alerts[0].revision), ("open", 2))

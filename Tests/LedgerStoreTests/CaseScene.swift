@@ -1,0 +1,94 @@
+import API
+import Basics
+import Detection
+import Ledger
+import LedgerStore
+import PostgresFixture
+import Raft
+
+import struct Security.BlindIndex
+import class Security.Sealer
+
+/// Payments and reviews, each in an entry of its own.
+final class CaseScene {
+    let log = TestLog()
+    private let sealer = Sealer(key: testKey)
+    private let blindIndex = BlindIndex(key: testKey)
+
+    init() { log.finishUpgrade() }
+
+    func open(capacity: Int = 1_000) throws -> LedgerStore {
+        try openStore(try SharedPostgres.get().makeDatabase(), log) { $0.alertsInCases = capacity }
+    }
+
+    @discardableResult
+    func pay(
+        _ user: String, _ decision: Decision, minute: Int = 0, euros: Int64 = 1, device: String? = nil,
+        ip: String? = nil, card: String? = nil, score: Float = 0.5
+    ) -> TransactionID {
+        let time = TestCommands.start + Int64(minute) * 60_000_000
+        var transaction = Transaction(
+            userID: user, amount: Amount(minorUnits: euros * 100, currency: Currency("EUR")!)!, merchant: "shop",
+            location: "Berlin, DE", deviceID: device, ip: ip, occurredAtMicroseconds: time)
+        if let card { transaction.fields = OwnFields([OwnFields.Field("card", card)]) }
+        let (id, body) = (TestCommands.id(Int(log.last.rawValue)), TransactionBody.encode(transaction, blindIndex))
+        let record = LedgerRecord(
+            ProposedRecord(
+                id: id, fingerprint: blindIndex.fingerprint(of: body),
+                userKey: blindIndex.index(transaction.customer(of: id), in: .user), occurredAtMicroseconds: time,
+                body: TransactionBody.seal(body, of: id, sealer)),
+            ScoredDecision(decision: decision, score: score, reasons: Array("[]".utf8)), token: .zero)
+        log.append(
+            .transactions(timeMicroseconds: TestCommands.start, groups: [LedgerGroup(key: nil, records: [record])]))
+        return id
+    }
+
+    func assign(_ id: TransactionID, to name: String) {
+        review(id, .assigned, by: name, revision: 1)
+    }
+
+    func review(_ id: TransactionID, _ state: AlertState, by name: String, revision: UInt32) {
+        let assignee: String? = state == .open ? nil : name
+        let action: ReviewAction =
+            switch state {
+            case .open, .assigned: .assign(to: assignee)
+            case .confirmed: .confirm
+            case .dismissed: .dismiss
+            }
+        let standing = AlertStanding(state: state, assignee: assignee, revision: revision, lastReview: 1)
+        let made = LedgerReview(id: id, author: name, action: action, note: nil, standing: standing, label: nil)
+        log.append(.reviews(timeMicroseconds: TestCommands.start, [made]))
+    }
+
+    func expire(before minute: Int, _ store: LedgerStore) async throws {
+        let policy = RetentionPolicy(days: 1, fraudDays: 1, legitimateDays: 1)!
+        let now = TestCommands.start + Int64(minute + 1_440) * 60_000_000
+        var place = Expiry.Place.start
+        while true {
+            try await store.applyAll(log)
+            let query = ExpiryQuery(policy, heldUsers: [], at: now, after: place)
+            guard let last = try await store.scanExpiry(query, limit: 100, atLeast: log.last).last else { return }
+            let expiry = Expiry(policy: policy, heldUsers: [], scope: .rows(after: place, through: last, count: 0))
+            log.append(.change(timeMicroseconds: now, author: "", PrivacyChange.expire(expiry)))
+            place = last
+        }
+    }
+
+    func erase(_ user: String) {
+        let erasure = PrivacyChange.erase(request: 1, userKeys: [blindIndex.index(user, in: .user)], payments: 0)
+        log.append(.change(timeMicroseconds: TestCommands.start, author: "", erasure))
+    }
+
+    func queue(_ store: LedgerStore, _ order: AlertOrder = .oldest) async throws -> [CaseSummary] {
+        try await store.applyAll(log)
+        var (filter, found) = (CaseFilter(), [CaseSummary]())
+        filter.alerts.order = order
+        var cursor: CaseCursor?
+        repeat {
+            let page = try await store.cases(filter, limit: 7, after: cursor)
+            found += page.cases.map(\.summary)
+            cursor = try page.next.map { try CaseCursor($0.description) }
+        } while cursor != nil
+        return found
+    }
+}
