@@ -54,7 +54,9 @@ public struct HistoryChange: Sendable, Equatable {
 /// Reads all that a node's database holds, in the order of the log, over a connection of its own. Blocks; confined to
 /// one thread at a time. What comes meanwhile does not disturb, and what is deleted meanwhile is left out.
 public final class LedgerHistory {
-    let connection: PostgresConnection
+    private let connection: PostgresConnection
+    /// Has the connection while `read` looks ahead.
+    private var reader: DedicatedThread?
     /// The last entry that the database had applied at the beginning: nothing after it is read.
     public let through: LogIndex
     /// Transactions up to there.
@@ -160,17 +162,34 @@ public final class LedgerHistory {
         ).bits(0, 0)
     }
 
-    /// Gives everything after the entry `after`, in the order in which the log has it.
-    public func read(after: LogIndex = .zero, _ body: (LedgerHistoryItem) throws -> Void) throws {
-        var place = Place(after: after)
-        while let items = try next(&place) {
-            for item in items { try body(item) }
+    /// Gives everything after the entry `after` and up to `last`, in the order in which the log has it. PostgreSQL finds
+    /// the next items while `body` works. `body` may use everything but `read` and `next`.
+    public func read(
+        after: LogIndex = .zero, through last: LogIndex? = nil, _ body: (LedgerHistoryItem) throws -> Void
+    ) throws {
+        // One thread at a time uses these three.
+        nonisolated(unsafe) let history = self
+        nonisolated(unsafe) var place = Place(after: after)
+        nonisolated(unsafe) var following = Result { try history.next(&place) }
+        while let items = try following.get() {
+            reader = DedicatedThread(name: "history") { following = Result { try history.next(&place) } }
+            defer { reader?.join() }
+            for item in items {
+                if let last, item.logIndex > last { return }
+                try body(item)
+            }
         }
+    }
+
+    /// For every query that `next` does not make.
+    var idleConnection: PostgresConnection {
+        reader?.join()
+        return connection
     }
 
     /// The number of labels that say `fraud`, up to `limit`. Later labels may have taken some back.
     public func fraudLabels(upTo limit: Int) throws(PostgresError) -> Int {
-        let count = try connection.query(
+        let count = try idleConnection.query(
             """
             SELECT count(*) FROM (
                 SELECT FROM labels WHERE verdict = 'fraud' AND previous IS DISTINCT FROM verdict LIMIT $1
@@ -179,28 +198,9 @@ public final class LedgerHistory {
         return Int(try count.int8(0, 0))
     }
 
-    /// The approved payments of a period whose last label says `fraud`, with their times of acceptance.
-    public func approvedFrauds(in period: Range<Int64>, limit: Int) throws(PostgresError) -> [TransactionID: Int64] {
-        let result = try connection.query(
-            """
-            SELECT t.id, t.accepted_at FROM labels n, \(LedgerStore.transaction(withID: "n.transaction_id"))
-            WHERE n.verdict = 'fraud' AND n.log_index <= $1 AND NOT EXISTS (
-                SELECT FROM labels l WHERE l.transaction_id = n.transaction_id AND l.log_index <= $1
-                    AND (l.log_index, l.position) > (n.log_index, n.position)
-            ) AND t.decision = 'approve' AND t.accepted_at >= $2 AND t.accepted_at < $3 LIMIT $4
-            """,
-            [
-                .bits(through.rawValue), .timestamp(period.lowerBound), .timestamp(period.upperBound),
-                .int8(Int64(limit)),
-            ]
-        )
-        var times: [TransactionID: Int64] = [:]
-        for row in 0..<result.rowCount { try times.updateValue(result.timestamp(row, 1), forKey: result.id(row, 0)) }
-        return times
-    }
-
     /// Rules, lists and models as they are at the end.
     public func registry() throws -> DetectionRegistry {
+        reader?.join()
         var registry = DetectionRegistry()
         for change in try changes([.int8(0), .bits(through.rawValue)]) {
             let outcome = registry.apply(
@@ -302,7 +302,7 @@ public final class LedgerHistory {
     }
 
     public func payments(of step: FillStep) throws(PostgresError) -> [SettledPayment] {
-        try connection.payments(of: step)
+        try idleConnection.payments(of: step)
     }
 
     private func changes(_ range: [PostgresParameter]) throws -> [HistoryChange] {

@@ -80,20 +80,13 @@ package struct RulesBacktestCommand: AsyncParsableCommand {
             }
             if let show { return try await result(send(.backtest(show))) }
             if let cancel { return try await result(send(.cancelBacktest(cancel))) }
-            var status = try await send(.backtest(yaml: yaml, version: version, from: from, to: to))
-            guard !noWait else { return try await result(status) }
-            let deadline = ContinuousClock.now + .seconds(timeout)
-            var progress = ProgressLine()
-            defer { progress.finish() }
-            while status.state == .running {
-                guard ContinuousClock.now < deadline else {
-                    throw AdministrationFailure.unfinished(
-                        "The backtest \(status.id) on \(endpoint) has not ended within \(timeout) s.")
-                }
-                progress.show(fraction: status.progress, "\(status.processed) of \(status.total) payments")
-                try await Task.sleep(for: .milliseconds(200))
-                status = try await send(.backtest(status.id))
-            }
+            let begun = try await send(.backtest(yaml: yaml, version: version, from: from, to: to))
+            guard !noWait else { return try await result(begun) }
+            let status = try await ProgressLine.follow(
+                begun, timeout: timeout,
+                unfinished: "The backtest \(begun.id) on \(endpoint) has not ended within \(timeout) s.",
+                progress: { $0.state == .running ? ($0.progress, "\($0.processed) of \($0.total) payments") : nil },
+                ask: { try await send(.backtest(begun.id)) })
             isGood = status.state == .finished
             return try await result(status)
         }

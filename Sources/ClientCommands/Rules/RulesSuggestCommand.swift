@@ -80,20 +80,12 @@ struct RulesSuggestCommand: AsyncParsableCommand {
         }
         if cancel { _ = try await send(.delete(path)) }
         let period = AdministrationRequest.query([("from", from), ("to", to)])
-        var status = try await send(show || cancel ? .get(path) : .post(path + period))
-        let deadline = ContinuousClock.now + .seconds(timeout)
-        var progress = ProgressLine()
-        defer { progress.finish() }
-        while status.state == .running {
-            guard ContinuousClock.now < deadline else {
-                throw AdministrationFailure.unfinished(
-                    "The search on \(endpoint) has not ended within \(timeout) s. See it with --show.")
-            }
-            progress.show(fraction: status.progress, "searching")
-            try await Task.sleep(for: .milliseconds(200))
-            status = try await send(.get(path))
-        }
-        return status
+        let begun = try await send(show || cancel ? .get(path) : .post(path + period))
+        return try await ProgressLine.follow(
+            begun, timeout: timeout,
+            unfinished: "The search on \(endpoint) has not ended within \(timeout) s. See it with --show.",
+            progress: { $0.state == .running ? ($0.progress, "searching") : nil },
+            ask: { try await send(.get(path)) })
     }
 }
 

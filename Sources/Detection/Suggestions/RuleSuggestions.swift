@@ -10,6 +10,9 @@ package struct RuleSuggestions: Sendable {
         /// The precision of a rule that picks payments at random.
         package var chance: Double { Double(frauds) / Double(max(1, payments)) }
 
+        /// The midnight after it, in microseconds.
+        fileprivate var end: Int64 { (days.upperBound + 1) * Limits.dayMicroseconds }
+
         /// Counts the payment if it belongs to the period.
         fileprivate mutating func take(_ time: Int64, _ isFraud: Bool) -> Bool {
             guard days.contains(time / Limits.dayMicroseconds) else { return false }
@@ -38,15 +41,16 @@ package struct RuleSuggestions: Sendable {
     ///   - rules: they declare the fields and counters.
     ///   - fraudTimes: those of the approved payments that are labelled as fraud.
     ///   - check: may throw to end the search.
-    ///   - replay: folds the history with the counters of the given rules. It is called up to twice.
+    ///   - replay: folds the history with the counters of the given rules. It is called up to twice. It may stop after
+    ///     the last payment whose time is before `end`.
     package init(
         rules: RuleProgram, fraudTimes: [Int64], check: () throws -> Void = {},
-        replay: (RuleProgram, Visitor) throws -> Void
+        replay: (RuleProgram, _ end: Int64, Visitor) throws -> Void
     ) throws {
         guard var (earlier, later) = periods(fraudTimes) else { return }
         let lists = ValueLists()
         var sample = SuggestionSample(rules)
-        try replay(rules) { event, observation, time, isFraud in
+        try replay(rules, earlier.end) { event, observation, time, isFraud in
             guard event.kind == .payment, earlier.take(time, isFraud) else { return }
             sample.add(rules.context(for: event, observation, lists: lists).context, isFraud: isFraud)
         }
@@ -67,7 +71,7 @@ package struct RuleSuggestions: Sendable {
 
         var trial = try SuggestionTrial(candidates, beside: rules)
         let program = trial.program
-        try replay(program) { event, observation, time, isFraud in
+        try replay(program, later.end) { event, observation, time, isFraud in
             guard event.kind == .payment, later.take(time, isFraud) else { return }
             trial.add(program.context(for: event, observation, lists: lists).context, isFraud: isFraud)
         }

@@ -6,7 +6,7 @@ public import Raft
 extension LedgerHistory {
     /// What the latest labels of these payments say now. One that was taken back says nothing.
     public func latestVerdicts(of ids: [UInt128]) throws -> [UInt128: Verdict] {
-        let result = try connection.query(
+        let result = try idleConnection.query(
             """
             SELECT t.id, n.verdict FROM unnest($1::uuid[]) AS t (id) \(LedgerStore.newestLabel)
             WHERE n.verdict IN ('fraud', 'legitimate')
@@ -21,7 +21,7 @@ extension LedgerHistory {
 
     /// The codes of a payment's stored reasons.
     public func reasonCodes(of id: TransactionID) throws -> [String] {
-        let result = try connection.query(
+        let result = try idleConnection.query(
             "SELECT jsonb_array_elements(reasons::jsonb) ->> 'code' FROM transactions WHERE id = $1",
             [.uuid(id.rawValue)])
         return try (0..<result.rowCount).map { try result.text($0, 0) }

@@ -6,6 +6,7 @@ import Ledger
 import LedgerStore
 import Logging
 import Postgres
+import Raft
 import Security
 import Synchronization
 
@@ -81,16 +82,21 @@ public final class SuggestionService: LedgerService {
     private func search(_ period: Range<Int64>, _ rules: RuleProgram) throws -> RuleSuggestions {
         let history = try store.openHistory(interrupter: latest.withLock { $0.interrupter })
         let frauds = try history.approvedFrauds(in: period, limit: RuleSuggestions.maximumFrauds + 1)
-        var done = 0
+        // Each of the two passes is half of the progress.
+        var (passes, done, total) = (0.0, 0, 1)
         func report() throws {
-            let progress = min(1, Double(done) / Double(max(1, 2 * history.transactions)))
+            let share: Double = min(1, Double(done) / Double(total))
+            let progress = (passes + share) / 2
             latest.withLock { $0.status.progress = progress }
             if latest.withLock({ $0.isCancelled }) { throw CancellationError() }
         }
-        return try RuleSuggestions(rules: rules, fraudTimes: Array(frauds.values), check: report) { program, visit in
+        return try RuleSuggestions(rules: rules, fraudTimes: Array(frauds.values), check: report) {
+            program, end, visit in
+            let extent = try history.extent(before: end)
+            total = max(1, extent.payments)
+            defer { (passes, done) = (passes + 1, 0) }
             var replay = LedgerHistoryReplay(configuration: coordinator.capacities, sealer: sealer, trial: program)
-            // A replay with rules on trial asks the history nothing.
-            try history.readAhead { item in
+            try history.read(through: extent.last) { item in
                 try replay.take(item, of: history) { moment, _ in
                     done += 1
                     if done.isMultiple(of: 1_000) { try report() }

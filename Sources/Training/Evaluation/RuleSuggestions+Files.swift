@@ -15,7 +15,7 @@ extension RuleSuggestions {
         var done = 0
 
         // The first replay makes the decisions.
-        func replay(_ program: RuleProgram, _ visit: Visitor) {
+        func replay(_ program: RuleProgram, _ end: Int64, _ visit: Visitor) {
             var profiles = Profiles(users: max(4 * users, 200_000), merchants: max(4 * merchants, 200_000))
             profiles.counters.adopt(program)
             var source = RecordedHistory(payments)
@@ -26,6 +26,7 @@ extension RuleSuggestions {
                 }
                 guard case .payment(let event, let number, _) = item else { continue }
                 let time = event.occurredAtMicroseconds
+                guard time < end else { return }
                 var observation = profiles.observe(event)
                 observation.counts = profiles.counters.take(event)
                 if number == decisions.count {
@@ -42,7 +43,7 @@ extension RuleSuggestions {
         }
 
         var fraudTimes: [Int64] = []
-        replay(rules) { _, _, time, isFraud in if isFraud { fraudTimes.append(time) } }
+        replay(rules, .max) { _, _, time, isFraud in if isFraud { fraudTimes.append(time) } }
         return try RuleSuggestions(rules: rules, fraudTimes: fraudTimes, replay: replay)
     }
 }
