@@ -20,7 +20,8 @@ x-node-ports: &node-ports
   REDOUBT_PEER_PORT: "7100"
 
 x-image: &image
-  image: ${REDOUBT_IMAGE:?copy .env.template to .env}
+  image: &image-name ${REDOUBT_IMAGE:?copy .env.template to .env}
+  # The service init pulls or builds it for all.
   pull_policy: never
 
 x-backups: &backups ${REDOUBT_BACKUP_VOLUME:-backups}:/backups
@@ -115,7 +116,7 @@ x-kafka-environment: &kafka-environment
 services:
   # Makes keys, certificates, passwords, tokens and the nodes' configuration files, and ends.
   init:
-    <<: *image
+    image: *image-name
     # Only here: several services that build one tag at once can fail with "already exists".
     build: { context: ., dockerfile: cluster/Dockerfile }
     user: "0:0"

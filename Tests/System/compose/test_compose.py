@@ -25,9 +25,12 @@ class TestFile(unittest.TestCase):
     def setUp(self) -> None:
         self.services = read_services(REPOSITORY, ".env.template")
 
-    def test_the_image_is_built_once_and_never_pulled(self) -> None:
+    def test_the_image_is_pulled_or_built_by_init_alone(self) -> None:
         (image,) = (service["image"] for service in self.services.values() if "build" in service)
-        self.assertEqual({one.get("pull_policy") for one in self.services.values() if one["image"] == image}, {"never"})
+        policies = {name: one.get("pull_policy") for name, one in self.services.items() if one["image"] == image}
+        self.assertIn("build", self.services["init"])
+        self.assertIsNone(policies.pop("init"))
+        self.assertEqual(set(policies.values()), {"never"})
 
     def test_up_waits_for_every_service_that_ends(self) -> None:
         usual = {name: service for name, service in self.services.items() if "profiles" not in service}
