@@ -36,6 +36,8 @@ AREAS = (
     "packaging",
     "compose",
 )
+# With --full these take longest.
+LONG_AREAS = ("kubernetes", "security", "backup", "packaging")
 DRILL_AREAS = ("console", "drills", "released")
 LINTS = ("format", "scripts", "python", "warnings", "deployment")
 NAMES = (*AREAS, "unit", "simulator", "faults", "runner", "lint", "upgrades", "mutants", "pictures")
@@ -113,17 +115,20 @@ class Plan:
 
         # A copy, so that a build does not replace the program while nodes start.
         shutil.copy(os.environ.get("REDOUBT_BINARY", self._built / "redoubt"), self.scratch / "redoubt")
-        steps = areas + list(self._units()) * self._wants("unit") + list(self._simulators()) * self._wants("simulator")
+        is_full = self.speed == "full"
+        areas.sort(key=lambda step: is_full and step.name not in LONG_AREAS)
+        simulators = list(self._simulators()) * self._wants("simulator")
+        steps = areas + list(self._units()) * self._wants("unit") + simulators * (not is_full)
         yield [[step] for step in (*steps, *lints.values())], min(2 * cores, 8)
 
         if self._wants("faults"):
             # The longest ones come last in the list, and should begin first.
             yield [[step] for step in reversed(list(self._faults()))], cores
-        if self._wants("upgrades"):
-            yield list(self._upgrades()), 1
-        if self._wants("mutants"):
-            words = ["--only", self.word] if self.word else []
-            yield [[Step("mutants", ["chaos/mutants/run", *words], limit_minutes=90)]], 1
+
+        # A mutant compiles few files, and leaves a core idle. What only calculates takes that time.
+        upgrades = list(self._upgrades()) * self._wants("upgrades")
+        yield [[self._mutants()] * self._wants("mutants"), simulators * is_full + [old for old, _ in upgrades]], 2
+        yield [[upgrade for _, upgrade in upgrades]], 1
 
     def _shell(self, name: str, *words: str) -> Step:
         """Runs a function of tools.sh."""
@@ -190,7 +195,13 @@ class Plan:
         for name, count, words in (("raft", 500, []), ("ledger", 100, ["--ledger"])):
             seeds = f"{self.seed}..{self.seed + count * (20 if self.speed == 'full' else 1) - 1}"
             if self.word in name:
-                yield Step(f"simulator {name}", [self._built / "redoubt-sim", *words, "--seeds", seeds])
+                command = [self._built / "redoubt-sim", *words, "--seeds", seeds]
+                yield Step(f"simulator {name}", command, limit_minutes=60 if self.speed == "full" else 30)
+
+    def _mutants(self) -> Step:
+        script = 'source Tests/Runner/tools.sh; speed_up_compilers; exec chaos/mutants/run --seconds 600 "$@"'
+        words = ["--only", self.word] if self.word else []
+        return Step("mutants", ["bash", "-euc", script, "bash", *words], limit_minutes=90)
 
     def _chaos(self, name: str, number: int, words: list[object], is_loopback: bool) -> Step:
         """Runs with different numbers have different networks and ports."""
@@ -215,16 +226,17 @@ class Plan:
                 words += ["--minutes", 0.6] * (name == "everything" and self.speed != "full")
                 yield self._chaos(f"faults {name}", number, words, is_loopback=is_volume)
 
-    def _upgrades(self) -> Iterator[Chain]:
+    def _upgrades(self) -> Iterator[tuple[Step, Step]]:
+        """For each release, its build and the upgrade from it."""
         for store in sorted(REPOSITORY.glob(f"Tests/ReleasedTests/*{self.word}*/store.tar.xz")):
             version = store.parent.name
             released = self.scratch / f"redoubt-{version}"
             build = ["bash", "-ec", 'program=$(chaos/released "$1"); cp "$program" "$2"', "bash", version, released]
             length: list[object] = ["--rounds", 2] if self.speed == "full" else ["--short"]
-            yield [
+            yield (
                 Step(f"upgrades {version} build", build, limit_minutes=60),
                 self._chaos(f"upgrades {version}", 0, ["upgrade", "--from", released, *length], is_loopback=True),
-            ]
+            )
 
 
 def chaos_is_late(status: int, log: Path) -> bool:

@@ -197,5 +197,5 @@ class Audit(ClusterTest):
         eventually("all rows", lambda: all(cluster.metric("redoubt_applied_index", n) >= index for n in (1, 2, 3)))
         everywhere("DELETE FROM audit_log WHERE log_index = (SELECT max(log_index) FROM audit_log)")
         self.assertRegex(cluster.refusal("verify"), r"node 3: records? [\d to]+ (is|are) missing at the end")
-        everywhere("DELETE FROM schema_migrations WHERE version = 4")
+        everywhere("DELETE FROM schema_migrations WHERE version >= 4")
         self.assertRegex(cluster.refusal("verify"), r"node 3: records 1 to \d+ are missing at the end")

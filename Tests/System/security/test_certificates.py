@@ -77,13 +77,10 @@ class Certificates(ClusterTest):
             cluster.shell(sign)
             self.give_postgres(cluster, server)
 
-        def serials() -> set[str]:
-            return set(brokers.clients.copy().values())
-
-        old = eventually("clients of Kafka", serials)
+        old = eventually("clients of Kafka", brokers.serials)
         with strict_load(cluster) as load:
             rotate_certificates(cluster, load, between=renew_servers)
-            eventually("only new clients of Kafka", lambda: (now := serials()) and not old & now)
+            eventually("only new clients of Kafka", lambda: (now := brokers.serials()) and not old & now)
             self.give_postgres(cluster, server)
         self.assertEqual(len(old), 1)
         self.assertEqual([days_left(cluster, use) for use in ("kafka", "postgres")], [800, 800])
