@@ -5,7 +5,7 @@ package import Security
 /// The backups of one cluster in a target. All calls block. docs/internals/backups.md describes the files.
 package struct Archive: Sendable {
     enum Folder: String {
-        case full, parts, log, digests, erasures, pieces, merged
+        case full, parts, log, digests, erasures, pieces, merged, needs
     }
 
     package let target: any BackupTarget

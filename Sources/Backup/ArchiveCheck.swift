@@ -40,6 +40,7 @@ package struct ArchiveCheck: Encodable, Sendable {
                 try noteDamage { _ = try stored.rows(of: tag) }
                 if faults.count == count { sound.insert(tag) } else { named.insert(tag) }
             }
+            if full.pieceTags != nil { try noteDamage { _ = try archive.needs(ofFull: full.name) } }
             // Those from before a change of the sealing key are checked as files.
             if let blocks, full == readable.last || (try? full.check(blocks.keys)) != nil {
                 try noteDamage { try Self.readBlocks(of: full, archive, blocks) }

@@ -45,27 +45,42 @@ extension Archive {
             if !removal.remove(.full, all[place].name) { kept.insert(place) }
         }
 
-        for part in try names(in: .parts) {
-            let owner = all.firstIndex { part.hasPrefix($0.name) }
-            let isNeeded = owner.map(kept.contains) ?? (Self.numbers(of: part).first > now - BackupRetention.day)
-            if !isNeeded { removal.remove(.parts, part) }
+        for folder in [Folder.parts, .needs] {
+            for name in try names(in: folder) {
+                let owner = all.firstIndex { name.hasPrefix($0.name) }
+                let isNeeded = owner.map(kept.contains) ?? (Self.numbers(of: name).first > now - BackupRetention.day)
+                if !isNeeded { removal.remove(folder, name) }
+            }
         }
 
-        // Nobody here knows which pieces and which log an unreadable one needs.
-        var (needed, lastUnreadable): (Set<UInt128>, UInt64) = ([], 0)
+        var (needed, logNames, lastUnknown): (Set<UInt128>, [String], UInt64) = ([], [], 0)
+        var ofThisKey: Set<UInt128> = []
         for place in kept {
-            if place < unreadable.count {
-                lastUnreadable = max(lastUnreadable, Self.numbers(of: all[place].name).first)
-            } else {
-                needed.formUnion(readable[place - unreadable.count].tags)
+            do {
+                let found =
+                    try place < unreadable.count
+                    ? needs(ofFull: all[place].name) : BackupNeeds(readable[place - unreadable.count])
+                needed.formUnion(found.tags)
+                if place >= unreadable.count { ofThisKey.formUnion(found.tags) }
+                logNames.append(found.logName)
+            } catch let error as BackupError where error.isDamage {
+                // It may need any earlier piece, and all of the log.
+                lastUnknown = max(lastUnknown, Self.numbers(of: all[place].name).first)
+                logNames.append("")
             }
         }
         let lastBegin = Self.lastBegin(among: all.map(\.name), upTo: now)
-        for name in try names(in: .pieces) where !needed.contains(StoredPieces.tag(ofFile: name)) {
-            let time = Self.numbers(of: name).first
-            if time > lastUnreadable, time <= lastBegin { removal.remove(.pieces, name) }
+        let pieces = try names(in: .pieces, before: Self.name(lastBegin + 1))
+        let newest = Dictionary(pieces.map { (StoredPieces.tag(ofFile: $0), $0) }, uniquingKeysWith: { max($0, $1) })
+        for name in pieces where Self.numbers(of: name).first > lastUnknown {
+            let tag = StoredPieces.tag(ofFile: name)
+            if !needed.contains(tag) {
+                removal.remove(.pieces, name)
+            } else if ofThisKey.contains(tag), let copy = newest[tag], copy != name {
+                try removal.remove(piece: name, replacedBy: copy)
+            }
         }
-        if let oldest = kept.map({ all[$0].log?.lastName ?? "" }).min() {
+        if let oldest = logNames.min() {
             for folder in [Folder.log, .merged, .digests] {
                 for name in try names(in: folder, before: oldest) { removal.remove(folder, name) }
             }
@@ -87,6 +102,16 @@ private struct Removal {
     private var refusals: [Archive.Folder: Int] = [:]
 
     init(archive: Archive) { self.archive = archive }
+
+    /// If the copy is damaged it goes instead, and is made again.
+    mutating func remove(piece name: String, replacedBy copy: String) throws {
+        do {
+            if refusals[.pieces, default: 0] < Self.patience { _ = try archive.read(.pieces, copy) }
+            remove(.pieces, name)
+        } catch let error as BackupError where error.isDamage {
+            remove(.pieces, copy)
+        }
+    }
 
     @discardableResult
     mutating func remove(_ folder: Archive.Folder, _ name: String) -> Bool {

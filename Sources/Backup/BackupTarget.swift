@@ -18,6 +18,8 @@ package protocol BackupTarget: Sendable, CustomStringConvertible {
     func names(in folder: String, after: String, before: String?) throws -> [String]
     /// Does nothing if there is no such file.
     func remove(_ name: String) throws
+    /// Those of a file that exists.
+    func terms(of name: String) throws -> [FileTerm]
 }
 
 extension BackupTarget {
@@ -102,6 +104,8 @@ package struct FolderTarget: BackupTarget {
     }
 
     package func remove(_ name: String) throws { try FileSystem.remove("\(path)/\(name)") }
+
+    package func terms(of name: String) -> [FileTerm] { [] }
 
     /// A folder that is gone may be a file server that is not mounted. It is not the same as an empty one.
     private func checkPresence() throws(FileError) {

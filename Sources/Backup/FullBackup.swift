@@ -86,6 +86,7 @@ package final class FullBackupWriter: Sendable {
             pieceTags: try snapshot.pieces.map { try pieces.checkedTags(of: $0) },
             partHashes: parts.withLock { $0.hashes }, log: log, sealingKeyID: sealingKeyID.rawValue,
             capacities: capacities)
+        if full.pieceTags != nil { try archive.recordNeeds(of: full) }
         try archive.create(.full, name, Array(try JSONEncoder().encode(full)))
         return full
     }

@@ -2,6 +2,7 @@ import Basics
 import Foundation
 import HTTPSClient
 import NIOCore
+import NIOHTTP1
 import Security
 
 /// How an S3 server is reached. What is nil comes from the environment variables that AWS's own tools read.
@@ -109,6 +110,21 @@ package struct S3Target: BackupTarget {
     package func remove(_ name: String) throws {
         let response = try server.send("DELETE", prefix + name)
         guard response.isSuccess || response.status == 404 else { throw refusal(response, to: "delete", name) }
+    }
+
+    package func terms(of name: String) throws -> [FileTerm] {
+        let file = try server.send("GET", prefix + name)
+        guard file.isSuccess else { throw refusal(file, to: "read", name) }
+        let rules: [FileTerm] = file.headers["x-amz-expiration"].map { FileTerm.ofExpiration($0) }
+        // Only versions have locks.
+        guard let version = file.headers.first(name: "x-amz-version-id"), version != "null" else { return rules }
+        // The file's own header would be left out in silence if the permission is missing.
+        let lock = try server.send("GET", prefix + name, query: ["retention": ""])
+        if [401, 403].contains(lock.status) { return rules + [FileTerm.unknown] }
+        guard lock.isSuccess || [400, 404, 405, 501].contains(lock.status) else {
+            throw refusal(lock, to: "read the lock", name)
+        }
+        return rules + Self.texts(of: "RetainUntilDate", in: lock.text).map { FileTerm(time: $0) }
     }
 
     /// One page of the names that begin with `start`, without it.

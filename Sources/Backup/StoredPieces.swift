@@ -12,11 +12,23 @@ struct StoredPieces: Sendable {
     private let archive: Archive
     /// The newest file of each tag.
     let newest: [UInt128: String]
+    /// All files of each tag, oldest first. They are listed again if one has vanished.
+    private let copies: Monitor<[UInt128: [String]]>
 
     init(_ archive: Archive) throws {
-        let listed = try archive.names(in: .pieces)
+        let listed = try Self.list(archive)
         self.archive = archive
-        newest = Dictionary(listed.map { (Self.tag(ofFile: $0), $0) }, uniquingKeysWith: { max($0, $1) })
+        newest = listed.compactMapValues { $0.last }
+        copies = Monitor(listed)
+    }
+
+    private static func list(_ archive: Archive) throws -> [UInt128: [String]] {
+        Dictionary(grouping: try archive.names(in: .pieces), by: { tag(ofFile: $0) })
+    }
+
+    static func tags(in data: Data?) -> [UInt128] {
+        let bytes = [UInt8](data ?? Data())
+        return stride(from: 0, to: bytes.count, by: 16).map { UInt128(digits: bytes[$0...].prefix(16)) }
     }
 
     static func tag(ofFile name: String) -> UInt128 {
@@ -24,7 +36,11 @@ struct StoredPieces: Sendable {
         return UInt128(high) << 64 | UInt128(low)
     }
 
-    static func nameEnd(_ tag: UInt128) -> String { Archive.name(UInt64(tag >> 64), UInt64(truncatingIfNeeded: tag)) }
+    static func name(of tag: UInt128, time: UInt64) -> String { "\(Archive.name(time))-\(nameEnd(tag))" }
+
+    private static func nameEnd(_ tag: UInt128) -> String {
+        Archive.name(UInt64(tag >> 64), UInt64(truncatingIfNeeded: tag))
+    }
 
     func name(of tag: UInt128) throws -> String {
         guard let name = newest[tag] else {
@@ -33,11 +49,29 @@ struct StoredPieces: Sendable {
         return name
     }
 
-    /// Checks that they are the rows that the tag stands for.
+    /// From the newest file that is sound. A `PieceRenewal` may have replaced the listed one.
     func rows(of tag: UInt128) throws -> [UInt8] {
-        let file = try name(of: tag)
+        let file = try copies.withLock({ $0[tag]?.last }) ?? name(of: tag)
+        do {
+            return try checkedRows(in: file)
+        } catch let damage as BackupError where damage.isDamage {
+            if try !archive.target.exists(archive.path(.pieces, file)) {
+                let listed = try Self.list(archive)
+                copies.withLock { $0 = listed }
+            }
+            let files: [String] = copies.withLock { $0[tag] ?? [] }
+            for other in files.reversed() where other != file {
+                do { return try checkedRows(in: other) } catch let error as BackupError where error.isDamage {
+                    continue
+                }
+            }
+            throw damage
+        }
+    }
+
+    private func checkedRows(in file: String) throws -> [UInt8] {
         let rows = try archive.read(.pieces, file).content
-        guard archive.tag(of: "\(SHA256Digest(of: rows))") == tag else {
+        guard archive.tag(of: "\(SHA256Digest(of: rows))") == Self.tag(ofFile: file) else {
             throw BackupError.damage("\(archive.path(.pieces, file)) is not the piece that its name says")
         }
         return rows
@@ -72,10 +106,7 @@ extension Archive {
 
 extension FullBackup {
     /// Those of the pieces that it refers to.
-    var tags: [UInt128] {
-        let bytes = [UInt8](pieceTags ?? Data())
-        return stride(from: 0, to: bytes.count, by: 16).map { UInt128(digits: bytes[$0...].prefix(16)) }
-    }
+    var tags: [UInt128] { StoredPieces.tags(in: pieceTags) }
 }
 
 extension UInt128 {
@@ -127,8 +158,7 @@ package final class PieceWriter: PieceSink {
     }
 
     package func add(_ rows: [UInt8], as summary: PieceSummary) throws {
-        try archive.create(
-            .pieces, "\(Archive.name(time))-\(StoredPieces.nameEnd(archive.tag(of: summary.digest)))", rows)
+        try archive.create(.pieces, StoredPieces.name(of: archive.tag(of: summary.digest), time: time), rows)
         written.withLock { $0 += rows.count }
     }
 

@@ -32,6 +32,20 @@ import Testing
         #expect(error?.description == "credential_process \(reason); run it by hand to see why")
     }
 
+    @Test func `the day on which a rule deletes a file is read, or unknown`() {
+        let months = "Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec".split(separator: " ")
+        let daysBefore = [0, 31, 59, 90, 120, 151, 181, 212, 243, 273, 304, 334]
+        for seed: UInt64 in seeds(100) {
+            var random = SeededRandom(seed: seed)
+            let (month, day): (Int, Int) = (random.next(below: 12), random.next(below: 28))
+            let field = "expiry-date=\"Sun, \(String(101 + day).dropFirst()) \(months[month]) 1970 00:00:00 GMT\""
+            let end = FileTerm.ends(microseconds: Int64(daysBefore[month] + day) * 86_400_000_000)
+            let cut = String(field.prefix(random.next(below: field.count)))
+            #expect(FileTerm.ofExpiration(field + ", rule-id=\"old\"") == end, "seed \(seed)")
+            #expect(FileTerm.ofExpiration(cut) == FileTerm.unknown, "seed \(seed)")
+        }
+    }
+
     @Test func `later deletions and overwrites don't count, and later files do`() throws {
         for seed: UInt64 in seeds(200) {
             var random = SeededRandom(seed: seed)

@@ -9,10 +9,11 @@ import Testing
 import struct Security.KeyRing
 import struct Security.SealingKey
 
-/// A folder that does not delete one file.
-private struct LockedFolder: BackupTarget {
+/// A folder that does not delete one file, and may tell of terms.
+struct LockedFolder: BackupTarget {
     let folder: FolderTarget
-    let locked: String
+    var locked = ""
+    var termsOfFile: @Sendable (String) -> [FileTerm] = { _ in [] }
 
     var description: String { folder.description }
     func create(_ name: String, _ bytes: [UInt8]) throws { try folder.create(name, bytes) }
@@ -21,6 +22,7 @@ private struct LockedFolder: BackupTarget {
     func names(in name: String, after: String, before: String?) throws -> [String] {
         try folder.names(in: name, after: after, before: before)
     }
+    func terms(of name: String) -> [FileTerm] { termsOfFile(name) }
     func remove(_ name: String) throws {
         guard name != locked else { throw BackupError("it is locked") }
         try folder.remove(name)

@@ -58,7 +58,7 @@ final class BackupScheduler: Service, NodePart {
                 group.addTask { await self.shipLog() }
                 group.addTask { while await Self.pause() { await self.shipper.recordDigests() } }
                 group.addTask { await self.assignNode() }
-                group.addTask { await self.prune() }
+                group.addTask { await self.keepUp() }
                 group.addTask { await self.perform(.full, firstRetry: .seconds(5)) { try await self.makeFull() } }
                 group.addTask { await self.perform(.test, firstRetry: .seconds(60)) { try await self.testRestore() } }
             }
@@ -196,25 +196,17 @@ final class BackupScheduler: Service, NodePart {
     }
 
     /// After each full backup, and beside the next one: a week of log files takes long to delete.
-    private func prune() async {
+    private func keepUp() async {
         var last: BackupProgress.Success?
-        while let retention = settings.retention, await Self.pause() {
+        let upkeep = BackupUpkeep(core, archive, settings)
+        while await Self.pause() {
             let full = coordinator.backups.progress.successes[.full]
             // The age of a backup must not depend on one clock.
             guard coordinator.clock.standing == .agreed else { continue }
             defer { last = full }
             guard isAssigned, full != last else { continue }
-            var failure: String?
-            do {
-                try await onOwnThread("backup-prune") { [archive, coordinator] in
-                    try archive.prune(retention, nowMicroseconds: coordinator.clock.now)
-                    try archive.mergeLog(nowMicroseconds: coordinator.clock.now)
-                }
-            } catch {
-                guard !Task.isCancelled else { return }
-                logger.warning("old backups are not deleted", metadata: ["error": "\(error)"])
-                failure = "\(error)".bounded(toBytes: BackupNote.maximumReasonBytes)
-            }
+            let failure = await upkeep.run { self.isAssigned }
+            guard !Task.isCancelled else { return }
             if coordinator.clusterVersion >= .v0_3, failure != coordinator.backups.progress.pruneFailure {
                 try? await coordinator.backups.note(.pruned(failure: failure))
             }
@@ -279,11 +271,7 @@ final class BackupScheduler: Service, NodePart {
             log: .init(
                 index: progress.log?.last, microseconds: progress.log?.timeMicroseconds,
                 failure: progress.failures[.log]),
-            full: job(.full), test: job(.test), pruneFailure: pruneFailure(progress))
-    }
-
-    private func pruneFailure(_ progress: BackupProgress) -> String? {
-        settings.retention == nil ? nil : progress.pruneFailure
+            full: job(.full), test: job(.test), pruneFailure: progress.pruneFailure)
     }
 
     private func failure(of job: BackupProgress.Job, _ progress: BackupProgress) -> String? {
@@ -306,7 +294,7 @@ final class BackupScheduler: Service, NodePart {
         registry.onCollect { [self, unowned registry] in
             let (progress, now) = (coordinator.backups.progress, coordinator.clock.now)
             registry.gauge("redoubt_backup_failing", [("kind", "prune")]).set(
-                Int64(pruneFailure(progress) == nil ? 0 : 1))
+                Int64(progress.pruneFailure == nil ? 0 : 1))
             for job in BackupProgress.Job.allCases {
                 var since = progress.successes[job]?.timeMicroseconds ?? start
                 if job == .log, let chain = progress.log?.chain {

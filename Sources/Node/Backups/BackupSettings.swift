@@ -19,6 +19,8 @@ package struct BackupSettings: Sendable {
     var bytesPerSecond = 16 << 20
     /// Nil: nothing is deleted.
     var retention: BackupRetention? = BackupRetention()
+    /// See `PieceRenewal`. Nil: as the target needs it.
+    var renewHours: Int?
     /// Where restores are tested; nil: they are not.
     package var scratchPostgres: String?
     /// In UTC.
@@ -66,6 +68,7 @@ extension BackupSettings {
         try section.read("log_bytes", into: &logBytes, in: (128 << 20)...(1 << 40))
         try section.read("full_minutes", into: &fullMinutes, in: 1...44_640)
         try section.read("bytes_per_second", into: &bytesPerSecond, in: (1 << 20)...(1 << 34))
+        renewHours = try section.optionalInteger("renew_hours", in: 0...100_000)
         scratchPostgres = try section.optionalString("scratch_postgres")
         try section.read("test_hour", into: &testHour, in: 0...23)
         try section.optionalSection("retention") { section in

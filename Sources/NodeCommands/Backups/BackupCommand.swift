@@ -144,7 +144,7 @@ extension BackupStatus: CommandResult {
         let jobs = [("log", log), ("full backup", full), ("restore test", test)]
         let head = "Target: \(target)" + (node.map { "; node \($0) makes the full backups" } ?? "")
         let table = TextTable.text(["", "ENTRY", "TIME", "FAILURE"], jobs.map { [$0, $1.index, $1.time, $1.failure] })
-        return "\(head)\n\(table)" + (pruneFailure.map { "\nPruning has failed: \($0)" } ?? "")
+        return "\(head)\n\(table)" + (pruneFailure.map { "\nUpkeep has failed: \($0)" } ?? "")
     }
 }
 

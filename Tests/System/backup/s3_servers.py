@@ -9,6 +9,7 @@ import threading
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
+from functools import partial
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from typing import Any, TypeVar
@@ -40,6 +41,7 @@ class MinIO:
     certificate: Path
     # AWS's own client.
     client: Any
+    token_service: Any
 
 
 @contextmanager
@@ -55,15 +57,16 @@ def minio(**settings: str) -> Iterator[MinIO]:
         settings |= dict.fromkeys(["UPDATE", "BROWSER", "CALLHOME_ENABLE"], "off")
         variables = {f"MINIO_{key}": value for key, value in settings.items()}
         command = ["minio", "server", "--quiet", "--certs-dir", name, "--address", f"127.0.0.1:{port}", f"{name}/data"]
-        client = Session().create_client(
-            "s3",
-            "us-east-1",
+        connect = partial(
+            Session().create_client,
+            region_name="us-east-1",
             endpoint_url=f"https://127.0.0.1:{port}",
             verify=str(certificate),
             aws_access_key_id=KEY_ID,
             aws_secret_access_key=SECRET,
             config=Config(proxies={}, retries={"total_max_attempts": 1}, request_checksum_calculation="when_required"),
         )
+        client, token_service = connect("s3"), connect("sts")
         with subprocess.Popen(command, env=variables | {"PATH": os.environ["PATH"], "HOME": name}) as process:
 
             def is_ready() -> bool:
@@ -74,9 +77,10 @@ def minio(**settings: str) -> Iterator[MinIO]:
 
             try:
                 eventually("MinIO", is_ready)
-                yield MinIO(port, certificate, client)
+                yield MinIO(port, certificate, client, token_service)
             finally:
                 client.close()
+                token_service.close()
                 process.kill()
 
 

@@ -63,6 +63,10 @@ class RealServer(ClusterTest):
     @classmethod
     def make_bucket(cls, name: str) -> None:
         cls.s3.client.create_bucket(Bucket=name, ObjectLockEnabledForBucket=True)
+        cls.lock(name)
+
+    @classmethod
+    def lock(cls, name: str) -> None:
         lock = {"ObjectLockEnabled": "Enabled", "Rule": {"DefaultRetention": {"Mode": "COMPLIANCE", "Days": 1}}}
         cls.s3.client.put_object_lock_configuration(Bucket=name, ObjectLockConfiguration=lock)
 
@@ -145,6 +149,53 @@ class RealServer(ClusterTest):
             self.s3.client.delete_object(Bucket="deleted", Key=key)
         self.assertIn("--deleted-since", self.verify(bucket="deleted", fails=True))
         self.assertEqual(self.verify("--deleted-since", moment, bucket="deleted"), whole)
+
+    @only_full
+    def test_pieces_are_renewed_under_an_age_rule_and_under_a_lock(self) -> None:
+        client, credentials = self.s3.client, self.folder / "credentials"
+        client.create_bucket(Bucket="terms", ObjectLockEnabledForBucket=True)
+        credentials.write_text(f"aws_access_key_id={KEY_ID}\naws_secret_access_key={SECRET}\n")
+        cluster = self.cluster(backup={"retention": {"enabled": False}, "s3": {"credentials": str(credentials)}})
+        cluster.variables |= self.variables
+        cluster.script("up", "--no-sample", "--backup", "s3://terms")
+        cluster.wait_for("full")
+
+        def copies() -> Counter[str]:
+            listing = client.list_objects_v2(Bucket="terms", Prefix=f"{cluster.name}/pieces/")
+            return Counter(file["Key"][-41:] for file in listing.get("Contents", []))
+
+        def share_a_piece_and_replace_it() -> None:
+            for is_paying in True, False, True:
+                if is_paying:
+                    cluster.pay(1)
+                cluster.redoubt("backup", "now")
+
+        def check_renewal(*, warns: bool) -> None:
+            earlier = copies()
+            share_a_piece_and_replace_it()
+            eventually("a copy", lambda: any(count > 1 for tag, count in copies().items() if tag not in earlier))
+            self.assertEqual(any("s3:GetObjectRetention" in cluster.log(node) for node in (1, 2, 3)), warns)
+
+        share_a_piece_and_replace_it()
+        cluster.redoubt("backup", "now")
+        self.assertEqual(set(copies().values()), {1})
+        rule = {"ID": "old", "Status": "Enabled", "Filter": {"Prefix": ""}, "Expiration": {"Days": 40}}
+        client.put_bucket_lifecycle_configuration(Bucket="terms", LifecycleConfiguration={"Rules": [rule]})
+        check_renewal(warns=False)
+        client.delete_bucket_lifecycle(Bucket="terms")
+        self.lock("terms")
+        check_renewal(warns=False)
+
+        actions = ["s3:GetObject", "s3:PutObject", "s3:ListBucket"]
+        statement = {"Effect": "Allow", "Action": actions, "Resource": ["arn:aws:s3:::*"]}
+        policy = json.dumps({"Version": "2012-10-17", "Statement": [statement]})
+        least = self.s3.token_service.assume_role(RoleArn=ROLE, RoleSessionName="node", Policy=policy)["Credentials"]
+        form = (
+            "aws_access_key_id={AccessKeyId}\naws_secret_access_key={SecretAccessKey}\naws_session_token={SessionToken}"
+        )
+        credentials.write_text(form.format(**least))
+        check_renewal(warns=True)
+        self.assertEqual(cluster.redoubt("backup", "verify")["faults"], [])
 
     @only_full
     def test_a_cluster_backs_up_through_a_proxy_with_credentials_that_expire(self) -> None:
