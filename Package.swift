@@ -151,6 +151,7 @@ let package = Package(
             [
                 "API", "HTTPSClient", "LedgerStore", "Ledger", "RaftLog", "Raft", "Security", "Basics", logging,
                 .product(name: "NIOCore", package: "swift-nio"),
+                .product(name: "NIOHTTP1", package: "swift-nio"),
                 .product(name: "NIOSSL", package: "swift-nio-ssl"),
             ]),
         .module(

@@ -20,7 +20,7 @@ public struct BackupStatus: Codable, Equatable, Sendable {
     public var log: Job
     public var full: Job
     public var test: Job
-    /// Why old files were not deleted the last time.
+    /// Why old files were not deleted or renewed the last time.
     public var pruneFailure: String?
 
     public init(target: String, node: UInt64?, log: Job, full: Job, test: Job, pruneFailure: String? = nil) {

@@ -3476,7 +3476,7 @@ paths:
                   log: { $ref: "#/components/schemas/BackupJob" }
                   full: { $ref: "#/components/schemas/BackupJob" }
                   test: { $ref: "#/components/schemas/BackupJob" }
-                  prune_failure: { type: string, description: Why old files were not deleted the last time. }
+                  prune_failure: { type: string, description: Why old files were not deleted or renewed the last time. }
         "401": { $ref: "#/components/responses/Unauthorized" }
         "403": { $ref: "#/components/responses/Problem" }
         "404": { $ref: "#/components/responses/Problem" }

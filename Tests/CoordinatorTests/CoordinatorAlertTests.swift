@@ -13,13 +13,13 @@ import Testing
 /// Alerts through a whole coordinator with a real PostgreSQL.
 @Suite(.serialized, .timeLimit(.minutes(5))) struct `An alert` {
     /// The payments of these numbers; every one over the limit of the standard rules is an alert.
-    private func pay(_ numbers: [Int], amount: Int64 = 20_000_00, _ node: SoloNode) async throws {
+    private func pay(_ numbers: [Int], amount: Int64 = 20_000_00, user: String = "ada", _ node: SoloNode) async throws {
         let submission = Submission(
             subject: "shop", idempotencyKey: nil,
             transactions: numbers.map { number in
                 SubmittedTransaction(
                     transaction: Transaction(
-                        userID: "ada", amount: Amount(minorUnits: amount, currency: Currency("EUR")!)!,
+                        userID: user, amount: Amount(minorUnits: amount, currency: Currency("EUR")!)!,
                         merchant: "Books", location: "Berlin, DE", occurredAtMicroseconds: 1_000_000_000),
                     id: TransactionID(rawValue: UInt128(number)))
             }, wantsDecisions: false, deadlineMilliseconds: 20_000)
@@ -160,7 +160,7 @@ import Testing
     @Test func `goes to one person, however many ask at once`() async throws {
         let node = try SoloNode.leading()
         defer { node.stop() }
-        try await pay(Array(1...40), node)
+        for number in 1...40 { try await pay([number], user: "user \(number)", node) }
         let taken = try await withThrowingTaskGroup(of: [UInt128].self) { group in
             for number in 1...8 {
                 group.addTask {

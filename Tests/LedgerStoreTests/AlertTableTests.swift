@@ -114,7 +114,7 @@ import Testing
         log.append(TestCommands.reviews([(1, .assign(to: "bob"), 4)], afterSeconds: 32))
         try await store.applyAll(log)
         func ids(_ assignee: String, _ number: UInt128) async throws -> [TransactionID] {
-            try await store.openAlerts(assignedBy: number, to: assignee, limit: 3).map(\.transaction.id)
+            try await store.openAlerts(assignedBy: number, to: assignee, limit: 3).map(\.alert.transaction.id)
         }
         #expect(try await ids("bob", 13) == [98, 97, 95].map(TestCommands.id))
         #expect(try await ids("ada", 14) == [98, 97, 95].map(TestCommands.id))
@@ -126,7 +126,7 @@ import Testing
         for decision in [Decision.review, .block] {
             let listed = try await store.alerts(AlertFilter(state: .open, decision: decision), limit: 100).alerts
             let open = try await store.openAlerts(assignedBy: 13, to: "bob", decision: decision, limit: 100)
-            #expect(Set(open.map(\.transaction.id)) == Set(listed.map(\.transaction.id)))
+            #expect(Set(open.map(\.alert.transaction.id)) == Set(listed.map(\.transaction.id)))
             #expect(try await store.alertCounts(of: "bob", decision: decision).states[.open] == listed.count)
         }
         let approved = TestLog()

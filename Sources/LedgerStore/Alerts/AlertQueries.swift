@@ -288,12 +288,12 @@ extension LedgerStore {
 
     /// The open alerts, the highest score first, then the oldest. The alert that the review `number` has assigned to
     /// `assignee`, if there is one, comes before them.
-    /// - Parameter sparingCases: leaves out the alerts in cases that others have.
+    /// - Parameter sparingCases: leaves out the alerts in cases that others have, and all but one of each open case.
     // The number is the first parameter: further back, Swift 6.3 without optimization makes an async call that crashes.
     public func openAlerts(
         assignedBy number: UInt128, to assignee: String, decision: Decision? = nil, limit: Int,
         sparingCases: Bool = false, atLeast: LogIndex = .zero, deadline: ContinuousClock.Instant = .now
-    ) async throws -> [StoredAlert] {
+    ) async throws -> [AlertOffer] {
         try check(limit, Self.pageLimits)
         let find: @Sendable (PostgresConnection, [UInt128]) throws -> ([StoredAlert], applied: LogIndex)
         find = { connection, spared in
@@ -309,10 +309,13 @@ extension LedgerStore {
                 """, [.text(assignee), .uuid(number), .int8(Int64(limit)), .uuidArray(spared)])
             return (try StoredAlert.all(result, limit: result.rowCount), try result.index(0, 0))
         }
-        guard sparingCases else { return try await read(atLeast: atLeast, deadline: deadline) { try find($0, []) } }
+        guard sparingCases else {
+            let found: [StoredAlert] = try await read(atLeast: atLeast, deadline: deadline) { try find($0, []) }
+            return found.map { AlertOffer(alert: $0) }
+        }
         // In one snapshot, because the case of an attack grows all the time.
-        return try await readCases(atLeast: atLeast, deadline: deadline) { reader -> [StoredAlert] in
-            try find(reader.connection, reader.openAlerts(ofOthersThan: assignee)).0
+        return try await readCases(atLeast: atLeast, deadline: deadline) { reader -> [AlertOffer] in
+            reader.offers(try find(reader.connection, reader.openAlerts(ofOthersThan: assignee)).0)
         }
     }
 

@@ -204,20 +204,27 @@ public final class AlertService: LedgerService {
             // the first alerts, and the leader's own requests would win each time.
             let candidates = open.dropFirst(min(conflicts * 4, open.count - 1))
             let free = alertsInAssignment.withLock { taken in
-                let free = candidates.first { taken[$0.transaction.id, default: number] == number }
-                if let free { taken[free.transaction.id] = number }
+                let free = candidates.first { taken[$0.alert.transaction.id, default: number] == number }
+                if let free { taken[free.alert.transaction.id] = number }
                 return free
             }
             guard let free else {
                 try? await Task.sleep(for: .milliseconds(5))
                 continue
             }
-            let id = free.transaction.id
+            let id = free.alert.transaction.id
             defer { alertsInAssignment.withLock { $0[id] = nil } }
-            var alert = try alertView(free)
+            var alert = try alertView(free.alert)
             let review = ReviewRequest(
-                action: .assign(to: assignee), expectedRevision: free.standing.revision, number: number)
-            let made = try await commit([proposed(review, of: id, author: author)], by: author, memo: id.encoded)
+                action: .assign(to: assignee), expectedRevision: free.alert.standing.revision, number: number)
+            let made = try await CaseService(coordinator).holding(free.firstOfCase, for: assignee) {
+                () async throws(BackendError) -> Committed<[ReviewOutcome]> in
+                try await commit([proposed(review, of: id, author: author)], by: author, memo: id.encoded)
+            }
+            guard let made else {
+                conflicts += 1
+                continue
+            }
             guard try made.memo(as: TransactionID.self) == id else { return try await assigned(made) }
             switch made.outcome[0] {
             case .reviewed(let standing, _), .repeated(let standing):
