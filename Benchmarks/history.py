@@ -123,6 +123,12 @@ def dump_and_restore(source: int, node: int) -> float:
     return seconds(run, "bash", "-c", pipe, database(source), copy)
 
 
+def lose(node: int) -> None:
+    """Comes before the pause: deleting the files would hold up the disk that the other nodes share here."""
+    script = 'source "$0/lib.sh"; source "$0/nodes.sh"; stop_node "$1"; stop_postgres "$1"; wipe_node "$1"; sync'
+    run("bash", "-ec", script, ROOT / "cluster", node)
+
+
 def replace(node: int) -> None:
     # The script's own patience may end first.
     with suppress(subprocess.CalledProcessError):
@@ -142,6 +148,7 @@ def replacements(options: argparse.Namespace) -> None:
         with steady_load(options.rate) as payments:
             os.environ["REDOUBT_URLS"] = urls
             found["dump"].append(dump_and_restore(1, 3))
+            lose(3)
             paused = time.time()
             time.sleep(options.pause)
             began = time.time()
