@@ -86,10 +86,10 @@ function members(cluster, nodes) {
   const state = member => {
     if (!member.reachable) return bad('cannot be reached')
     if (nodes.get(member.id)?.maintenance) return 'in maintenance'
-    const { sent_bytes, total_bytes } = member.snapshot ?? {}
+    const { sent_bytes, total_bytes, detail } = member.snapshot ?? {}
     return [
       states[member.state] ?? 'works',
-      total_bytes && ` (${number(Math.floor((100 * sent_bytes) / total_bytes))} %)`,
+      detail ? `: ${detail}` : total_bytes && ` (${number(Math.floor((100 * sent_bytes) / total_bytes))} %)`,
     ]
   }
   const database = ({ state, detail }) => (state === 'connected' ? state : h('span', { title: detail }, bad(state)))

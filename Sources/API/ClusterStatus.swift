@@ -128,11 +128,15 @@ public struct ClusterStatus: Codable, Equatable, Sendable {
         public enum State: String, Codable, Sendable { case probe, replicate, snapshot }
 
         public struct SnapshotProgress: Codable, Equatable, Sendable {
+            /// Of the snapshot's file.
             public var sentBytes, totalBytes: Int
+            /// How far the member is with the pieces that follow the file.
+            public var detail: String?
 
-            public init(sentBytes: Int, totalBytes: Int) {
+            public init(sentBytes: Int, totalBytes: Int, detail: String? = nil) {
                 self.sentBytes = sentBytes
                 self.totalBytes = totalBytes
+                self.detail = detail
             }
         }
 

@@ -4344,6 +4344,7 @@ components:
                 properties:
                   sent_bytes: { type: integer }
                   total_bytes: { type: integer }
+                  detail: { type: string, description: How far it is with the rows that follow those bytes. }
     Life:
       description: The life of the node's number, in hexadecimal digits; 0 for a founding node.
       type: string

@@ -189,7 +189,8 @@ struct NodeBackend: GatewayBackend, NodePart {
                 $0.snapshotBytes == 0
                     ? nil
                     : ClusterStatus.Member.SnapshotProgress(
-                        sentBytes: $0.snapshotStoredBytes, totalBytes: $0.snapshotBytes)
+                        sentBytes: $0.snapshotStoredBytes, totalBytes: $0.snapshotBytes,
+                        detail: administrator.repair.exchange.installation(at: id))
             })
     }
 

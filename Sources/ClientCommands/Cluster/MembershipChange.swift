@@ -158,6 +158,7 @@ package struct MembershipGoal: Sendable, Equatable {
     static func catchingUp(
         _ member: ClusterStatus.Member, commitIndex: UInt64
     ) -> (text: String, fraction: Double?) {
+        if let detail = member.snapshot?.detail { return ("node \(member.id) gets a snapshot: \(detail)", nil) }
         if let snapshot = member.snapshot, snapshot.totalBytes > 0 {
             let megabytes = [snapshot.sentBytes, snapshot.totalBytes].map { (Double($0) / 1e6).rounded(places: 1) }
             return (
@@ -177,7 +178,8 @@ package struct MembershipGoal: Sendable, Equatable {
 
     /// Throws `.unfinished` when the time is up.
     func wait(_ cluster: ClusterClient, timeoutSeconds: Int) async throws {
-        let deadline = ContinuousClock.now + .seconds(timeoutSeconds)
+        let began = ContinuousClock.now
+        let deadline = began + .seconds(timeoutSeconds)
         var line = ProgressLine()
         defer { line.finish() }
         while case .waiting(let text, let fraction) = progress(await cluster.reports()) {
@@ -185,7 +187,8 @@ package struct MembershipGoal: Sendable, Equatable {
             guard ContinuousClock.now < deadline else {
                 throw AdministrationFailure.unfinished("After \(timeoutSeconds) s \(text).")
             }
-            try await Task.sleep(for: .milliseconds(100))
+            // Each look costs every node a TLS handshake, on the threads that answer payments.
+            try await Task.sleep(for: min(.milliseconds(100) + (.now - began) / 10, .seconds(2)))
         }
     }
 }

@@ -24,7 +24,7 @@ final class Repair: NodePart {
         self.scrubber = scrubber
     }
 
-    private var exchange: ScrubExchange { scrubber.exchange }
+    var exchange: ScrubExchange { scrubber.exchange }
 
     /// Of the last repair since the node started.
     var status: RepairStatus? { progress.withLock { $0 } }

@@ -24,7 +24,8 @@ package enum ScrubAnswer: Codable, Equatable, Sendable {
     case piece(Piece)
     case digest(String, byteCount: Int = 0, rows: Data? = nil)
     case remembered([PieceSummary], next: UInt128?)
-    case latency(LatencyWatch.Counts)
+    /// The receiver of a snapshot also says how far it is.
+    case latency(LatencyWatch.Counts, installation: String?)
     case working
     /// The member was beyond the entry, or did not reach it in time. Another entry may do.
     case missed
@@ -43,6 +44,7 @@ final class ScrubExchange: NodePart {
     private static let rowBytesMaximum = 11 << 20
 
     let core: NodeCore
+    let installations = Mutex<[NodeID: String]>([:])
     private let witness: Witness
     private let waiters = Mutex<[UInt64: AsyncStream<ScrubAnswer>.Continuation]>([:])
 
@@ -100,29 +102,34 @@ final class ScrubExchange: NodePart {
     func received(_ answer: ScrubAnswer, id: UInt64) { _ = waiters.withLock { $0[id] }?.yield(answer) }
 
     func received(_ question: ScrubQuestion, id: UInt64, from member: NodeID) {
-        let isMember = replica.overview.current.membership.contains(member)
+        var isMember = replica.overview.current.membership.contains(member)
         if case .latency(let speedup) = question, member == replica.overview.status.leader,
             replica.overview.current.incomingSnapshot != nil
         {
             store.pace.speedup = speedup
+            isMember = true
         }
-        Task {
+        Task { [isMember] in
             // A new node knows no members before its snapshot. Silence would hold up each piece, and so that snapshot.
             let answer = isMember ? await answer(question) : .unable(reason: "it does not know this node as a member")
             replica.send(ClusterMessage.scrubAnswer(id: id, answer).frame(), to: member)
         }
     }
 
+    private var latency: ScrubAnswer {
+        .latency(coordinator.latency.counts(), installation: store.progress.installation)
+    }
+
     private func answer(_ question: ScrubQuestion) async -> ScrubAnswer {
         // A node that is behind takes payments too.
-        if case .latency = question { return .latency(coordinator.latency.counts()) }
+        if case .latency = question { return latency }
         let progress = store.progress
         guard progress.state == .ready, progress.obstacle == nil, progress.lag <= Readiness.lagMaximum,
             replica.overview.current.incomingSnapshot == nil, progress.applied > .zero
         else { return .unable(reason: "its PostgreSQL is away or behind") }
         do {
             switch question {
-            case .latency: return .latency(coordinator.latency.counts())
+            case .latency: return latency
             case .remembered(let table, let first):
                 let (pieces, next) = try await store.rememberedPieces(of: table, from: first)
                 return .remembered(pieces, next: next)

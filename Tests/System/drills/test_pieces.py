@@ -27,10 +27,14 @@ class Pieces(ClusterTest):
             except subprocess.CalledProcessError:
                 return b""
 
+        def shows_progress() -> bool:
+            return "PostgreSQL has" in str(cluster.request("GET", "/cluster", node=cluster.leader())[1])
+
         command = [REPOSITORY / "cluster/replace", str(lost)]
         with cluster.load(), subprocess.Popen(command, env=cluster.environment, stdout=subprocess.DEVNULL) as script:
             writer = eventually("the first piece", half_installed, 90)
             self.assertEqual(cluster.request("GET", "/transactions?limit=1", node=lost)[0], 503)
+            eventually("the leader shows progress", shows_progress)
             os.kill(cluster.pid(lost), signal.SIGKILL)
             self.assertTrue(half_installed())
             cluster.shell(f"stop_node {lost}; start_node {lost}")
