@@ -53,10 +53,7 @@ extension PaymentTable {
             TableError("\(reader.header[column]) '\(row.text(column).shown)' \(reason)")
         }
         func read(in code: String) throws(TableError) -> (DecimalNumber, CurrencyTag, UInt8) {
-            guard let currency = CurrencyTag(code) ?? CurrencyTag(code.uppercased()), let decimals = exponent(currency)
-            else {
-                throw TableError("there is no currency '\(code.shown)'; codes are like EUR")
-            }
+            let (currency, decimals) = try findCurrency(code)
             let places = table.columns.hasMinorUnits ? 0 : Int(decimals)
             return (try table.cells.amount(row, column, places: places), currency, decimals)
         }
@@ -94,6 +91,15 @@ extension PaymentTable {
                     : "must have at most \(decimals) decimals in \(currency), or --round")
         }
         return (PaymentRow.Money(minorUnits: units, currency: currency, exponent: decimals), amount.isNegative)
+    }
+
+    private func findCurrency(_ code: String) throws(TableError) -> (CurrencyTag, UInt8) {
+        if let last = lastCurrency, last.code == code { return (last.tag, last.decimals) }
+        guard let tag = CurrencyTag(code) ?? CurrencyTag(code.uppercased()), let decimals = exponent(tag) else {
+            throw TableError("there is no currency '\(code.shown)'; codes are like EUR")
+        }
+        lastCurrency = (code, tag, decimals)
+        return (tag, decimals)
     }
 
     /// The currencies that a sign beside an amount can mean.

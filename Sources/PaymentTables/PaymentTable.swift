@@ -17,6 +17,8 @@ public final class PaymentTable {
     private(set) var own: OwnColumns
     private var spelling: SpellingColumns?
     var counts = RowCounts()
+    /// Most rows have the currency of the row before.
+    var lastCurrency: (code: String, tag: CurrencyTag, decimals: UInt8)?
     private var number = 0
     private var hasEnded = false
     /// The first line after the payments.

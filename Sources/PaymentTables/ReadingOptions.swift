@@ -19,6 +19,8 @@ public struct ReadingOptions: Sendable {
     public var declared: [DeclaredField] = []
     /// Rows get their `spelling`.
     public var keepsSpelling = false
+    /// Rows after this time get none, unless version 0.2 read a time up to it.
+    public var lastSpelledMicroseconds = Int64.max
     /// Gets the lines that say how a table is read.
     public var notice: @Sendable (String) -> Void = { _ in }
 

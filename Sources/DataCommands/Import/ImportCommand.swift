@@ -154,6 +154,7 @@ struct ImportCommand: AsyncParsableCommand {
         var options = try tables.reading()
         (options.labels, options.keepsOtherColumns) = (noLabels ? .ignored : .optional, true)
         (options.declared, options.keepsSpelling) = (target.declared, target.newest != nil || !target.takesEvents)
+        options.lastSpelledMicroseconds = target.newest ?? .max
         var forLabels = options
         forLabels.mapping = options.mapping.forLabels(
             over: try labelsMapping.map { try ColumnMapping(path: $0) } ?? ColumnMapping())

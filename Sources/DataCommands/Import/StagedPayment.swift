@@ -56,7 +56,8 @@ struct StagedPayment: ByteCodable {
     }
 
     init(from reader: inout ByteReader) throws(MalformedBytes) {
-        (id, reference) = (TransactionID(rawValue: try reader.read()), try reader.readString())
+        id = TransactionID(rawValue: try reader.read())
+        reference = String(decoding: try reader.readStringBytes(), as: UTF8.self)
         let flags = try reader.read(UInt8.self)
         (isIDGiven, mustBeUnique, isPaid, isNamedByLabel) = (
             flags & 1 > 0, flags & 2 > 0, flags & 4 > 0, flags & 8 > 0

@@ -97,8 +97,10 @@ private struct ImportLines {
     /// A reference that no stored payment has may be that of one among these lines.
     func labels(stored ids: [TransactionID?]) -> [ImportedLabel<ProposedLabel>] {
         var own: [PaymentName: TransactionID] = [:]
-        for payment in payments.reversed() {
-            if let reference = payment.transaction.reference { own[.reference(reference)] = payment.id }
+        if ids.contains(where: { $0 == nil }) {
+            for payment in payments.reversed() {
+                if let reference = payment.transaction.reference { own[.reference(reference)] = payment.id }
+            }
         }
         return labels.indices.map { place in
             var label = labels[place].label

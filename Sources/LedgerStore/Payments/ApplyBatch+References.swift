@@ -15,7 +15,8 @@ extension ApplyBatch {
         }
         guard !keys.isEmpty else { return }
         guard way == .staging else {
-            var rest = keys.indices
+            // The index takes keys faster in their order.
+            var rest = ArraySlice(keys.indices.sorted { keys[$0] < keys[$1] })
             try connection.copyIn("COPY payment_references FROM STDIN (FORMAT binary)") { encoder in
                 guard let row = rest.popFirst() else { return false }
                 encoder.beginRow(fields: 3)

@@ -61,7 +61,17 @@ extension TableRow {
     public func cleaned(_ column: Int) -> String { CellText.cleaned(text(column)) }
 
     /// As `cleaned`, and 5001.0 is 5001. Throws for a number that has lost digits.
-    public func id(_ column: Int) throws(TableError) -> String { try WrittenID.plain(cleaned(column)) }
+    public func id(_ column: Int) throws(TableError) -> String {
+        let cell = self[column]
+        // Most ids have only letters, digits, - and _, which leave nothing to clean.
+        let isPlain = cell.allSatisfy { (byte: UInt8) -> Bool in
+            switch byte {
+            case 0x30...0x39, 0x41...0x5A, 0x61...0x7A, 0x2D, 0x5F: true
+            default: false
+            }
+        }
+        return isPlain ? String(decoding: cell, as: UTF8.self) : try WrittenID.plain(cleaned(column))
+    }
 }
 
 /// Reads ids that a program may have taken for numbers.
