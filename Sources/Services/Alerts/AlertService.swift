@@ -217,11 +217,7 @@ public final class AlertService: LedgerService {
             var alert = try alertView(free.alert)
             let review = ReviewRequest(
                 action: .assign(to: assignee), expectedRevision: free.alert.standing.revision, number: number)
-            let made = try await CaseService(coordinator).holding(free.firstOfCase, for: assignee) {
-                () async throws(BackendError) -> Committed<[ReviewOutcome]> in
-                try await commit([proposed(review, of: id, author: author)], by: author, memo: id.encoded)
-            }
-            guard let made else {
+            guard let made = try await take(free, with: proposed(review, of: id, author: author), by: author) else {
                 conflicts += 1
                 continue
             }
@@ -234,6 +230,23 @@ public final class AlertService: LedgerService {
             }
         }
         throw .overloaded(reason: "other requests took every alert that this one tried", retryAfterSeconds: 1)
+    }
+
+    /// Holds an open case by its first alert meanwhile; nil if somebody else was faster with that. After a failure the
+    /// analyst keeps the first alert.
+    private func take(_ offer: AlertOffer, with review: ProposedReview, by author: Author) async throws(BackendError)
+        -> Committed<[ReviewOutcome]>?
+    {
+        let (cases, memo) = (CaseService(coordinator), offer.alert.transaction.id.encoded)
+        guard let first = offer.firstOfCase else { return try await commit([review], by: author, memo: memo) }
+        guard let held = try await cases.assign(first, to: author.name, by: author.name) else { return nil }
+        do throws(BackendError) {
+            let made = try await commit([review], by: author, memo: memo)
+            _ = try await cases.assign(held, to: nil, by: author.name)
+            return made
+        } catch {
+            throw CaseService.afterChange(error)
+        }
     }
 
     /// The alert that an earlier request has got, as it stood then.

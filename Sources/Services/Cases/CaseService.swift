@@ -123,26 +123,15 @@ public struct CaseService: LedgerService {
         return answer
     }
 
-    /// Holds an open case by its `first` alert, if there is one, while `assign` gives the analyst another of its alerts.
-    /// Nil if somebody else was faster. After a failure the analyst keeps the first alert.
-    func holding<Value>(
-        _ first: CaseMember?, for analyst: String, _ assign: () async throws(BackendError) -> Value
-    ) async throws(BackendError) -> Value? {
-        guard let first else { return try await assign() }
-        let made = try await commit(.assign(to: analyst), [first], by: Author(analyst))
-        guard let standing = made.outcome[0] else { return nil }
-        do throws(BackendError) {
-            let value = try await assign()
-            let held = CaseMember(id: first.id, revision: standing.revision)
-            _ = try await commit(.assign(to: nil), [held], by: Author(analyst))
-            return value
-        } catch {
-            throw Self.afterChange(error)
-        }
+    /// Gives one alert to the assignee, or back. Nil if somebody else was faster.
+    func assign(_ alert: CaseMember, to assignee: String?, by analyst: String) async throws(BackendError) -> CaseMember?
+    {
+        let made = try await commit(.assign(to: assignee), [alert], by: Author(analyst))
+        return made.outcome[0].map { CaseMember(id: alert.id, revision: $0.revision) }
     }
 
     /// A refusal would say that nothing has changed.
-    private static func afterChange(_ error: BackendError) -> BackendError {
+    static func afterChange(_ error: BackendError) -> BackendError {
         switch error {
         case .unavailable, .overloaded: .deadlineExceeded
         default: error
