@@ -29,6 +29,8 @@ PROGRAM = os.environ.setdefault("REDOUBT_BINARY", str(ROOT / ".build/release/red
 LONG = ("--timeout", "86400")
 # What the default retention keeps of five weeks.
 KEPT = 38
+# A limit on the rate of backups would hide what they cost.
+SETTINGS = "learning: { enabled: false }\nbackup: { full_minutes: 44640, bytes_per_second: 1073741824 }\n"
 
 
 def run(*words: object) -> str:
@@ -41,6 +43,10 @@ def redoubt(*words: object) -> Any:
 
 def database(node: int) -> str:
     return os.environ["REDOUBT_DATABASES"].split()[node - 1]
+
+
+def nodes() -> range:
+    return range(1, len(os.environ["REDOUBT_DATABASES"].split()) + 1)
 
 
 def sql(node: int, script: str) -> str:
@@ -61,7 +67,7 @@ def show(name: str, values: list[float], reference: list[float] | None = None) -
 
 def start(home: Path, script: str, *options: object) -> None:
     home.mkdir(exist_ok=True)
-    (home / "extra.yaml").write_text("learning: { enabled: false }\nbackup: { full_minutes: 44640 }\n")
+    (home / "extra.yaml").write_text(SETTINGS)
     os.environ["REDOUBT_HOME"] = str(home)
     run(ROOT / "cluster" / script, *options)
     variables = run("bash", "-c", 'source "$0" && env -0', home / "env").split("\0")
@@ -86,8 +92,8 @@ def grow(payments: int) -> None:
             FROM (SELECT *, row_number() OVER (ORDER BY id) n FROM transactions ORDER BY id LIMIT {count}) t;
             UPDATE ledger SET transactions = transactions + {count}"""
         with ThreadPoolExecutor(3) as pool:
-            list(pool.map(sql, (1, 2, 3), [script] * 3))
-    for node in (1, 2, 3):
+            list(pool.map(sql, nodes(), [script] * 3))
+    for node in nodes():
         sql(node, "VACUUM ANALYZE transactions")
 
 
@@ -183,6 +189,7 @@ def main() -> None:
     parser.add_argument("--rate", type=int, default=200, help="payments a second beside a replacement")
     parser.add_argument("--pause", type=int, default=60, help="seconds before each replacement")
     parser.add_argument("--rounds", type=int, default=5)
+    parser.add_argument("--one-node", action="store_true", help="needs half the disk; replaces and restores nothing")
     options = parser.parse_args()
 
     folder = Path(tempfile.mkdtemp(prefix="redoubt-history."))
@@ -190,6 +197,10 @@ def main() -> None:
     print(f"Medians of {options.rounds}, with the lowest and the highest, in {folder}", file=sys.stderr)
     try:
         start(folder / "cluster", "up", "--no-sample", "--backup", folder / "backups")
+        if options.one_node:
+            options.replace_at = options.restore_at = []
+            for node in (3, 2):
+                start(folder / "cluster", "remove", node)
         fill(min(options.posted, int(min(options.millions) * 1e6)))
         reference: dict[str, list[float]] = {}
         for millions in sorted(options.millions):

@@ -29,16 +29,15 @@ def written(number: int) -> str:
     return f"{datetime.fromtimestamp(START + 10 * number, UTC):%FT%TZ}"
 
 
-def write_past(file: Path, first: int, count: int) -> None:
+def write_past(file: Path, first: int, count: int, ids: bool) -> None:
     """One payment in a hundred is reported as fraud after three days."""
     with file.open("w") as rows:
-        rows.write("tx_id,timestamp,customer_id,terminal_id,amount,country,device_id,is_fraud,labelled_at\n")
+        rows.write("tx_id," * ids + "timestamp,customer_id,terminal_id,amount,country,device_id,is_fraud,labelled_at\n")
         for number in range(first, first + count):
             user, amount = random.randrange(CUSTOMERS), random.uniform(5, 90)
             label = "," if number % 100 else f"1,{written(number + 25_920)}"
-            rows.write(
-                f"{number},{written(number)},u{user},{random.randrange(MERCHANTS)},{amount:.2f},DE,d{user},{label}\n"
-            )
+            rows.write(f"{number}," * ids)
+            rows.write(f"{written(number)},u{user},{random.randrange(MERCHANTS)},{amount:.2f},DE,d{user},{label}\n")
 
 
 def megabytes(pid: int, field: str) -> float:
@@ -75,13 +74,13 @@ def spread(values: list[float], places: int) -> str:
     return f"{statistics.median(values):,.{places}f} ({min(values):,.{places}f} to {max(values):,.{places}f})"
 
 
-def measure_imports(folder: Path, count: int) -> None:
+def measure_imports(folder: Path, count: int, ids: bool) -> None:
     file = folder / "past.csv"
     released = subprocess.check_output([Path(__file__).parent.parent / "chaos/released", "0.2.0"], text=True).strip()
     rates: tuple[list[float], list[float]] = ([], [])
     peaks = [0.0, 0.0]
     for turn in range(2 * ROUNDS):
-        write_past(file, turn * count, count)
+        write_past(file, turn * count, count, ids)
         # The cluster grows, so each command goes first in every other round.
         which = (1, 0, 0, 1)[turn % 4]
         seconds, peak, _ = timed((PROGRAM, released)[which], "import", file)
@@ -114,11 +113,12 @@ def measure_exports(folder: Path, count: int, node: int) -> None:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--payments", type=int, default=1_000_000, help="each command imports half of them")
+    parser.add_argument("--no-ids", action="store_true", help="rows without ids: neither command stores references")
     options = parser.parse_args()
     node = int(Path(os.environ["REDOUBT_CONFIG"]).with_name("pid").read_text())
     count = options.payments // (2 * ROUNDS)
     with tempfile.TemporaryDirectory() as folder:
-        measure_imports(Path(folder), count)
+        measure_imports(Path(folder), count, ids=not options.no_ids)
         measure_exports(Path(folder), 2 * ROUNDS * count, node)
 
 
