@@ -41,7 +41,7 @@ import Testing
             (#"suffix(fields.a, 2) == "öü" and prefix(fields.a, 9) == fields.a"#, ".a=äöü", true),
             (#"fields.a contains " inc""#, ".a=zinc", false), ("merchant_name in list names", "1x", true),
             ("merchant in list bins", "merchant_id=LT12", true), ("amount % 1 == 0.99", "amount=19.99", true),
-            ("amount % 0 == 0", "1x", nil),
+            ("amount % 0 == 0", "1x", nil), ("fields.n % 24 == -4", ".n=-4", true),
             ("abs(distance(52.52, 13.405, 48.8566, 2.3522) - 877.46) < 0.01", "1x", true),
             ("abs(distance(0, 0, 0, 180) - 20015.115) < 0.002", "1x", true), ("distance(91, 0, 0, 0) > 0", "1x", nil),
             ("outcome == authorized and outcome_code == 00", "outcome=authorised outcome_code=00", true),
@@ -67,6 +67,7 @@ import Testing
             (rules("ip in list names"), "give it the kind ip"), (rules("label == fraud"), "a counter may read it"),
             (rules("kind == refnud"), "did you mean refund?"), (rules("true", reason: "{fields.n}"), "not encrypted"),
             (rules("true", counter: "{by: user, sum: fields.n, within: 1h}", reason: "{counters.c}"), "not encrypted"),
+            (rules("fields.a matches fields.b"), "a pattern in quotes"),
             (rules("user_frauds_28d > 8"), "user_frauds_28d stops at 8"),
             (rules("70 < 2 * new_merchants_24h"), "stops at 33"),
             (rules("counters.c > 1", counter: "{by: user, within: 91d}"), "from 1m to 90d"),
@@ -80,6 +81,22 @@ import Testing
     func refusals(rules: String, cause: String) {
         let faults = RuleProgram.faults(in: rules, checksCodes: true).map(\.reason)
         #expect(faults.count == 1 && faults[0].contains(cause), "\(faults)")
+    }
+
+    @Test(
+        "a time is compared only with times within its counter's window",
+        arguments: [
+            "counters.c > 7d": true, "counters.c >= 1d": true, "2d > counters.c": true,
+            "fallback(counters.c, 0) / 1h > 24": true, "counters.c <= 1d": false, "counters.c < 1d": false,
+            "counters.c > 23h": false, "fallback(counters.c, 9d) > 1d": false,
+        ] as [String: Bool])
+    func times(condition: String, isRefused: Bool) {
+        for end in ["first", "last"] {
+            let rules = Self.rules(condition, counter: "{by: user, since: \(end), within: 1d}")
+            let faults = RuleProgram.faults(in: rules, checksCodes: true).map { $0.reason.contains("a longer within") }
+            let expected: [Bool] = isRefused ? [true] : []
+            #expect(faults == expected)
+        }
     }
 
     @Test("any row of the language's words is refused or runs")

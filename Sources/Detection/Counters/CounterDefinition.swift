@@ -50,6 +50,12 @@ public final class CounterDefinition: Sendable {
     /// Whether its value includes the event that is being judged.
     var includesPresent: Bool { shape.measure.rawValue <= CounterShape.Measure.distinct.rawValue }
 
+    /// The longest time that it is sure to see; nil unless it gives a time.
+    var longestSeconds: Double? {
+        guard shape.measure == .sinceFirst || shape.measure == .sinceLast else { return nil }
+        return Double(shape.windowMicroseconds) / 1e6
+    }
+
     /// Nil if the event lacks the key.
     func contribution(of context: borrowing RuleContext) -> Contribution? {
         var hashes = TextHashes()

@@ -62,17 +62,26 @@ extension RuleExpressionParser {
         return Operand(type: .boolean, offset: left.offset)
     }
 
-    /// Refuses a limit that a count with a ceiling can't be held against.
+    /// Refuses a limit that a count or a time with a ceiling can't be held against.
     private func checkCeiling(
         of count: Operand, _ operation: RuleInstruction.Operation, _ limit: Double
     ) throws(ExpressionError) {
-        guard scope.checksCodes, let (most, feature) = count.ceiling, let ceiling = feature.ceiling,
-            operation == .greaterOrEqual || operation == .less ? limit > most : limit >= most
-        else { return }
-        throw ExpressionError(
-            count.offset,
-            "\(feature.name) stops at \(RuleText.plain(ceiling.value)), so it can't be compared with this number; "
-                + "a counter such as \(ceiling.counter) has no such limit")
+        guard scope.checksCodes, let (most, cause) = count.ceiling, limit >= most else { return }
+        if limit == most, operation == .less { return }
+        switch cause {
+        case .profile(let feature):
+            guard let ceiling = feature.ceiling, limit > most || operation != .greaterOrEqual else { return }
+            throw ExpressionError(
+                count.offset,
+                "\(feature.name) stops at \(RuleText.plain(ceiling.value)), so it can't be compared with this number; "
+                    + "a counter such as \(ceiling.counter) has no such limit")
+        case .window(let name):
+            guard limit > most || operation != .lessOrEqual else { return }
+            throw ExpressionError(
+                count.offset,
+                "\(name) sees no event before its window, so it can't be compared with this time; "
+                    + "give it a longer within, or write not known(\(name)) for a window without events")
+        }
     }
 
     private mutating func compareNumbers(

@@ -58,7 +58,9 @@ extension RuleExpressionParser {
         if definition.showsField { showsField = true }
         code.counters |= 1 << position
         code.emit(RuleInstruction(.counter, index: position))
-        return Operand(type: definition.isMoney ? .money : .number, offset: token.offset)
+        return Operand(
+            type: definition.isMoney ? .money : .number, offset: token.offset,
+            ceiling: definition.longestSeconds.map { ($0, CeilingCause.window(name)) })
     }
 
     private mutating func field(_ name: String, _ token: RuleToken) throws(ExpressionError) -> Operand? {
@@ -89,7 +91,8 @@ extension RuleExpressionParser {
         code.emit(RuleInstruction(isSigned ? .signedFeature : .feature, small: feature.rawValue))
         code.features.insert(feature)
         return Operand(
-            type: .feature(feature), offset: token.offset, ceiling: feature.ceiling.map { ($0.value, feature) })
+            type: .feature(feature), offset: token.offset,
+            ceiling: feature.ceiling.map { ($0.value, CeilingCause.profile(feature)) })
     }
 
     private mutating func amounts(_ name: String, _ token: RuleToken) -> Operand? {

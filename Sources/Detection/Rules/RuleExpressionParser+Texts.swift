@@ -49,7 +49,8 @@ extension RuleExpressionParser {
         }
         if literal != nil { return try compare(own, comparison, isSet: false) }
         if comparison != .equals, accept(sign: "[") { return try compare(own, comparison, isSet: true) }
-        guard isAtText, comparison != .matches else { throw unexpected("a text in quotes, or a field,") }
+        guard comparison != .matches else { throw unexpected("a pattern in quotes") }
+        guard isAtText else { throw unexpected("a text in quotes, or a field with a text,") }
         let right = try primary()
         guard let other = right.type.text, (other.type == .ip) == (own.type == .ip) else {
             throw ExpressionError(right.offset, "\(left.type.shown) can't be compared with \(right.type.shown)")

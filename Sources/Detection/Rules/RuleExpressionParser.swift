@@ -37,8 +37,15 @@ struct RuleExpressionParser {
         let offset: Int
         /// It is a constant, and the last instruction.
         var isConstant = false
-        /// The most that it can be, because a profile stops counting this feature.
-        var ceiling: (value: Double, feature: Feature)?
+        /// The most that it can be.
+        var ceiling: (value: Double, cause: CeilingCause)?
+    }
+
+    enum CeilingCause {
+        /// A profile stops counting this feature.
+        case profile(Feature)
+        /// The counter of this name gives a time, and sees nothing before its window.
+        case window(String)
     }
 
     let scope: RuleScope
@@ -243,15 +250,15 @@ struct RuleExpressionParser {
 
     private func ceiling(
         _ left: Operand, _ leftMost: Double?, _ operation: RuleInstruction.Operation, _ right: Operand
-    ) -> (value: Double, feature: Feature)? {
-        guard let feature = (left.ceiling ?? right.ceiling)?.feature, let one = leftMost, let other = most(of: right),
+    ) -> (value: Double, cause: CeilingCause)? {
+        guard let cause = (left.ceiling ?? right.ceiling)?.cause, let one = leftMost, let other = most(of: right),
             min(one, other) > 0
         else { return nil }
         return switch operation {
-        case .add: (one + other, feature)
-        case .multiply where left.isConstant || right.isConstant: (one * other, feature)
-        case .subtract where right.isConstant: (one - other, feature)
-        case .divide where right.isConstant: (one / other, feature)
+        case .add: (one + other, cause)
+        case .multiply where left.isConstant || right.isConstant: (one * other, cause)
+        case .subtract where right.isConstant: (one - other, cause)
+        case .divide where right.isConstant: (one / other, cause)
         default: nil
         }
     }

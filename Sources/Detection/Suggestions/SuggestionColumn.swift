@@ -2,7 +2,7 @@
 struct SuggestionColumn {
     enum Source {
         case feature(Feature)
-        case counter(Int)
+        case counter(Int, longestSeconds: Double?)
         case field(DeclaredField)
         case text(TextOperand)
         case country, currency, channel
@@ -40,14 +40,16 @@ struct SuggestionColumn {
             }
         }
         for (name, place) in rules.counterNames.sorted(by: { $0.key < $1.key }) {
-            add("counters.\(name)", .number, .counter(place))
+            add("counters.\(name)", .number, .counter(place, longestSeconds: rules.counters[place].longestSeconds))
         }
         return columns
     }
 
     /// The highest number that a rule may compare it with.
     var ceiling: Double {
-        if case .feature(let feature) = source, let ceiling = feature.ceiling { ceiling.value } else { 1e15 }
+        if case .feature(let feature) = source, let ceiling = feature.ceiling { return ceiling.value }
+        if case .counter(_, let seconds?) = source { return seconds.nextDown }
+        return 1e15
     }
 
     /// NaN is unknown.
@@ -56,7 +58,7 @@ struct SuggestionColumn {
         case .feature(let feature):
             let value = context.features[feature]
             return value == FeatureVector.unknown && !RuleVocabulary.signedFeatures.contains(feature) ? .nan : value
-        case .counter(let place): return place < context.counts.count ? Float(context.counts[place]) : .nan
+        case .counter(let place, _): return place < context.counts.count ? Float(context.counts[place]) : .nan
         case .field(let field): return Float(TextTest.value(field).value(context.event.texts, context.lists))
         case .text, .country, .currency, .channel: return .nan
         }
