@@ -2805,7 +2805,7 @@ paths:
       summary: Shows the encryption keys, by their ids. Role operator.
       responses:
         "200":
-          description: The keys, and how far resealing is.
+          description: The keys, and how far the re-encryption is.
           content:
             application/json:
               schema: { $ref: "#/components/schemas/Keys" }
@@ -2817,7 +2817,7 @@ paths:
     post:
       tags: [data]
       operationId: activateKey
-      summary: Seals with this key from now on, and reseals what is stored. Role operator.
+      summary: Encrypts with this key from now on, and re-encrypts what is stored. Role operator.
       description: 409 until every member has the key in its file.
       parameters:
         - { name: id, in: path, required: true, schema: { type: string, pattern: "^[0-9a-fA-F]{8}$" } }
@@ -4277,13 +4277,13 @@ components:
         cluster_id: { type: string }
         node: { type: integer, description: The node that answers. }
         identity:
-          description: The number, life and boot of the node; absent if they are not known yet.
+          description: The number, incarnation and boot of the node; absent if they are not known yet.
           type: object
           required: [number, life, boot, state]
           properties:
             number: { $ref: "#/components/schemas/MemberNumber" }
             life: { $ref: "#/components/schemas/Life" }
-            boot: { type: integer, description: How often it was started in this life. }
+            boot: { type: integer, description: How often it was started in this incarnation. }
             state: { enum: [claiming, joining, member, removed] }
             reason: { type: string }
         maintenance: { type: boolean, description: The node votes and replicates but does not lead. }
@@ -4346,7 +4346,7 @@ components:
                   total_bytes: { type: integer }
                   detail: { type: string, description: How far it is with the rows that follow those bytes. }
     Life:
-      description: The life of the node's number, in hexadecimal digits; 0 for a founding node.
+      description: The incarnation of the node's number, in hexadecimal digits; 0 for a founding node.
       type: string
       pattern: "^[0-9a-f]{1,12}$"
     Problem:
@@ -4476,7 +4476,7 @@ components:
         largest_amount_eur: { type: number }
         log2_amount_mean: { type: number }
         log2_amount_deviation: { type: number }
-        countries: { type: array, items: { type: string }, description: The one used last stands last. }
+        countries: { type: array, items: { type: string }, description: The most recent one is last. }
         currencies: { type: array, items: { type: string } }
         merchants: { type: integer, description: That are remembered. }
         devices: { type: integer }
@@ -5372,7 +5372,7 @@ components:
             properties:
               node: { type: integer }
               keys: { type: array, items: { type: string }, description: In its key file. }
-              purged: { type: boolean, description: It has no files from before the end of the resealing. }
+              purged: { type: boolean, description: It has no files from before the end of the re-encryption. }
         backup_due: { type: boolean, description: The newest full backup needs an earlier key. }
     NewRetention:
       type: object

@@ -9,11 +9,7 @@ import Testing
     init() throws {
         let root = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
             .deletingLastPathComponent()
-        // A checkout that is linked into another package has the page elsewhere.
-        let places = [root, root.appending(path: "../redoubt")].map { $0.appending(path: "docs/rules.md") }
-        page =
-            try places.lazy.compactMap { try? String(contentsOf: $0, encoding: .utf8) }.first
-            ?? String(contentsOf: places[0], encoding: .utf8)
+        page = try String(contentsOf: root.appending(path: "docs/rules.md"), encoding: .utf8)
         counters = try String(contentsOf: root.appending(path: "docs/counters.md"), encoding: .utf8)
     }
 

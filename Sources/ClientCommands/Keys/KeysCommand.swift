@@ -22,7 +22,7 @@ struct KeysCommand: AsyncParsableCommand {
 
 struct KeysStatusCommand: AdministrationCommand {
     static let configuration = CommandConfiguration(
-        commandName: "status", abstract: "Show which key seals, which keys the nodes have, and how far resealing is.")
+        commandName: "status", abstract: "Show the active key, the nodes' keys, and how far the re-encryption is.")
 
     @OptionGroup var administration: AdministrationOptions
 
@@ -54,7 +54,7 @@ struct KeysAddCommand: ParsableCommand {
 struct KeysActivateCommand: AdministrationCommand {
     static let configuration = CommandConfiguration(
         commandName: "activate",
-        abstract: "Seal with this key from now on, and reseal what is stored.",
+        abstract: "Encrypt with this key from now on, and re-encrypt what is stored.",
         discussion: """
             Every member must have the key in its file.
 

@@ -89,7 +89,7 @@ struct UserHoldCommand: AdministrationCommand {
     var user: String
 
     @Option(
-        name: .long, help: ArgumentHelp("The case. It is not sealed, so do not name the person.", valueName: "text"))
+        name: .long, help: ArgumentHelp("The case. It is not encrypted, so do not name the person.", valueName: "text"))
     var reason: String
 
     @OptionGroup var administration: AdministrationOptions

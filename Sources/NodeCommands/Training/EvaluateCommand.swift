@@ -32,7 +32,7 @@ struct EvaluateCommand: AsyncParsableCommand {
               redoubt evaluate --life DIR --days 70
             """)
 
-    @Option(name: .long, help: ArgumentHelp("CSV file of labelled payments, or a folder of them.", valueName: "dir"))
+    @Option(name: .long, help: ArgumentHelp("A file of labelled payments, or a folder of them.", valueName: "dir"))
     var data: String?
 
     @Option(name: .long, help: ArgumentHelp("Days to learn from, both included.", valueName: "from..to"))
@@ -62,7 +62,7 @@ struct EvaluateCommand: AsyncParsableCommand {
     @Option(
         name: .long,
         help: ArgumentHelp(
-            "Live through a folder of CSV files of labelled payments, or through payments generated from a seed.",
+            "Simulate a new cluster on a file or folder of labelled payments, or on those generated from a seed.",
             valueName: "dir|seed"))
     var life: String?
 

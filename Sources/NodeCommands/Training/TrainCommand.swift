@@ -19,16 +19,15 @@ struct TrainCommand: AsyncParsableCommand {
             `redoubt model push` sends the file to a cluster.
 
             History comes from a node's PostgreSQL, by the node's own configuration file (the rules and lists in use \
-            are those of the cluster); from CSV files, plain, gzip or zip, with the columns \
-            timestamp,customer_id,terminal_id,amount,is_fraud and, if there are any, currency, country, device_id, \
-            channel, labelled_at; or from payments generated from a seed, which gives the same file every time.
+            are those of the cluster); from files of labelled payments, in any format that `import` reads; \
+            or from payments generated from a seed, which gives the same file every time.
 
               redoubt train --node node.yaml --output fraud.model
               redoubt train --data DIR --output fraud.model
               redoubt train --generated 1 --output demo.model
             """)
 
-    @Option(name: .long, help: ArgumentHelp("CSV file of labelled payments, or a folder of them.", valueName: "dir"))
+    @Option(name: .long, help: ArgumentHelp("A file of labelled payments, or a folder of them.", valueName: "dir"))
     var data: String?
 
     @Option(
