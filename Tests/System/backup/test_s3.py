@@ -154,10 +154,18 @@ class S3(ClusterTest):
         self.assertEqual(cluster.redoubt("backup", "verify", "--level", "restore")["transactions"], cluster.stored())
 
         self.check_without_conditional_writes(cluster, proxy)
+        self.check_refused_deletes(cluster)
 
         self.assertIn("NoSuchBucket", cluster.refusal("backup", "list", "--from", "s3://other"))
         credentials.write_text("AWS_ACCESS_KEY_ID=tests\nAWS_SECRET_ACCESS_KEY=wrong\n")
         self.assertIn("403 SignatureDoesNotMatch", cluster.refusal("backup", "now"))
+
+    def check_refused_deletes(self, cluster: Cluster) -> None:
+        """The proxy refuses them all. With two more backups, one is to go even if a new hour has begun."""
+        cluster.wait_for("full", cluster.ask("POST", "/cluster/backup")["index"])
+        cluster.wait_for("full", cluster.ask("POST", "/cluster/backup")["index"])
+        eventually("the reason", lambda: "cannot delete: 403 AccessDenied" in cluster.run(PROGRAM, "backup", "status"))
+        eventually("the metric", lambda: cluster.metric('redoubt_backup_failing{kind="prune"}'))
 
     def check_outage(self, cluster: Cluster, proxy: Proxy) -> None:
         """The proxy is the command's own, so that no node's read starts the outage."""

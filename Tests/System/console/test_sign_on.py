@@ -55,7 +55,7 @@ class SignOn(unittest.TestCase):
             text = answer.read()
         self.assertEqual(answer.status, status or answer.status, text)
         self.assertLess(len(str(answer.headers)), 4000)
-        self.cookie = answer.getheader("Set-Cookie", self.cookie).split(";")[0]
+        self.cookie, _, self.attributes = answer.getheader("Set-Cookie", self.cookie).partition(";")
         self.location = answer.getheader("Location", "")
         return json.loads(text or "{}")
 
@@ -76,6 +76,10 @@ class SignOn(unittest.TestCase):
     def test_the_access_token_is_for_the_api(self) -> None:
         self.sign_on()
         self.assertEqual(self.send("GET")["roles"], ["supervisor"])
+
+    def test_the_cookie_lasts_a_working_day(self) -> None:
+        self.sign_on()
+        self.assertAlmostEqual(int(self.attributes.split("Max-Age=")[1].split(";")[0]), 12 * 3600, delta=60)
 
     def test_the_secret_goes_either_way(self) -> None:
         for method in ("basic", "post"):

@@ -156,6 +156,9 @@ class TestHosts(HostTest):
         self.check_ready(host)
         self.assertNotEqual(host.service("MainPID"), before[1])
         self.assertEqual(host.run(files), before[0])
+        host.run(r"printf -- '---\nraft: {election_milliseconds: 999}\n' >>/etc/redoubt/node.yaml")
+        host.run("systemctl reload redoubt")
+        eventually("the reload", lambda: ask(host, "/cluster/report")["awaiting_restart"])
         self.check_stored(host, payment)
 
         host.run("apt-get remove --yes redoubt")
