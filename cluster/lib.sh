@@ -218,7 +218,7 @@ start_node() {
 
 # One request to a node, quiet: node_get N PATH.
 node_get() {
-    curl -sS --max-time 5 --cacert "$BASE/keys/ca.crt" \
+    curl -sS --noproxy '*' --max-time 5 --cacert "$BASE/keys/ca.crt" \
         -H @"$BASE/keys/operator.header" "$(node_url "$1")$2"
 }
 
@@ -232,7 +232,7 @@ wait_answer() {
         say "node $1 answers as soon as a majority of the nodes runs"
         return
     fi
-    until curl -s -o /dev/null --max-time 2 --cacert "$BASE/keys/ca.crt" "$(node_url "$1")/health/live"; do
+    until curl -s --noproxy '*' -o /dev/null --max-time 2 --cacert "$BASE/keys/ca.crt" "$(node_url "$1")/health/live"; do
         if ((SECONDS >= end)) || ! find_node "$1"; then
             tail -n 20 "$(node_directory "$1")/log" >&2
             fail "node $1 does not answer; its log is $(node_directory "$1")/log"
@@ -242,7 +242,7 @@ wait_answer() {
 }
 
 is_ready() {
-    [[ $(curl -s -o /dev/null -w '%{http_code}' --max-time 2 --cacert "$BASE/keys/ca.crt" \
+    [[ $(curl -s --noproxy '*' -o /dev/null -w '%{http_code}' --max-time 2 --cacert "$BASE/keys/ca.crt" \
         -H @"$BASE/keys/operator.header" "$(node_url "$1")/health/ready") == 200 ]]
 }
 

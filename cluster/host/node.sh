@@ -42,7 +42,7 @@ certificate_names() {
 members_at() {
     local answer member
     local -a found=()
-    answer=$(curl -fsS --max-time 5 --cacert "$KEYS/ca.crt" -H @"$KEYS/operator.header" "$1/cluster") || return 1
+    answer=$(curl -fsS --noproxy '*' --max-time 5 --cacert "$KEYS/ca.crt" -H @"$KEYS/operator.header" "$1/cluster") || return 1
     answer=${answer#*\"members\":}
     while read -r member; do
         [[ $member =~ \"id\":([0-9]+) ]] || continue

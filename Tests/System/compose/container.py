@@ -37,7 +37,8 @@ class Container:
         assert not (unknown := set(service) - PLAYED - NOT_PLAYED), unknown
         assert service["cap_drop"] == ["ALL"] and service["security_opt"] == ["no-new-privileges:true"]
         self._name, self._service, self._root, self._log = name, service, folder / name, folder / f"{name}.log"
-        self._variables = image.variables | service.get("environment", {})
+        # Docker gives its client's proxy to every container. Requests to nodes must not use it.
+        self._variables = image.variables | {"https_proxy": "unusable://proxy"} | service.get("environment", {})
         user = [USERS.get(part, part) for part in service.get("user", image.user).split(":")]
         capabilities = "".join(f",+{capability.lower()}" for capability in service.get("cap_add", []))
         self._as_user = [

@@ -17,6 +17,7 @@ class FirstPayment(ClusterTest):
     def check(self, *options):
         cluster = self.cluster()
         del cluster.variables["REDOUBT_TEST_POSTGRES_TEMPLATE"]
+        cluster.variables |= {"https_proxy": "unusable://proxy", "no_proxy": "", "NO_PROXY": ""}
         cluster.run(REPOSITORY / "cluster/up", "--no-sample", *options)
 
         def post(body, path="/transactions"):
