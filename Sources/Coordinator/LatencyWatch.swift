@@ -1,3 +1,4 @@
+import Glibc
 import Synchronization
 
 /// Counts the payments that take longer than they did before a snapshot began.
@@ -37,22 +38,23 @@ package final class LatencyWatch: Sendable {
         }
     }
 
-    /// To be called regularly during a snapshot. A payment is slow if it exceeds the earlier 99th percentile by a
-    /// quarter, or 50 ms if there were too few.
+    /// To be called regularly during a snapshot. A payment is slow if it exceeds the earlier 99th percentile by
+    /// 40 %, or 50 ms if there were too few.
     package func counts(now: ContinuousClock.Instant = .now) -> Counts {
         state.withLock { state in
             if state.watchedUntil ?? now <= now {
                 let sorted = state.usual.sorted()
-                state.limit = sorted.count < 100 ? .milliseconds(50) : sorted[sorted.count * 99 / 100] * 1.25
+                state.limit = sorted.count < 100 ? .milliseconds(50) : sorted[sorted.count * 99 / 100] * 1.4
             }
             state.watchedUntil = now + .seconds(3)
             return state.counts
         }
     }
 
-    /// The next factor for the rate of snapshots, after so many payments at this one.
+    /// The next factor for the rate of snapshots, after so many payments at this one. It settles where one payment in
+    /// 100 is slow. A turn often has fewer than 100, so the step follows their share: one slow payment says little.
     package static func speedup(after speedup: Double, payments: Int, slow: Int) -> Double {
-        let change: Double = payments == 0 ? 2 : slow * 100 > payments ? 0.7 : 1.15
+        let change = payments == 0 ? 2 : max(0.25, pow(1.15, 1 - 100 * Double(slow) / Double(payments)))
         return min(max(speedup * change, 1), 32)
     }
 }

@@ -18,4 +18,16 @@ import Testing
         #expect(LatencyWatch.speedup(after: 1, payments: 200, slow: 200) == 1)
         #expect(LatencyWatch.speedup(after: 32, payments: 0, slow: 0) == 32)
     }
+
+    @Test(arguments: [10, 50, 90, 500])
+    func `follows the share of slow payments at any load`(payments: Int) {
+        func speedup(from start: Double, withOneSlowIn period: Int) -> Double {
+            (0..<400).reduce(start) { speedup, turn in
+                let slow = (turn + 1) * payments / period - turn * payments / period
+                return LatencyWatch.speedup(after: speedup, payments: payments, slow: slow)
+            }
+        }
+        #expect(speedup(from: 1, withOneSlowIn: 150) > 8)
+        #expect(speedup(from: 32, withOneSlowIn: 50) < 2)
+    }
 }
