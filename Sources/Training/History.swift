@@ -9,7 +9,7 @@ public struct TrainingError: Error, Sendable, Equatable, CustomStringConvertible
     }
 }
 
-/// A past payment, and whether it was a fraud.
+/// A past payment or other event, and whether it was a fraud.
 public struct LabelledPayment: Sendable, Equatable {
     public let event: PaymentEvent
     public let isFraud: Bool
@@ -22,6 +22,8 @@ public struct LabelledPayment: Sendable, Equatable {
         self.labelledAtMicroseconds = labelledAtMicroseconds
     }
 
+    /// Other events go through the counters, but are no examples and count in no figure.
+    public var isPayment: Bool { event.kind == .payment }
     public var day: CalendarDay { CalendarDay(atMicroseconds: event.occurredAtMicroseconds) }
     public var verdict: Verdict { isFraud ? .fraud : .legitimate }
 }
@@ -78,7 +80,8 @@ public struct RecordedHistory: HistorySource {
             }
         }
         defer { nextPayment += 1 }
-        return .payment(payments[nextPayment].event, number: nextPayment)
+        let event = payments[nextPayment].event
+        return event.kind == .payment ? .payment(event, number: nextPayment) : .other(event, .approve)
     }
 }
 

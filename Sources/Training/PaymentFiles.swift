@@ -5,7 +5,7 @@ public import PaymentTables
 import Security
 public import Tables
 
-/// Reads labelled payments from tables (`PaymentTable`).
+/// Reads labelled payments and other events from tables (`PaymentTable`).
 ///
 /// A column `labelled_at` says when the label arrives; empty: never.
 public struct PaymentFiles {
@@ -120,33 +120,34 @@ public struct PaymentFiles {
         let table = try PaymentTable(path: path, options: options, exponent: exponent)
         let (delay, hasLabelTimes) = (Int64(labelDelayDays) * CalendarDay.microseconds, table.has(.labelledAt))
         while try table.next({ row, cells in
-            guard row.kind == .payment, let money = row.money else {
-                return table.warn("the row is no payment, and models don't see it", cells)
-            }
+            if row.kind != .payment { table.warn("the row is no payment, so only counters see it", cells) }
             for field in row.fields {
                 let hasRoom = reading.fields.count < RuleProgram.maximumFields
                 if hasRoom || options.declared.contains(where: { $0.name == field.name }) {
                     reading.fields.insert(field.name)
                 }
             }
-            let known = hasLabelTimes ? row.labelledAt : row.microseconds + delay
+            var known: Int64? = hasLabelTimes ? row.labelledAt : row.microseconds + delay
+            // A refund in the row of its payment has no label.
+            if row.isFraud == nil { known = nil }
             reading.payments.append(
-                LabelledPayment(event: event(row, money), isFraud: row.isFraud == true, labelledAtMicroseconds: known))
+                LabelledPayment(event: event(row), isFraud: row.isFraud == true, labelledAtMicroseconds: known))
             reading.rows?.append(Row(file: path, line: row.line, transaction: row.id ?? String(row.number)))
         }) {}
         do { try table.invalid.finish(options.notice) } catch { reading.failures.append("\(error)") }
     }
 
-    private func event(_ row: PaymentRow, _ money: PaymentRow.Money) -> PaymentEvent {
+    private func event(_ row: PaymentRow) -> PaymentEvent {
         var event = PaymentEvent(
             userKey: Self.key(row.userID), merchantKey: Self.key(row.merchantID ?? row.merchant),
             deviceKey: Self.key(row.deviceID),
-            amountMinor: money.minorUnits, currency: money.currency, minorUnitExponent: money.exponent,
+            amountMinor: row.money?.minorUnits ?? 0, currency: row.money?.currency ?? CurrencyTag.noMoney,
+            minorUnitExponent: row.money?.exponent ?? 0,
             country: row.country ?? row.location.map { Country.ofLocation($0) } ?? .unknown,
             channel: row.channel?.rawValue ?? 0,
             occurredAtMicroseconds: row.microseconds)
         if var ip = row.ip { ip.withUTF8 { event.setAddress(UnsafeRawBufferPointer($0), Self.hash) } }
-        event.outcome = row.outcome
+        (event.kind, event.outcome) = (row.kind, row.outcome)
         guard readsTexts else { return event }
         event.texts = Self.texts(
             [

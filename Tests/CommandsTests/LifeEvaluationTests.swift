@@ -22,6 +22,28 @@ import Training
         return try life.run(stream.map(LabelledPayment.init), patterns: Dictionary(uniqueKeysWithValues: patterns))
     }
 
+    @Test("judge other events for the counters, and leave them out of the figures")
+    func otherEvents() throws {
+        let kinds: [EventKind] = [.payout, .payment, .payout]
+        let events = kinds.indices.map { (day: Int) -> LabelledPayment in
+            var event = PaymentEvent(
+                userKey: 1, merchantKey: 1, amountMinor: 500, currency: CurrencyTag("EUR")!, minorUnitExponent: 2,
+                occurredAtMicroseconds: Int64(20_000 + day) * CalendarDay.microseconds)
+            event.kind = kinds[day]
+            return LabelledPayment(event: event, isFraud: true, labelledAtMicroseconds: nil)
+        }
+        var options = LifeEvaluation.Options()
+        options.rules = try RuleProgram(
+            yaml: """
+                counters: {blocked: {by: user, within: 7d, where: decision == block}}
+                rules: [{id: stop, when: kind == payout or counters.blocked >= 1, decision: block}]
+                """)
+        let life = try LifeEvaluation(model: Array(Data(contentsOf: Self.model)), options: options)
+        let days = try life.run(events).days
+        #expect(days.map(\.decisions) == [[Decision.block]])
+        #expect(days.map(\.frauds) == [1])
+    }
+
     @Test("keep to the budget, find frauds, and are the same each time")
     func weeks() throws {
         let result = try live(seed: 31, days: 10)

@@ -48,7 +48,8 @@ struct PaymentFileTests {
             2018-04-02,ada,,,,,,,login
             2018-04-03,ada,6,shop,m1,,,,refund
             2018-04-04,ada,7,shop,m1,fraud,2018-04-09,CA,payment
-            """)
+            """
+        ).filter(\.isPayment)
         #expect(payments.map { $0.event.userKey == 0 } == [true, false])
         #expect(payments.map(\.event.country.description) == ["KP", "CA"])
         #expect(payments.map { $0.labelledAtMicroseconds != nil } == [false, true])

@@ -54,6 +54,27 @@ struct PaymentTextsTests {
         }
     }
 
+    @Test("Other events go through the counters in the order of time, and are no examples")
+    func otherEvents() throws {
+        let events = try read(
+            "kind,fields.card", "2018-04-03T10:01:00Z,a,m,5,0,payment,41", "2018-04-03T10:00:00Z,a,,,0,login,41",
+            "2018-04-03T10:03:00Z,a,m,5,0,refund,42", "2018-04-03T10:02:00Z,a,m,5,0,payment,42",
+            "2018-04-01T10:00:00Z,a,m,5,1,payout,43"
+        ).payments
+        let rules = try RuleProgram(yaml: Self.rules)
+        let train = try #require(DayRange("2018-04-01..2018-04-01"))
+        let test = try #require(DayRange("2018-04-03..2018-04-03"))
+        let windows = try EvaluationWindows(train: train, delayDays: 1, test: test)
+        #expect(windows.judged(events) == [2, 3])
+        let replayed = try Evaluation(Evaluation.Options(windows: windows)).replay(events, rules) { _ in }
+        #expect(replayed.samples.times.isEmpty)
+        let fired: [Bool] = replayed.tested.map { visit in
+            let context = rules.context(for: visit.event, visit.observation, lists: ValueLists()).context
+            return rules.evaluate(context, phase: .beforeModel).reasons.contains { $0.code == "again" }
+        }
+        #expect(fired == [true, false])
+    }
+
     @Test("IP addresses, outcomes and locations are read, and wrong ones are reported")
     func addresses() throws {
         let found = try read(

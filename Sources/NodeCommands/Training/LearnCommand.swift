@@ -25,7 +25,8 @@ struct LearnCommand: AsyncParsableCommand {
     @Option(name: .long, help: ArgumentHelp("Where a new model goes.", valueName: "file"))
     var output: String
 
-    @Option(name: .long, help: ArgumentHelp("Learn from so many payments, the latest ones.", valueName: "number"))
+    @Option(
+        name: .long, help: ArgumentHelp("Learn from the payments among so many latest events.", valueName: "number"))
     var payments = 500_000
 
     @Option(
@@ -77,7 +78,7 @@ struct LearnCommand: AsyncParsableCommand {
 
     /// The latest payments with their labels, and the latest time of any that is not in the future.
     private func samples(_ source: inout StoredHistory) throws -> (TrainingSamples, now: Int64) {
-        let first = source.payments - payments
+        let first = source.events - payments
         var samples = TrainingSamples(rules: source.rules, lists: source.lists)
         var replay = HistoryReplay(users: source.users, merchants: source.merchants, rules: source.rules)
         let limit = time ?? wallClockMicroseconds()

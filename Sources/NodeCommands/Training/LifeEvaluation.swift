@@ -111,13 +111,14 @@ package struct LifeEvaluation {
         _ payments: [LabelledPayment], patterns: [Int: FraudPattern] = [:],
         progress: (Double, String) -> Void = { _, _ in }
     ) throws -> Result {
-        guard let first = payments.first?.day else { throw TrainingError("there are no payments") }
+        guard let first = payments.first(where: \.isPayment)?.day, let last = payments.lastIndex(where: \.isPayment)
+        else { throw TrainingError("there are no payments") }
         isLabelled = Array(repeating: false, count: payments.count)
         var reports = payments.indices.filter { payments[$0].labelledAtMicroseconds != nil }
             .map { (number: $0, time: payments[$0].labelledAtMicroseconds!) }
             .sorted { ($0.time, $0.number) < ($1.time, $1.number) }[...]
         var today = first
-        for (number, payment) in payments.enumerated() {
+        for (number, payment) in payments[...last].enumerated() {
             let time = payment.event.occurredAtMicroseconds
             while let next = [reports.first, reviews.first].compactMap({ $0 }).min(by: { $0.time < $1.time }),
                 next.time <= time
@@ -130,7 +131,7 @@ package struct LifeEvaluation {
                 // A report can't come before its payment.
                 if next.number < number { label(next.number, payments[next.number], at: next.time) }
             }
-            while today < payment.day {
+            while payment.isPayment, today < payment.day {
                 try endDay(today, first)
                 today = today.advanced(by: 1)
                 progress(Double(number) / Double(payments.count), "day \(first.distance(to: today))")
@@ -149,8 +150,6 @@ package struct LifeEvaluation {
         judge.adopt(registry)
         judge.stage(event, observation, history: history)
         let judged = judge.judgeStaged(&budgets, AlertTerms(options.limit, at: event.occurredAtMicroseconds))[0]
-        samples.append(
-            HistoryReplay.Visit(number: number, event: event, observation: observation, history: history))
         let (decision, outcome) = (judged.decision.decision, judged.assessment.choice?.outcome)
         profiles.fold(event, observation.token, decision)
         profiles.counters.note(decision, of: event)
@@ -158,6 +157,9 @@ package struct LifeEvaluation {
         if decision.isAlert {
             reviews.append((number, event.occurredAtMicroseconds + Int64(options.verdictHours) * 3_600_000_000))
         }
+        guard payment.isPayment else { return }
+        samples.append(
+            HistoryReplay.Visit(number: number, event: event, observation: observation, history: history))
         let euros = event.amountEuros
         let figures = Figures(
             payments: 1, reviewed: decision == .review ? 1 : 0, clear: outcome == .clear ? 1 : 0,

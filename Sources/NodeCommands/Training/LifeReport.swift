@@ -44,7 +44,8 @@ struct LifeOptions: ParsableArguments {
             let files = PaymentFiles(labelDelayDays: delay, options: tables, rules: rules)
             let read = try files.read(source, withRows: scores != nil) { progress.show(fraction: $0, "reading \($1)") }
             (payments, rows) = (read.payments, read.rows)
-            let end = (payments.first?.day ?? CalendarDay(number: 0)).advanced(by: days).startMicroseconds
+            let first = payments.first(where: \.isPayment)?.day ?? CalendarDay(number: 0)
+            let end = first.advanced(by: days).startMicroseconds
             payments = Array(payments.prefix { $0.event.occurredAtMicroseconds < end })
         }
         var options = LifeEvaluation.Options()

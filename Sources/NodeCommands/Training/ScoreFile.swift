@@ -27,7 +27,8 @@ struct ScoreFile {
     mutating func write(_ result: LifeEvaluation.Result) throws {
         let scores: [Float] = result.days.flatMap { $0.scores }
         let decisions: [Decision] = result.days.flatMap { $0.decisions }
-        try write(Array(scores.indices), columns: ["score", "decision"]) { ["\(scores[$0])", decisions[$0].name] }
+        let numbers: [Int] = payments.indices.filter { payments[$0].isPayment }
+        try write(numbers, columns: ["score", "decision"]) { ["\(scores[$0])", decisions[$0].name] }
     }
 
     private mutating func write(_ numbers: [Int], columns: [String], cells: (Int) -> [String]) throws {

@@ -18,6 +18,7 @@ struct StoredHistory: HistorySource {
     private var opener: HistoryOpener
     private var items: ArraySlice<LedgerHistoryItem> = []
     private var numbers: [TransactionID: Int] = [:]
+    private var eventsRead = 0
 
     /// - Parameter configurationPath: the node's configuration names its PostgreSQL and the key that decrypts the payments.
     init(configurationPath: String) throws {
@@ -32,7 +33,8 @@ struct StoredHistory: HistorySource {
         merchants = configuration.limits.merchantsRemembered
     }
 
-    var payments: Int { history.transactions }
+    /// Of all kinds. A payment's number is its place among them.
+    var events: Int { history.transactions }
 
     func fraudLabels(upTo limit: Int) throws -> Int { try history.fraudLabels(upTo: limit) }
 
@@ -46,7 +48,7 @@ struct StoredHistory: HistorySource {
         return (try model(active), try model(shadow), unused.flatMap { Learner.made($0) ? $0 : nil })
     }
 
-    var fraction: Double? { history.transactions > 0 ? Double(numbers.count) / Double(history.transactions) : 1 }
+    var fraction: Double? { history.transactions > 0 ? Double(eventsRead) / Double(history.transactions) : 1 }
 
     mutating func next() throws(TrainingError) -> Training.HistoryItem? {
         do {
@@ -67,8 +69,9 @@ struct StoredHistory: HistorySource {
         switch item {
         case .transaction(let transaction):
             let event = try opener.event(of: transaction)
+            let number = eventsRead
+            eventsRead += 1
             guard event.kind == .payment else { return .other(event, transaction.decision) }
-            let number = numbers.count
             numbers[transaction.id] = number
             return .payment(event, number: number, decision: transaction.decision)
         case .label(let label):

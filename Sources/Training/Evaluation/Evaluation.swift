@@ -26,14 +26,14 @@ public struct EvaluationWindows: Sendable, Equatable {
     /// ago.
     public func judged(_ payments: [LabelledPayment]) -> [Int] {
         var defraudedOn: [UInt64: CalendarDay] = [:]
-        for payment in payments where payment.isFraud && payment.day >= train.first {
+        for payment in payments where payment.isPayment && payment.isFraud && payment.day >= train.first {
             let user = payment.event.userKey
             guard user != 0 else { continue }
             defraudedOn[user] = min(defraudedOn[user] ?? payment.day, payment.day)
         }
         return payments.indices.filter { position in
             let day = payments[position].day
-            guard test.contains(day) else { return false }
+            guard payments[position].isPayment, test.contains(day) else { return false }
             guard let first = defraudedOn[payments[position].event.userKey] else { return true }
             return !(first <= train.last || first <= day.advanced(by: -delayDays - 1))
         }
@@ -147,7 +147,7 @@ public struct Evaluation: Sendable {
     ) throws(TrainingError) -> (samples: TrainingSamples, tested: [HistoryReplay.Visit]) {
         let windows = options.windows
         let known = payments.prefix { $0.event.occurredAtMicroseconds < windows.test.endMicroseconds }
-        let learnt = learntTimes(known.first?.day)
+        let learnt = learntTimes(known.first(where: \.isPayment)?.day)
         var source = RecordedHistory(Array(known))
         let (users, merchants) = (Set(known.map(\.event.userKey)).count, Set(known.map(\.event.merchantKey)).count)
         // The capacities also bound the profiles of devices and IP addresses.

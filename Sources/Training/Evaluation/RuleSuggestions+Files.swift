@@ -19,12 +19,16 @@ extension RuleSuggestions {
             var profiles = Profiles(users: max(4 * users, 200_000), merchants: max(4 * merchants, 200_000))
             profiles.counters.adopt(program)
             var source = RecordedHistory(payments)
+            var number = -1
             while let item = source.next() {
                 if case .label(let label, _) = item {
                     profiles.fold(label)
                     profiles.counters.fold(label)
+                    continue
                 }
-                guard case .payment(let event, let number, _) = item else { continue }
+                // Other events are judged too, because counters may read their decisions.
+                number += 1
+                let event = payments[number].event
                 let time = event.occurredAtMicroseconds
                 guard time < end else { return }
                 var observation = profiles.observe(event)
@@ -34,7 +38,9 @@ extension RuleSuggestions {
                         event, observation, history: profiles[user: event.userKey]?.sequence ?? TokenSequence())
                     detector.assessStaged(&budget, AlertTerms(.standard, at: time)) { decisions.append($0.decision) }
                 }
-                if decisions[number] == .approve { visit(event, observation, time, payments[number].isFraud) }
+                if event.kind == .payment, decisions[number] == .approve {
+                    visit(event, observation, time, payments[number].isFraud)
+                }
                 profiles.fold(event, observation.token, decisions[number])
                 if profiles.counters.readDecisions { profiles.counters.note(decisions[number], of: event) }
                 done += 1
