@@ -77,10 +77,15 @@ public struct LedgerStoreProgress: Equatable, Sendable {
 }
 
 /// A value that many threads read, and that callers can wait on, each until its deadline. Bounded.
-final class Observed<Value: Sendable>: Sendable {
+///
+/// No caller is resumed under the lock. That takes its task's own lock, which a cancellation holds while it waits for
+/// this one.
+package final class Observed<Value: Sendable>: Sendable {
+    private typealias Resumption = @Sendable () -> Void
+
     private struct Waiter: Sendable {
-        /// Resumes the caller if what it waits for is there; false: it goes on waiting.
-        let look: @Sendable (Value) -> Bool
+        /// Nil if the caller goes on waiting.
+        let look: @Sendable (Value) -> Resumption?
         let fail: @Sendable (any Error) -> Void
     }
 
@@ -93,7 +98,7 @@ final class Observed<Value: Sendable>: Sendable {
     private let limit: Int
     private let state: Mutex<State>
 
-    init(_ value: Value, waiterLimit: Int) {
+    package init(_ value: Value, waiterLimit: Int) {
         limit = waiterLimit
         state = Mutex(State(value: value))
     }
@@ -103,12 +108,15 @@ final class Observed<Value: Sendable>: Sendable {
     /// Changes what nobody waits for.
     func withLock<Result>(_ body: (inout Value) -> Result) -> Result { state.withLock { body(&$0.value) } }
 
-    func update<Result>(_ change: (inout Value) -> Result) -> Result {
-        state.withLock { state in
+    package func update<Result>(_ change: (inout Value) -> Result) -> Result {
+        var due: [Resumption] = []
+        defer { for resume in due { resume() } }
+        return state.withLock { state in
             let result = change(&state.value)
-            if !state.waiters.isEmpty {
-                let value = state.value
-                state.waiters = state.waiters.filter { !$0.value.look(value) }
+            for (number, waiter) in state.waiters {
+                guard let resume = waiter.look(state.value) else { continue }
+                state.waiters[number] = nil
+                due.append(resume)
             }
             return result
         }
@@ -117,7 +125,7 @@ final class Observed<Value: Sendable>: Sendable {
     /// Waits until `outcome` has one.
     ///
     /// - Parameter lateness: the error at the deadline.
-    func wait<Outcome: Sendable>(
+    package func wait<Outcome: Sendable>(
         deadline: ContinuousClock.Instant,
         lateness: @escaping @Sendable (Value) -> LedgerStoreError,
         until outcome: @escaping @Sendable (Value) -> Result<Outcome, LedgerStoreError>?
@@ -136,19 +144,21 @@ final class Observed<Value: Sendable>: Sendable {
             try await withCheckedThrowingContinuation { continuation in
                 let waiter = Waiter(
                     look: { value in
-                        guard let outcome = outcome(value) else { return false }
-                        continuation.resume(with: outcome)
-                        return true
+                        guard let outcome = outcome(value) else { return nil }
+                        return { continuation.resume(with: outcome) }
                     }, fail: { continuation.resume(throwing: $0) })
-                state.withLock { state in
-                    if waiter.look(state.value) { return }
-                    if ContinuousClock.now >= deadline { return waiter.fail(lateness(state.value)) }
-                    if Task.isCancelled { return waiter.fail(CancellationError()) }
+                func failure(_ error: any Error) -> Resumption { { waiter.fail(error) } }
+                let resume = state.withLock { state -> Resumption? in
+                    if let resume = waiter.look(state.value) { return resume }
+                    if ContinuousClock.now >= deadline { return failure(lateness(state.value)) }
+                    if Task.isCancelled { return failure(CancellationError()) }
                     guard state.waiters.count < limit else {
-                        return waiter.fail(LedgerStoreError.tooManyWaiters(limit: limit))
+                        return failure(LedgerStoreError.tooManyWaiters(limit: limit))
                     }
                     state.waiters[number] = waiter
+                    return nil
                 }
+                resume?()
             }
         } onCancel: {
             fail(number, CancellationError())
