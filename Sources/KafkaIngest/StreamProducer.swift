@@ -115,14 +115,15 @@ public final class StreamProducer: Sendable {
     }
 
     public var report: KafkaProducerStatus {
-        let load = producer.load
+        // Not under this lock: the producer calls `note` under its own.
+        let (load, trouble) = (producer.load, producer.lastError)
         let now = now
         return state.withLock { state in
             KafkaProducerStatus(
                 bufferedRecords: load.records, bufferedBytes: load.bytes, shedding: load.isShedding,
                 available: state.router.isAvailable(now), acknowledged: state.acknowledged,
                 refused: state.refused, rerouted: state.rerouted, replacements: load.replacements,
-                trouble: producer.lastError.map { "\($0)" })
+                trouble: trouble.map { "\($0)" })
         }
     }
 

@@ -1,4 +1,5 @@
 import API
+import Basics
 import Coordinator
 import Kafka
 import KafkaIngest
@@ -79,6 +80,21 @@ private final class Log: Sendable {
         #expect(log.taken.isEmpty)
         #expect(producer.report.acknowledged == 2 && producer.report.available)
         await worker.stop()
+        await producer.close(flushMilliseconds: 1_000)
+    }
+
+    @Test func `reports while records are acknowledged`() async throws {
+        let brokers = try MockBrokers()
+        try brokers.createTopic("payments")
+        let producer = try producer(brokers)
+        let isOver = Monitor(false)
+        let reader = DedicatedThread(name: "reports") { while !isOver.withLock({ $0 }) { _ = producer.report } }
+        defer {
+            isOver.withLock { $0 = true }
+            reader.join()
+        }
+        for number in 0..<100 { _ = try await producer.submit(submission([payment(number)])) }
+        #expect(producer.report.acknowledged == 100)
         await producer.close(flushMilliseconds: 1_000)
     }
 
