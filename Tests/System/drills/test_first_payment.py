@@ -19,6 +19,8 @@ class FirstPayment(ClusterTest):
         del cluster.variables["REDOUBT_TEST_POSTGRES_TEMPLATE"]
         cluster.variables |= {"https_proxy": "unusable://proxy", "no_proxy": "", "NO_PROXY": ""}
         cluster.run(REPOSITORY / "cluster/up", "--no-sample", *options)
+        # The scripts avoid a proxy by themselves, but the README's curl does not.
+        cluster.variables["no_proxy"] = "127.0.0.1"
 
         def post(body, path="/transactions"):
             headers = {"Authorization": f"Bearer {cluster.environment['REDOUBT_INGEST_TOKEN']}"}
