@@ -92,16 +92,17 @@ struct CrashTests {
     @Test("A torn write is zeroed, so that no stale bytes follow later records")
     func trimmedTailIsZeroed() throws {
         let directory = try TestDirectory()
-        let bench = try TestLog(directory)
+        let bench = try TestLog(directory, segmentBytes: 1 << 20)
         bench.write([entry(1)])
-        bench.write(entries(2...9))
+        // Beyond the page that the next start writes whole anyway.
+        bench.write(entries(2...9, bytes: 2_000))
         let copy = try directory.copy()
         bench.log.close()
         var bytes = try copy.bytes(1)
         let torn = firstRecordOffset + span(16)
         bytes[torn + 50] ^= 1
         try copy.write(bytes, to: 1)
-        let again = try TestLog(copy)
+        let again = try TestLog(copy, segmentBytes: 1 << 20)
         #expect(again.recovered.lastIndex == LogIndex(1))
         let tail = try #require(again.recovered.trimmedTail)
         #expect(tail.file == copy.file(1))

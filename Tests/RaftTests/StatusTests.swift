@@ -31,6 +31,17 @@ struct StatusTests {
         #expect(follower.clusterCommit == LogIndex(1_000))
     }
 
+    @Test("A follower commits no entry of an earlier leader that the new one has not confirmed")
+    mutating func unconfirmedEntries() {
+        let entries = Array(repeating: EntryOutline(term: Term(1), kind: .command, byteCount: 1), count: 3)
+        receive(
+            .append(previousIndex: .zero, previousTerm: .zero, entries: entries, commit: .zero, compactionFloor: .zero))
+        let append = Message.Body.append(
+            previousIndex: LogIndex(1), previousTerm: Term(1), entries: [], commit: LogIndex(3), compactionFloor: .zero)
+        follower.step(.receive(Message(from: NodeID(2), to: NodeID(3), term: Term(2), body: append)), into: &effects)
+        #expect(follower.commitIndex == LogIndex(1))
+    }
+
     @Test("A follower is in touch until it has not heard its leader for an election timeout")
     mutating func inTouch() {
         #expect(!follower.isInTouch)
