@@ -5,7 +5,7 @@ import time
 from datetime import UTC, datetime
 
 from clusters import ClusterTest
-from programs import only_full
+from programs import PROGRAM, only_full
 from waiting import eventually
 
 RULES = "fields: {shipping: text}\nrules: []\n"
@@ -24,8 +24,11 @@ def history():
 
 
 class Learning(ClusterTest):
-    def taught(self, **learning):
+    def taught(self, logins=0, **learning):
         cluster = self.start(learning=learning)
+        for first in range(0, logins, 500):
+            events = ({"kind": "login", "user_id": f"visitor-{first + number}"} for number in range(500))
+            cluster.ask("POST", "/transactions/batch", "\n".join(map(json.dumps, events)))
         self.assertEqual(cluster.request("PUT", "/rules", RULES, {"Content-Type": "application/yaml"})[0], 200)
         cluster.ask("POST", "/transactions/batch", "\n".join(map(json.dumps, history())))
         for number in range(0, 300, 10):
@@ -45,6 +48,14 @@ class Learning(ClusterTest):
         self.assertNotEqual(answer["decision"], "approve")
         self.assertEqual(answer["reasons"][0]["code"], "model_fields_shipping")
         self.assertEqual(cluster.redoubt("rules", "backtest", "--version", "as-they-were")["report"]["changed"], 0)
+
+    @only_full
+    def test_earlier_logins_take_no_payment_from_a_training(self):
+        cluster = self.taught(logins=1500)
+        cluster.digest()
+        files = "--node", cluster.home / "node-1/node.yaml", "--output", self.folder / "own.model"
+        step = json.loads(cluster.run(PROGRAM, "learn", *files, "--payments", 1000))
+        self.assertIn("trained on 300 payments", step["detail"])
 
     @only_full
     def test_a_better_model_waits_for_a_person(self):
