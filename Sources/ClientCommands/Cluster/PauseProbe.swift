@@ -2,7 +2,7 @@ import HTTPSClient
 import NIOCore
 import Synchronization
 
-/// Measures for how long a cluster pauses: every few milliseconds it sends each node a read that a majority must confirm.
+/// Measures for how long a cluster pauses: it keeps sending each node a read that a majority must confirm.
 final class PauseProbe: Sendable {
     private let request: HTTPSRequest
     private let isRunning = Atomic(true)
@@ -35,6 +35,7 @@ final class PauseProbe: Sendable {
 
     private func longestPause(_ lane: RequestLane) async -> Duration {
         defer { lane.close() }
+        let began = ContinuousClock.now
         var longest = Duration.zero
         var since: ContinuousClock.Instant?
         while isRunning.load(ordering: .relaxed) {
@@ -47,7 +48,10 @@ final class PauseProbe: Sendable {
                 since = since ?? sent
                 lane.close()
             }
-            try? await Task.sleep(for: .milliseconds(5))
+            // A snapshot can take hours, and each read costs an audit record and an early commit in PostgreSQL. The
+            // longest interval is still shorter than the pause of an election.
+            let interval = min(.milliseconds(5) + (.now - (since ?? began)) / 50, Duration.milliseconds(250))
+            try? await Task.sleep(for: interval)
         }
         return longest
     }

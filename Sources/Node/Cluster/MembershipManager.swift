@@ -318,7 +318,7 @@ actor MembershipManager: NodePart {
         let outcome = await replica.transferLeadership(to: target)
         let pause = ContinuousClock.now - start
         switch outcome {
-        case .done:
+        case .done, .refused(.alreadyLeader):
             let status = overview.status
             return TransferReceipt(
                 from: node.number, to: status.leader?.number ?? number ?? 0, term: status.term.rawValue,

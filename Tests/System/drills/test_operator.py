@@ -1,4 +1,4 @@
-"""Reloading, traces, help texts and the report, on a cluster that runs already."""
+"""Reloading, traces, help texts, changes of the cluster and the report, on a cluster that runs already."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ import re
 
 from clusters import NODES, SharedClusterTest
 from operating import reload, report, without_help
+from programs import only_full
 from waiting import eventually
 
 TRACE = "00-0123456789abcdef0123456789abcdef-00000000000000a1-01"
@@ -39,6 +40,20 @@ class Operator(SharedClusterTest):
             "the record", lambda: self.nodes.ask("GET", "/audit?subject=tracer&kind=change")["records"]
         )
         self.assertIn(f"traceparent={TRACE}", records[0]["detail"])
+
+    def test_a_transfer_to_the_leader_changes_nothing(self) -> None:
+        before = self.nodes.ask("GET", "/cluster", node=(leader := self.nodes.leader()))
+        receipt = self.nodes.redoubt("cluster", "transfer", "--to", leader)
+        self.assertEqual((receipt["from"], receipt["to"], receipt["term"]), (leader, leader, before["term"]))
+
+    @only_full
+    def test_a_long_replacement_does_not_flood_the_audit_log(self) -> None:
+        self.nodes.script("stop", 3)
+        self.addCleanup(self.nodes.script, "restart", 3)
+        eventually("the loss", lambda: not self.nodes.ask("GET", "/cluster")["members"][2]["reachable"])
+        token = self.nodes.token("patient", "operator")
+        self.assertIn("no node 3 asks", self.nodes.refusal("cluster", "replace", 3, "--timeout", 20, "--token", token))
+        self.assertLess(len(self.nodes.ask("GET", "/audit?subject=patient&limit=1000")["records"]), 700)
 
     def test_a_report_has_all_nodes_and_overwrites_nothing(self) -> None:
         files = report(self.nodes, file := self.folder / "report.tar.gz")
