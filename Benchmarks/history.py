@@ -15,10 +15,11 @@ import statistics
 import subprocess
 import sys
 import tempfile
+import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
+from contextlib import contextmanager, nullcontext, suppress
 from pathlib import Path
 from typing import Any
 
@@ -129,10 +130,10 @@ def dump_and_restore(source: int, node: int) -> float:
     return seconds(run, "bash", "-c", pipe, database(source), copy)
 
 
-def lose(node: int) -> None:
-    """Comes before the pause: deleting the files would hold up the disk that the other nodes share here."""
-    script = 'source "$0/lib.sh"; source "$0/nodes.sh"; stop_node "$1"; stop_postgres "$1"; wipe_node "$1"; sync'
-    run("bash", "-ec", script, ROOT / "cluster", node)
+def stopped(node: int, script: str, *arguments: object) -> None:
+    """Stops the node and its PostgreSQL, and runs the script."""
+    stop = 'source "$0/lib.sh"; source "$0/nodes.sh"; stop_node "$1"; stop_postgres "$1"'
+    run("bash", "-ec", f"{stop}; {script}", ROOT / "cluster", node, *arguments)
 
 
 def replace(node: int) -> None:
@@ -141,6 +142,34 @@ def replace(node: int) -> None:
         run(ROOT / "cluster/replace", node)
     url = os.environ["REDOUBT_URLS"].split()[node - 1] + "/health/ready"
     run("curl", "-fs", "--retry", 7_200, "--retry-delay", 1, "--cacert", os.environ["REDOUBT_CACERT"], url)
+
+
+@contextmanager
+def apart(node: int, disk: Path) -> Iterator[None]:
+    """Stands in for a machine of the node's own: it has another disk, and the processor time that the others leave."""
+    folder, is_over = Path(os.environ["REDOUBT_HOME"], f"node-{node}"), threading.Event()
+
+    def lower_priorities() -> None:
+        while not is_over.wait(0.5):
+            with suppress(FileNotFoundError, ProcessLookupError, IndexError, subprocess.CalledProcessError):
+                server = (folder / "postgres/postmaster.pid").read_text().split()[0]
+                for pid in (*run("pgrep", "-P", server).split(), (folder / "pid").read_text().strip()):
+                    # Linux shares the processors between sessions, and each of these processes has its own.
+                    Path(f"/proc/{pid}/autogroup").write_text("19")
+
+    def move(script: str, place: str) -> None:
+        stopped(node, f'{script}; "$0/start" "$1"', folder, place)
+
+    with tempfile.TemporaryDirectory(dir=disk) as place, ThreadPoolExecutor(1) as pool:
+        os.chmod(place, 0o711)
+        move('mv "$2" "$3/node"; ln -s "$3/node" "$2"', place)
+        lowering = pool.submit(lower_priorities)
+        try:
+            yield
+        finally:
+            is_over.set()
+            move('rm "$2"; mv "$3/node" "$2"', place)
+        lowering.result()
 
 
 def replacements(options: argparse.Namespace) -> None:
@@ -154,7 +183,8 @@ def replacements(options: argparse.Namespace) -> None:
         with steady_load(options.rate) as payments:
             os.environ["REDOUBT_URLS"] = urls
             found["dump"].append(dump_and_restore(1, 3))
-            lose(3)
+            # Before the pause: deleting the files holds up the disk.
+            stopped(3, 'wipe_node "$1"; sync')
             paused = time.time()
             time.sleep(options.pause)
             began = time.time()
@@ -188,6 +218,7 @@ def main() -> None:
     parser.add_argument("--hour", type=int, default=20_000, help="payments between two backups")
     parser.add_argument("--rate", type=int, default=200, help="payments a second beside a replacement")
     parser.add_argument("--pause", type=int, default=60, help="seconds before each replacement")
+    parser.add_argument("--apart", type=Path, help="a folder on another disk for the replaced node; needs root")
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--one-node", action="store_true", help="needs half the disk; replaces and restores nothing")
     options = parser.parse_args()
@@ -211,7 +242,8 @@ def main() -> None:
             if millions in options.restore_at:
                 restores(folder, options.rounds)
             if millions in options.replace_at:
-                replacements(options)
+                with apart(3, options.apart) if options.apart else nullcontext():
+                    replacements(options)
     finally:
         run(ROOT / "cluster/down", "--wipe")
         shutil.rmtree(folder)
