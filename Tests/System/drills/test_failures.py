@@ -51,6 +51,9 @@ class Failures(SharedClusterTest):
         self.check_stored(before)
 
     def test_a_fourth_node_comes_and_goes(self):
+        self.nodes.script("add", 4)
+        # As if the script had been interrupted after the admission.
+        (self.nodes.home / "node-4/joining").touch()
         for script, count in (("add", 4), ("remove", 3)):
             self.nodes.script(script, 4)
             self.assertEqual(len(self.nodes.redoubt("verify")["nodes"]), count)
