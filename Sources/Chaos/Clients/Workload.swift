@@ -61,6 +61,7 @@ final class Workload: @unchecked Sendable {
     private var doubtful: [String] = []
     /// The payment that was acknowledged last.
     private var newest: String?
+    private var invalidPayments = 0
     private var isRunning = true
 
     init(_ cluster: TestCluster, _ recorder: HistoryRecorder, seed: UInt64) {
@@ -204,6 +205,8 @@ final class Workload: @unchecked Sendable {
 
     private func next(using random: inout SeededRandom) -> ClientOperation {
         let number = recorder.nextOperation()
+        // A run that is mostly an outage has too few calls to leave these to chance.
+        if invalidPayments < 6 { return payInvalid(number, using: &random) }
         switch Int.random(in: 0..<100, using: &random) {
         case 0..<26: return remember(pay(number, using: &random))
         case 26..<38: return remember(.pay(payment(id: nil), number: number, key: "chaos-\(seed)-\(number)"))
@@ -215,10 +218,7 @@ final class Workload: @unchecked Sendable {
         case 46..<54:
             // The same again, at any node. It may have its effect once.
             return sent.randomElement(using: &random) ?? pay(number, using: &random)
-        case 54..<56:
-            let payment = Payment(
-                id: ClientTransactionID.make(using: &random), user: user(), isInvalid: true, using: &random)
-            return .pay(payment, number: number, isInvalid: true)
+        case 54..<56: return payInvalid(number, using: &random)
         case 56..<62:
             return .label(labelled.randomElement(using: &random)!, label(number, using: &random), number: number)
         case 62..<64:
@@ -245,6 +245,12 @@ final class Workload: @unchecked Sendable {
     private func pay(_ number: Int, using random: inout SeededRandom) -> ClientOperation {
         let operation = ClientOperation.pay(payment(id: ClientTransactionID.make(using: &random)), number: number)
         return random.oneIn(3) ? operation.waiting() : operation
+    }
+
+    private func payInvalid(_ number: Int, using random: inout SeededRandom) -> ClientOperation {
+        invalidPayments += 1
+        let id = ClientTransactionID.make(using: &random)
+        return .pay(Payment(id: id, user: user(), isInvalid: true, using: &random), number: number, isInvalid: true)
     }
 
     private func remember(_ operation: ClientOperation) -> ClientOperation {
