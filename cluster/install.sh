@@ -106,7 +106,7 @@ prepare_program() {
     install_packages
     if [[ -z ${REDOUBT_BINARY:-} ]] && ! is_built; then
         find_swift
-        say "Building redoubt (release); the first time takes about ten minutes on two cores"
+        say "Building redoubt (release); the first time takes 10 to 20 minutes on two cores"
         build_program
     fi
     [[ -x $BINARY ]] || fail "there is no $BINARY"
