@@ -44,6 +44,16 @@ import Testing
         #expect(compared == LedgerTable.allCases.map { "\($0.rawValue) 0" } + ["transactions 10", "transactions 20"])
         #expect(try #require(schedule.next(now: now + .seconds(30))).first == 0)
     }
+
+    @Test func `waits after an election, and shortens no rest for it`() {
+        let start = ContinuousClock.now
+        var schedule = ScrubSchedule(rest: .seconds(30), now: start)
+        schedule.leaderChanged(now: start)
+        #expect(schedule.next(now: start + .seconds(29)) == nil)
+        schedule.leaderChanged(now: start + .seconds(40))
+        #expect(schedule.next(now: start + .seconds(41)) == nil)
+        #expect(schedule.next(now: start + .seconds(42)) != nil)
+    }
 }
 
 @Suite struct `The pace of the comparison` {

@@ -23,6 +23,11 @@ package struct ScrubSchedule: Sendable {
         turns.append((piece.table, piece.next ?? 0, piece.next == nil ? now + rest : now))
     }
 
+    /// The payments that have waited for the new leader come first.
+    package mutating func leaderChanged(now: ContinuousClock.Instant) {
+        for place in turns.indices { turns[place].due = max(turns[place].due, now + .seconds(2)) }
+    }
+
     /// The table can't be compared now. The others go on.
     package mutating func postpone(_ table: LedgerTable, now: ContinuousClock.Instant) {
         for place in turns.indices where turns[place].table == table { turns[place].due = now + min(rest, .seconds(5)) }

@@ -42,8 +42,14 @@ final class Scrubber: Service, NodePart {
         let pacing = Task { [exchange] in await exchange.paceSnapshots() }
         defer { pacing.cancel() }
         await cancelWhenGracefulShutdown { [self] in
+            var term = replica.overview.status.term
+            var leads: Bool { replica.overview.status.leader == node && replica.overview.status.term == term }
             while await sleepUntilNext(.seconds(1)) {
-                while isInUse, replica.overview.status.leader == node, !Task.isCancelled,
+                if term != replica.overview.status.term {
+                    term = replica.overview.status.term
+                    state.withLock { $0.schedule.leaderChanged(now: .now) }
+                }
+                while isInUse, leads, !Task.isCancelled,
                     let (table, first) = state.withLock({ $0.schedule.next(now: .now) })
                 {
                     do {
