@@ -131,7 +131,9 @@ final class BackupScheduler: Service, NodePart {
         _ job: BackupProgress.Job, firstRetry: Duration, _ work: @escaping @Sendable () async throws -> Void
     ) async {
         func isDue(_ progress: BackupProgress) -> Bool {
-            isAssigned && settings.isDue(job, progress, nowMicroseconds: coordinator.clock.now)
+            // A test costs as much as the snapshot, and its receiver would take the job over.
+            if job == .test, scrubber.exchange.sendsSnapshot { return false }
+            return isAssigned && settings.isDue(job, progress, nowMicroseconds: coordinator.clock.now)
         }
         var retry = firstRetry
         while await Self.pause() {

@@ -6,6 +6,11 @@ internal import Replica
 internal import Synchronization
 
 extension ScrubExchange {
+    var sendsSnapshot: Bool {
+        let overview = replica.overview.current
+        return overview.members.contains { $0.state == .snapshot && overview.reachable.contains($0.id) }
+    }
+
     /// How far the receiver of this leader's snapshot is with its pieces.
     func installation(at member: NodeID) -> String? { installations.withLock { $0[member] } }
 
@@ -14,10 +19,8 @@ extension ScrubExchange {
     func paceSnapshots() async {
         var before: [NodeID: LatencyWatch.Counts] = [:]
         while await sleepUntilNext(.milliseconds(before.isEmpty ? 1_000 : 250)) {
-            let overview = replica.overview.current
-            guard overview.incomingSnapshot == nil else { continue }
-            let sends = overview.members.contains { $0.state == .snapshot && overview.reachable.contains($0.id) }
-            guard coordinator.clusterVersion >= .v0_3, sends || store.isInstalling else {
+            guard replica.overview.current.incomingSnapshot == nil else { continue }
+            guard coordinator.clusterVersion >= .v0_3, sendsSnapshot || store.isInstalling else {
                 store.pace.speedup = 1
                 before = [:]
                 installations.withLock { $0 = [:] }
