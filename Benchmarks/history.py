@@ -136,14 +136,6 @@ def stopped(node: int, script: str, *arguments: object) -> None:
     run("bash", "-ec", f"{stop}; {script}", ROOT / "cluster", node, *arguments)
 
 
-def replace(node: int) -> None:
-    # The script's own patience may end first.
-    with suppress(subprocess.CalledProcessError):
-        run(ROOT / "cluster/replace", node)
-    url = os.environ["REDOUBT_URLS"].split()[node - 1] + "/health/ready"
-    run("curl", "-fs", "--retry", 7_200, "--retry-delay", 1, "--cacert", os.environ["REDOUBT_CACERT"], url)
-
-
 @contextmanager
 def apart(node: int, disk: Path) -> Iterator[None]:
     """Stands in for a machine of the node's own: it has another disk, and the processor time that the others leave."""
@@ -188,7 +180,7 @@ def replacements(options: argparse.Namespace) -> None:
             paused = time.time()
             time.sleep(options.pause)
             began = time.time()
-            found["replace"].append(seconds(replace, 3))
+            found["replace"].append(seconds(run, ROOT / "cluster/replace", 3))
         found["pause"].append(quantile([taken for sent, taken in payments if paused <= sent < began], 0.99))
         found["beside"].append(quantile([taken for sent, taken in payments if sent >= began], 0.99))
     show("pg_dump | pg_restore, s", found["dump"])
