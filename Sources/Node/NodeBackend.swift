@@ -150,10 +150,10 @@ struct NodeBackend: GatewayBackend, NodePart {
             flushedIndex: progress.flushed.rawValue, logBytes: overview.logBytes,
             postgres: ClusterStatus.Postgres(state: state, detail: detail ?? progress.migration?.description),
             membership: ClusterStatus.Membership(
-                voters: membership.voters.map(\.number), outgoing: membership.outgoing.map(\.number),
-                learners: membership.learners.map(\.number), index: overview.membershipIndex.rawValue,
+                voters: membership.voters.map(\.number).sorted(), outgoing: membership.outgoing.map(\.number).sorted(),
+                learners: membership.learners.map(\.number).sorted(), index: overview.membershipIndex.rawValue,
                 committed: overview.isMembershipCommitted),
-            members: membership.members.map { member($0, overview) })
+            members: membership.members.sorted { $0.number < $1.number }.map { member($0, overview) })
         result.paused = coordinator.backups.isPaused == true ? true : nil
         let problems = problems(overview)
         result.problems = problems.isEmpty ? nil : problems

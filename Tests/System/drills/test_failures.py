@@ -48,6 +48,7 @@ class Failures(SharedClusterTest):
         self.nodes.redoubt("cluster", "transfer")
         self.assertNotEqual(self.nodes.leader(), leader)
         self.nodes.script("replace", leader)
+        self.assertEqual([member["id"] for member in self.nodes.ask("GET", "/cluster")["members"]], [1, 2, 3])
         self.check_stored(before)
 
     def test_a_fourth_node_comes_and_goes(self):
