@@ -37,7 +37,7 @@ AREAS = (
     "compose",
 )
 # With --full these take longest.
-LONG_AREAS = ("kubernetes", "security", "backup", "packaging")
+LONG_AREAS = ("imports", "kubernetes", "security", "backup", "packaging")
 DRILL_AREAS = ("console", "drills", "released")
 LINTS = ("format", "scripts", "python", "warnings", "deployment")
 NAMES = (*AREAS, "unit", "simulator", "faults", "runner", "lint", "upgrades", "mutants", "pictures")

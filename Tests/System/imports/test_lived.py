@@ -8,6 +8,7 @@ import json
 import os
 import signal
 import subprocess
+from contextlib import closing
 from datetime import datetime, timedelta
 from typing import Any
 
@@ -30,12 +31,23 @@ def time_of(event: Any) -> str:
 
 def live(cluster: Cluster, events: list[Any]) -> None:
     """Posts payments and labels one after the other, as they come to a cluster at work."""
-    for is_label, run in itertools.groupby(events, lambda event: "label" in event):
-        if not is_label:
-            cluster.ask("POST", "/transactions/batch", "\n".join(map(json.dumps, run)))
-            continue
-        for label in map(dict, run):
-            cluster.ask("POST", f"/transactions/{label.pop('transaction_id')}/label", json.dumps(label))
+    authorization = {"Authorization": f"Bearer {cluster.environment['REDOUBT_TOKEN']}"}
+
+    def post(path: str, kind: str, body: str) -> None:
+        connection.request("POST", path, body.encode(), authorization | {"Content-Type": f"application/{kind}"})
+        response = connection.getresponse()
+        text = response.read().decode()
+        if response.status >= 300:
+            raise OSError(f"POST {path}: {response.status} {text}")
+
+    # One for all: ten thousand handshakes would take most of the test's time.
+    with closing(cluster.connect(1)) as connection:
+        for is_label, run in itertools.groupby(events, lambda event: "label" in event):
+            if not is_label:
+                post("/transactions/batch", "x-ndjson", "\n".join(map(json.dumps, run)))
+                continue
+            for label in map(dict, run):
+                post(f"/transactions/{label.pop('transaction_id')}/label", "json", json.dumps(label))
 
 
 def judgements(cluster: Cluster) -> dict[str, list[str]]:
