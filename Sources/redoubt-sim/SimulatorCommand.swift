@@ -1,10 +1,7 @@
 import ArgumentParser
 import Foundation
+import LedgerSimulator
 import RaftSimulator
-
-#if canImport(LedgerSimulator)
-    internal import LedgerSimulator
-#endif
 
 /// Runs simulated clusters from seeds, and reports what was wrong.
 @main
@@ -49,10 +46,7 @@ struct SimulatorCommand: ParsableCommand {
 
     private var batch: Batch {
         var batch = Batch(seeds: seeds.range, jobs: jobs ?? ProcessInfo.processInfo.activeProcessorCount)
-        // The mutants of consensus build this program without the ledger.
-        #if canImport(LedgerSimulator)
-            if ledger { batch.subject = .ledger }
-        #endif
+        if ledger { batch.subject = .ledger }
         batch.defect = defect
         batch.maxFailures = maxFailures
         return batch
