@@ -168,11 +168,11 @@ import class Foundation.Thread
         let threads = Shared(0)
         for _ in 0..<4 {
             Thread.detachNewThread {
-                for _ in 0..<500 {
+                for _ in 0..<100 {
                     loop.execute {
                         // Loses counts if two threads are here at once.
                         let before = count.value
-                        for _ in 0..<10 { sched_yield() }
+                        usleep(500)
                         count.value = before + 1
                     }
                 }
@@ -180,7 +180,7 @@ import class Foundation.Thread
             }
         }
         try await eventually { threads.value == 4 }
-        #expect(count.value == 2000)
+        #expect(count.value == 400)
     }
 
     @Test func `stopping while others send loses no work and blocks no sender`() async throws {

@@ -16,7 +16,7 @@ struct DiskHealthTests {
         bench.begin([entry(2)])
         try await eventually { (bench.log.oldestPendingMilliseconds ?? 0) >= 40 }
         #expect(bench.log.health(stallMilliseconds: 30) == .stalled)
-        #expect(bench.log.health(stallMilliseconds: 60_000) == .healthy)
+        #expect(bench.log.health(stallMilliseconds: .max) == .healthy)
         disk.waitForSync()
         bench.beginReset(to: 9, term: 1)
         // The older one counts.
@@ -35,10 +35,10 @@ struct DiskHealthTests {
         bench.write([entry(1, bytes: 2000)])
         try await eventually { bench.log.diskBytes == 2 * 8192 }
         disk.begin(.noSpace)
-        #expect(bench.log.health(stallMilliseconds: 60_000) == .healthy)
+        #expect(bench.log.health(stallMilliseconds: .max) == .healthy)
         // The log takes the prepared segment; the one after it can't be made.
         bench.write([entry(2, bytes: 3000)])
-        try await eventually { bench.log.health(stallMilliseconds: 60_000) == .full }
+        try await eventually { bench.log.health(stallMilliseconds: .max) == .full }
         // Records that fit are still written.
         bench.write(hardState: HardState(term: Term(5)))
         bench.begin([entry(3, bytes: 3000)])
@@ -50,7 +50,7 @@ struct DiskHealthTests {
         disk.begin(.none)
         bench.wait()
         #expect(bench.reports.durable == PersistTicket(4))
-        try await eventually { bench.log.health(stallMilliseconds: 60_000) == .healthy }
+        try await eventually { bench.log.health(stallMilliseconds: .max) == .healthy }
         bench.log.close()
         let found = try TestLog(directory).entries()
         #expect(found == [entry(1, bytes: 2000), entry(2, bytes: 3000), entry(3, bytes: 3000)])
@@ -64,10 +64,10 @@ struct DiskHealthTests {
         try await eventually { bench.log.diskBytes == 2 * 8192 }
         disk.begin(.noSpace)
         bench.write([entry(2, bytes: 3000)])
-        try await eventually { bench.log.health(stallMilliseconds: 60_000) == .full }
+        try await eventually { bench.log.health(stallMilliseconds: .max) == .full }
         disk.begin(.none)
         bench.log.compact(through: LogIndex(1))
-        try await eventually { bench.log.health(stallMilliseconds: 60_000) == .healthy }
+        try await eventually { bench.log.health(stallMilliseconds: .max) == .healthy }
     }
 
     @Test("A record longer than a segment waits for its space too")
@@ -79,10 +79,10 @@ struct DiskHealthTests {
         try await eventually { bench.log.diskBytes == 2 * 8192 }
         disk.begin(.noSpace)
         bench.begin([entry(2, bytes: 100_000)])
-        try await eventually { bench.log.health(stallMilliseconds: 60_000) == .full }
+        try await eventually { bench.log.health(stallMilliseconds: .max) == .full }
         disk.begin(.none)
         bench.wait()
-        try await eventually { bench.log.health(stallMilliseconds: 60_000) == .healthy }
+        try await eventually { bench.log.health(stallMilliseconds: .max) == .healthy }
         bench.log.close()
         let found = try TestLog(directory).entries()
         #expect(found == [entry(1), entry(2, bytes: 100_000)])
@@ -98,7 +98,7 @@ struct DiskHealthTests {
         disk.begin(.noSpace)
         bench.write([entry(2, bytes: 3000)])
         bench.begin([entry(3, bytes: 3000)])
-        try await eventually { bench.log.health(stallMilliseconds: 60_000) == .full }
+        try await eventually { bench.log.health(stallMilliseconds: .max) == .full }
         bench.log.close()
         #expect(bench.reports.durable == PersistTicket(2))
         guard case .system("fallocate", _, _) = bench.reports.failures.first else {

@@ -80,12 +80,12 @@ struct UpgradeTests {
         try await eventually { bench.log.diskBytes == 2 * 8192 }
         disk.begin(.noSpace)
         bench.write([entry(2, bytes: 3000)])
-        try await eventually { bench.log.health(stallMilliseconds: 60_000) == .full }
+        try await eventually { bench.log.health(stallMilliseconds: .max) == .full }
         bench.log.upgrade(to: .v0_2)
         bench.write([entry(3)])
         #expect(try formats(directory) == [2, 2])
         disk.begin(.none)
-        try await eventually { bench.log.health(stallMilliseconds: 60_000) == .healthy }
+        try await eventually { bench.log.health(stallMilliseconds: .max) == .healthy }
         bench.write([entry(4)])
         try await eventually { try formats(directory) == [2, 2, 3] }
         #expect(try bench.entries() == [entry(1, bytes: 2000), entry(2, bytes: 3000), entry(3), entry(4)])

@@ -45,9 +45,10 @@ NAMES = (*AREAS, "unit", "simulator", "faults", "runner", "lint", "upgrades", "m
 PORTS_OF_AN_AREA = 30
 
 # The test targets that mostly calculate, those that keep a database busy, and those that wait for brokers. Each
-# group has a process, and so do the others.
+# group has a process, and so have the log's tests and the others: a test that waits would not get a thread back
+# from those that calculate.
 CALCULATING = (
-    "Raft|RaftSimulator|RaftLog|Identity|Ledger|LedgerSimulator|Detection|Training|Generator|Security|Basics|Backup"
+    "Raft|RaftSimulator|Identity|Ledger|LedgerSimulator|Detection|Training|Generator|Security|Basics|Backup"
     "|Tables|Released"
 )
 STORING = "LedgerStore|Postgres"
@@ -173,8 +174,9 @@ class Plan:
         groups = {
             "unit storing": ["--filter", targets(STORING)],
             "unit streaming": ["--filter", targets(STREAMING)],
-            "unit others": ["--skip", targets(f"{CALCULATING}|{STORING}|{STREAMING}")],
+            "unit others": ["--skip", targets(f"{CALCULATING}|{STORING}|{STREAMING}|RaftLog")],
             "unit calculating": ["--filter", targets(CALCULATING)],
+            "unit log": ["--filter", targets("RaftLog")],
         }
         if self.word:
             groups = {"unit": ["--filter", re.escape(self.word).replace(r"\ ", " ")]}
