@@ -8,6 +8,11 @@ struct Release: CustomTestStringConvertible {
         path.wholeMatch(of: /Tests\/ReleasedTests\/([\d.]+)\/README.md/).map { Release(version: String($0.1)) }
     }
 
+    /// The oldest first.
+    static func versionsInChangelog() throws -> [String] {
+        try Repository.text("CHANGELOG.md").matches(of: /(?m)^## ([\d.]+)$/).map { String($0.1) }.reversed()
+    }
+
     let version: String
 
     var testDescription: String { version }
@@ -19,8 +24,10 @@ struct Release: CustomTestStringConvertible {
 
 @Suite struct `The releases` {
     @Test func `are those of the changelog, and chaos/released builds each`() throws {
-        let headings = try Repository.text("CHANGELOG.md").matches(of: /(?m)^## ([\d.]+)$/).map { String($0.1) }
-        #expect(Release.all.map(\.version) == headings.reversed())
+        // A commit can't name itself, so a release gets its folder when the work on the next one begins.
+        let today = try Repository.text("VERSION")
+        let earlier = try Release.versionsInChangelog().filter { "\($0)\n" != today }
+        #expect(Release.all.map(\.version) == earlier)
         let script = try Repository.text("chaos/released")
         for release in Release.all {
             let commit = try #require(try release.text("README.md").firstMatch(of: /\(commit (\w+)\)/)).1

@@ -9,7 +9,7 @@ import Testing
 
     @Test func `is the last release, or is marked as the development of a later one`() throws {
         let version = try #require(try Repository.text("VERSION").wholeMatch(of: /(\d+\.\d+\.\d+)(-dev)?\n/))
-        let order = version.1.compare(try #require(Release.all.last).version, options: .numeric)
+        let order = version.1.compare(try #require(try Release.versionsInChangelog().last), options: .numeric)
         #expect(order == (version.2 == nil ? .orderedSame : .orderedDescending))
     }
 }
