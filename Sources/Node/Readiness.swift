@@ -7,7 +7,8 @@ import Synchronization
 /// Judges whether a node is up to date and hears a leader, so that it should get requests.
 ///
 /// A node that starts, or that was without a leader or its PostgreSQL, first has to hold everything that was committed at
-/// that moment. From then on it may lag a little. Short troubles don't count: the node carries requests across them.
+/// that moment. After such a round it is as far behind as the round took, so more follow while they are long and get
+/// shorter. From then on it may lag a little. Short troubles don't count: the node carries requests across them.
 package struct Readiness: Sendable {
     /// Trouble that lasts longer counts.
     static let patience: Duration = .seconds(2)
@@ -37,13 +38,20 @@ package struct Readiness: Sendable {
         }
     }
 
+    private struct Round {
+        let goal: LogIndex
+        let began: ContinuousClock.Instant
+        /// How long the round before took.
+        var previous: Duration?
+    }
+
     private enum Phase {
-        /// Nil: the goal is what is committed when a leader is heard next.
-        case catchingUp(through: LogIndex?)
+        /// Nil: a round begins when a leader is heard next.
+        case catchingUp(Round?)
         case upToDate(troubledSince: ContinuousClock.Instant?)
     }
 
-    private var phase = Phase.catchingUp(through: nil)
+    private var phase = Phase.catchingUp(nil)
 
     package init() {}
 
@@ -54,16 +62,20 @@ package struct Readiness: Sendable {
         let isBehind = observation.lag > Self.lagMaximum
         let outage = observation.silence ?? (observation.isDatabaseAway ? "PostgreSQL stores no entries" : nil)
         switch phase {
-        case .catchingUp(let goal):
+        case .catchingUp(let round):
             if let outage {
                 // An earlier goal would leave out what is committed meanwhile.
-                phase = .catchingUp(through: nil)
+                phase = .catchingUp(nil)
                 return outage
             }
             guard let committed = observation.committed else { return "no leader has sent its commit index yet" }
-            let hasReachedGoal = observation.held >= goal ?? committed
-            guard hasReachedGoal, !isBehind else {
-                phase = .catchingUp(through: hasReachedGoal ? nil : goal ?? committed)
+            let round = round ?? Round(goal: committed, began: now)
+            let taken = now - round.began
+            let hasReachedGoal = observation.held >= round.goal
+            // Under a load that all nodes lag behind, waiting for a short round would never end.
+            let isGaining = observation.lag > 0 && taken > Self.patience && round.previous.map { taken < $0 } != false
+            guard hasReachedGoal, !isBehind, !isGaining else {
+                phase = .catchingUp(hasReachedGoal ? Round(goal: committed, began: now, previous: taken) : round)
                 return "this node catches up: it has \(observation.held) of \(committed) entries"
             }
             phase = .upToDate(troubledSince: nil)
@@ -78,7 +90,7 @@ package struct Readiness: Sendable {
             let since = troubledSince ?? now
             phase = .upToDate(troubledSince: since)
             guard now - since >= Self.patience else { return nil }
-            phase = .catchingUp(through: nil)
+            phase = .catchingUp(nil)
             return trouble
         }
     }

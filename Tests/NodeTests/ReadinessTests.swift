@@ -47,6 +47,23 @@ import Testing
         #expect(reason(&readiness, at: 3, committed: 9_200, held: 9_100) == nil)
     }
 
+    @Test func `that took long to catch up also takes what has come meanwhile, however few entries that is`() {
+        var readiness = Readiness()
+        #expect(reason(&readiness, at: 0, committed: 1_500) != nil)
+        #expect(reason(&readiness, at: 56_000, committed: 2_000, held: 1_500) != nil)
+        #expect(reason(&readiness, at: 66_000, committed: 2_100, held: 2_000) != nil)
+        #expect(reason(&readiness, at: 68_000, committed: 2_120, held: 2_100) == nil)
+    }
+
+    @Test func `is ready after a long time if it lacks nothing, or comes no closer`() {
+        var (idle, busy) = (Readiness(), Readiness())
+        #expect(reason(&idle, at: 0, committed: 100) != nil)
+        #expect(reason(&idle, at: 56_000, committed: 100, held: 100) == nil)
+        #expect(reason(&busy, at: 0, committed: 100) != nil)
+        #expect(reason(&busy, at: 3_000, committed: 200, held: 100) != nil)
+        #expect(reason(&busy, at: 6_000, committed: 300, held: 200) == nil)
+    }
+
     @Test func `stays ready during elections and short delays`() {
         var readiness = Readiness()
         #expect(reason(&readiness, at: 0, committed: 5, held: 5) == nil)

@@ -39,6 +39,8 @@ AREAS = (
 # With --full these take longest.
 LONG_AREAS = ("imports", "kubernetes", "security", "backup", "packaging")
 DRILL_AREAS = ("console", "drills", "released")
+# It runs alone: its load takes two cores, and a node must catch up beside that.
+HEAVY_FAULT = "faults postgres-away"
 LINTS = ("format", "scripts", "python", "warnings", "deployment")
 NAMES = (*AREAS, "unit", "simulator", "faults", "runner", "lint", "upgrades", "mutants", "pictures")
 # An area runs up to three clusters, whose ports are ten apart.
@@ -124,7 +126,9 @@ class Plan:
 
         if self._wants("faults"):
             # The longest ones come last in the list, and should begin first.
-            yield [[step] for step in reversed(list(self._faults()))], cores
+            faults = list(self._faults())[::-1]
+            yield [[step] for step in faults if step.name != HEAVY_FAULT], cores
+            yield [[step for step in faults if step.name == HEAVY_FAULT]], 1
 
         # A mutant compiles few files, and leaves a core idle. What only calculates takes that time.
         upgrades = list(self._upgrades()) * self._wants("upgrades")
