@@ -110,10 +110,14 @@ struct SnapshotOffer: Sendable {
 /// Only the follower knows how much it has, and each of its answers says so. After a silence the leader believes the
 /// next answer even if it reports less than before. So a follower that lost its part in a crash does not block the
 /// transfer (B32), and a late answer does not set a running one back.
-struct SnapshotSending: Sendable {
+///
+/// Repeated chunks must not look like another silence, or they would fill a slow line for good. So an answer without
+/// progress ends a silence too, and each repetition doubles the patience.
+package struct SnapshotSending: Sendable {
     /// The follower is silent after this many heartbeat intervals without an answer. That is more than for appends,
     /// because a chunk is larger, takes longer to write, and costs more to repeat.
-    private static let patienceIntervals = 5
+    private var patienceIntervals = 5
+    private static let maxPatienceIntervals = 80
 
     let outline: SnapshotOutline
     /// The follower has all before this on its disk.
@@ -124,10 +128,10 @@ struct SnapshotSending: Sendable {
     /// The follower was asked after a silence; its answer is believed.
     private var isAsking = false
 
-    init(_ outline: SnapshotOutline) { self.outline = outline }
+    package init(_ outline: SnapshotOutline) { self.outline = outline }
 
     /// The next piece that may be sent; noted as sent.
-    mutating func nextChunk(chunkBytes: Int, windowBytes: Int) -> (offset: Int, byteCount: Int)? {
+    package mutating func nextChunk(chunkBytes: Int, windowBytes: Int) -> (offset: Int, byteCount: Int)? {
         guard !isAsking, sent < outline.byteCount, sent - stored < windowBytes else { return nil }
         let offset = sent
         sent = min(sent + chunkBytes, outline.byteCount)
@@ -135,20 +139,21 @@ struct SnapshotSending: Sendable {
     }
 
     /// The piece to ask a silent follower with: the next one, or an empty one if it has all and is still installing it.
-    mutating func question(chunkBytes: Int) -> (offset: Int, byteCount: Int)? {
-        guard silentIntervals >= Self.patienceIntervals else { return nil }
+    package mutating func question(chunkBytes: Int) -> (offset: Int, byteCount: Int)? {
+        guard silentIntervals >= patienceIntervals else { return nil }
         silentIntervals = 0
         isAsking = true
         sent = min(stored + chunkBytes, outline.byteCount)
+        if sent > stored { patienceIntervals = min(2 * patienceIntervals, Self.maxPatienceIntervals) }
         return (stored, sent - stored)
     }
 
-    enum Answer { case goesOn, isLost }
+    package enum Answer { case goesOn, isLost }
 
     /// `isLost` if the follower had the whole snapshot and has less now: it found the file damaged.
-    mutating func received(through: Int) -> Answer {
+    package mutating func received(through: Int) -> Answer {
         guard (0...outline.byteCount).contains(through), through >= stored || isAsking else { return .goesOn }
-        if isAsking || through > stored { silentIntervals = 0 }
+        silentIntervals = 0
         let wasComplete = stored == outline.byteCount
         if isAsking { sent = through }
         isAsking = false
@@ -157,10 +162,10 @@ struct SnapshotSending: Sendable {
         return wasComplete && stored < outline.byteCount ? .isLost : .goesOn
     }
 
-    mutating func heartbeatTick() { silentIntervals += 1 }
+    package mutating func heartbeatTick() { silentIntervals += 1 }
 
     /// The connection is gone: the follower is asked as soon as it is heard again.
-    mutating func lost() { silentIntervals = Self.patienceIntervals }
+    package mutating func lost() { silentIntervals = patienceIntervals }
 }
 
 // MARK: - Receiving
