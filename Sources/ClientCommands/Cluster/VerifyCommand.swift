@@ -1,6 +1,6 @@
-import API
+package import API
 package import ArgumentParser
-import HTTPSClient
+package import HTTPSClient
 import NIOCore
 
 package struct VerifyCommand: AsyncParsableCommand {
@@ -59,8 +59,8 @@ package struct VerifyCommand: AsyncParsableCommand {
     }
 }
 
-struct VerificationResult: CommandResult {
-    struct Node: Encodable {
+package struct VerificationResult: CommandResult {
+    package struct Node: Encodable {
         let url: String
         let node: UInt64?
         let digest: String?
@@ -68,7 +68,7 @@ struct VerificationResult: CommandResult {
         let audit: AuditFindings?
         let error: String?
 
-        init(_ endpoint: HTTPSEndpoint, _ answer: NodeDigest?, error: String? = nil) {
+        package init(_ endpoint: HTTPSEndpoint, _ answer: NodeDigest?, error: String? = nil) {
             url = endpoint.description
             node = answer?.node
             digest = answer?.digest
@@ -84,7 +84,7 @@ struct VerificationResult: CommandResult {
     let transactions: UInt64
     let nodes: [Node]
 
-    init(index: UInt64, nodes: [Node]) {
+    package init(index: UInt64, nodes: [Node]) {
         self.index = index
         self.nodes = nodes
         let answers = nodes.filter { $0.digest != nil }
@@ -98,16 +98,22 @@ struct VerificationResult: CommandResult {
         nodes.flatMap { node in (node.audit?.faults ?? []).map { "Audit log of node \(node.node ?? 0): \($0)" } }
     }
 
-    var text: String {
+    private var verdict: String {
+        if missing == nodes.count {
+            "Nothing was compared at index \(index): no node gave a digest. Large databases need a longer --timeout."
+        } else if !equal {
+            "NOT EQUAL at index \(index). `redoubt cluster repair N` finds and replaces the rows in which node N differs."
+        } else if missing == 0 {
+            "Equal at index \(index): \(transactions) transactions on every node"
+        } else {
+            "Equal at index \(index) where answered; \(missing) of \(nodes.count) nodes did not answer"
+        }
+    }
+
+    package var text: String {
         let table = TextTable.text(
             ["NODE", "TRANSACTIONS", "DIGEST", "URL"],
             nodes.map { [$0.node, $0.transactions, $0.digest.map(Self.short), $0.url] })
-        let verdict =
-            !equal
-            ? "NOT EQUAL at index \(index). `redoubt cluster repair N` finds and replaces the rows in which node N differs."
-            : missing == 0
-                ? "Equal at index \(index): \(transactions) transactions on every node"
-                : "Equal at index \(index) where answered; \(missing) of \(nodes.count) nodes did not answer"
         let chain = nodes.compactMap(\.audit).prefix(1).map { "Audit log: \($0.records) records, head \($0.head)" }
         let end: [String] = auditFaults.isEmpty ? chain + [verdict] : [verdict] + auditFaults
         return ([table] + nodes.compactMap(\.error) + end).joined(separator: "\n")
