@@ -64,8 +64,10 @@ package class LongRun {
             result = try await command.result(seconds: Double(timeout) + 100)
             attempts += 1
         } while result.equal && result.nodes.contains { $0.digest == nil } && attempts < 600 / timeout
+        let missing = result.nodes.count { $0.digest == nil }
+        let found = missing > 0 ? "but \(missing) gave no digest in \(timeout) s" : "\(result.transactions) payments"
         expect(
-            (what.map { $0 + "; " } ?? "") + "\(nodes.count) nodes are equal, \(result.transactions) payments",
-            result.equal && result.nodes.allSatisfy { $0.digest != nil && $0.audit?.faults.isEmpty != false })
+            (what.map { $0 + "; " } ?? "") + "\(nodes.count) nodes are equal, \(found)",
+            result.equal && missing == 0 && result.nodes.allSatisfy { $0.audit?.faults.isEmpty != false })
     }
 }

@@ -117,9 +117,13 @@ extension TestCluster {
 
             """
         if joins { text += "cluster:\n  join: true\n" }
-        if let bytes = settings.logRetainedBytes { text += "limits:\n  log_retained_bytes: \(bytes)\n" }
+        let limits: [String] = [
+            settings.logRetainedBytes.map { "log_retained_bytes: \($0)" },
+            settings.backgroundBytesPerSecond.map { "background_bytes_per_second: \($0)" },
+            settings.hasOffice ? Office.limits : nil,
+        ].compactMap(\.self)
+        if !limits.isEmpty { text += "limits: { \(limits.joined(separator: ", ")) }\n" }
         if settings.hasOffice {
-            text += "limits: { \(Office.limits) }\n"
             text += "backup: { target: \"\(layout.backups)\", key: \"\(layout.keys)/backup.key\", log_seconds: 1 }\n"
         }
         if settings.usesKafka {

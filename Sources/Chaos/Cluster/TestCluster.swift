@@ -40,6 +40,7 @@ package final class TestCluster: Sendable {
             try await cluster.tearDown()
             return result
         } catch {
+            FileHandle.standardError.write(Data("The nodes' logs end so:\n\(cluster.logEnds)".utf8))
             try? await cluster.tearDown()
             throw error
         }
@@ -91,6 +92,11 @@ package final class TestCluster: Sendable {
         close(lock)
     }
 
+    /// For the report of a failure: the logs are removed with the cluster.
+    private var logEnds: String {
+        nodes.map { "node \($0):\n" + String(decoding: log(of: $0).suffix(3_000), as: UTF8.self) }.joined()
+    }
+
     private func populate() async throws {
         try ClusterHome.makeDirectory(layout.run, permissions: 0o711)
         if settings.hasOffice {
@@ -105,9 +111,7 @@ package final class TestCluster: Sendable {
         for node in nodes { try await waitForPostgres(node) }
         for node in nodes { try startNode(node) }
         guard await waitUntilReady(nodes, seconds: 60) else {
-            // The logs are removed with the cluster.
-            let ends = nodes.map { "node \($0):\n" + String(decoding: log(of: $0).suffix(1_500), as: UTF8.self) }
-            throw ChaosError.late("the nodes are not ready after 60 s; their logs end so:\n\(ends.joined())")
+            throw ChaosError.late("the nodes are not ready after 60 s; their logs end so:\n\(logEnds)")
         }
         if settings.receivesAlerts { try await startListeners() }
     }
