@@ -168,24 +168,27 @@ def replacements(options: argparse.Namespace) -> None:
     # The log is gone after an erasure, so a new node needs a snapshot.
     redoubt("users", "erase", "nobody")
     urls = os.environ["REDOUBT_URLS"]
-    found: dict[str, list[float]] = {"dump": [], "replace": [], "pause": [], "beside": []}
+    found: dict[str, list[float]] = {"dump": [], "replace": [], "pause": [], "beside": [], "dumping": []}
     for _ in range(options.rounds):
         redoubt("cluster", "transfer", "--to", 1)
         os.environ["REDOUBT_URLS"] = " ".join(urls.split()[:2])
         with steady_load(options.rate) as payments:
             os.environ["REDOUBT_URLS"] = urls
             found["dump"].append(dump_and_restore(1, 3))
+            dumped = time.time()
             # Before the pause: deleting the files holds up the disk.
             stopped(3, 'wipe_node "$1"; sync')
             paused = time.time()
             time.sleep(options.pause)
             began = time.time()
             found["replace"].append(seconds(run, ROOT / "cluster/replace", 3))
+        found["dumping"].append(quantile([taken for sent, taken in payments if sent < dumped], 0.99))
         found["pause"].append(quantile([taken for sent, taken in payments if paused <= sent < began], 0.99))
         found["beside"].append(quantile([taken for sent, taken in payments if sent >= began], 0.99))
     show("pg_dump | pg_restore, s", found["dump"])
     show("replace, s", found["replace"], found["dump"])
     show("p99 in pauses, ms", found["pause"])
+    show("p99 beside pg_dump, ms", found["dumping"], found["pause"])
     show("p99 beside replace, ms", found["beside"], found["pause"])
 
 
