@@ -118,9 +118,13 @@ pause() {
 }
 
 # Waits until a process that was just started has become the program it is to be, so that it is found from now on.
+# On its way it is setsid and nohup, which have the word too, and between two programs it has no command line.
 await_program() {
-    local end=$((SECONDS + 5))
-    until runs_with "$1" "$2" || ! is_alive "$1" || ((SECONDS >= end)); do pause 0.01; done
+    local end=$((SECONDS + 20))
+    while is_alive "$1" && ((SECONDS < end)); do
+        runs_with "$1" "$2" && ! grep -qsxE 'setsid|nohup' "/proc/$1/comm" && runs_with "$1" "$2" && return
+        pause 0.01
+    done
 }
 
 # Waits until a process is gone: wait_gone PID SECONDS.
