@@ -247,5 +247,5 @@ class Plan:
 
 def chaos_is_late(status: int, log: Path) -> bool:
     """`redoubt-chaos upgrade` ends with 1 for every failure, and lists them in one line."""
-    only_slow = re.search(r"(?m)^FAIL: no payment took more than \d+ ms longer than the disk$", log.read_text())
+    only_slow = re.search(r"(?m)^FAIL: no payment took more than \d+ ms longer than disk and cores$", log.read_text())
     return ends_as_late(status, log) or bool(only_slow)

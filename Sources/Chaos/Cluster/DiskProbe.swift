@@ -22,19 +22,21 @@ final class DiskProbe: Sendable {
                 unlink(path)
             }
             var block = [UInt8](repeating: 1, count: 4_096)
+            var former = 0.0
             while !state.withLock({ $0.isOver }) {
                 let start = ContinuousClock.now
                 pwrite(file, &block, block.count, 0)
                 fdatasync(file)
                 let milliseconds = (ContinuousClock.now - start) / .milliseconds(1)
-                state.withLock { $0.longestMilliseconds = max($0.longestMilliseconds, milliseconds) }
+                state.withLock { $0.longestMilliseconds = max($0.longestMilliseconds, former + milliseconds) }
+                former = milliseconds
                 usleep(10_000)
             }
         }
         thread.withLock { $0 = started }
     }
 
-    /// The longest flush so far, milliseconds.
+    /// The longest two flushes in a row, milliseconds: a payment waits for the one under way, and for its own.
     func end() -> Double {
         state.withLock { $0.isOver = true }
         thread.withLock { $0 }?.join()

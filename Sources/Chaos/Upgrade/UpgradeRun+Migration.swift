@@ -32,7 +32,7 @@ extension UpgradeRun {
         let flush = probe.end()
         acknowledged += atFinish.acknowledged
         expect(
-            "the longest payment at the finish took \(atFinish.max_ms) ms, the disk's longest flush \(flush) ms",
+            "the longest payment at the finish took \(atFinish.max_ms) ms, two flushes up to \(flush) ms",
             atFinish.max_ms - flush <= Self.limitMilliseconds)
 
         try await killInTheMiddle()

@@ -5,7 +5,7 @@ import HTTPSClient
 /// Takes a cluster from a released version to today's and back, node by node, while payments are posted; then finishes
 /// the upgrade.
 package final class UpgradeRun: LongRun {
-    /// The longest that a payment at another node may take while a node is restarted.
+    /// The longest that a payment at another node may take while a node is restarted, beyond the waits for the machine.
     private static let limitMilliseconds = 150.0
 
     enum Program: String {
@@ -17,7 +17,7 @@ package final class UpgradeRun: LongRun {
 
     private let released: String
     private var waits: [Double] = []
-    private var flushes: [Double] = []
+    private var machineWaits: [Double] = []
     var acknowledged = 0
 
     private init(_ cluster: TestCluster, released: String, say: @escaping @Sendable (String) -> Void) {
@@ -69,10 +69,10 @@ package final class UpgradeRun: LongRun {
         }
         for node in cluster.nodes { try await restart(node, with: .today) }
         say("  the longest payment while a node was restarted: \(ReplayLoad.spread(waits))")
-        say("  the longest flush of the disk meanwhile: \(ReplayLoad.spread(flushes))")
+        say("  the waits for disk and cores meanwhile: \(ReplayLoad.spread(machineWaits))")
         expect(
-            "no payment took more than \(Int(Self.limitMilliseconds)) ms longer than the disk",
-            zip(waits, flushes).allSatisfy { $0 - $1 <= Self.limitMilliseconds })
+            "no payment took more than \(Int(Self.limitMilliseconds)) ms longer than disk and cores",
+            zip(waits, machineWaits).allSatisfy { $0 - $1 <= Self.limitMilliseconds })
         try await finish()
         try await verify("the upgrade is finished")
         try await refuseTheReleased(cluster.nodes[0])
@@ -89,16 +89,20 @@ package final class UpgradeRun: LongRun {
     /// As an operator upgrades a node: stopped in good order, started with the other program.
     func restart(_ node: Int, with program: Program, verifies: Bool = true) async throws {
         let singles = try load.start(.singles, at: cluster.others(than: node))
-        let probe = DiskProbe(directory: cluster.layout.run)
+        let disk = DiskProbe(directory: cluster.layout.run)
+        let cores = try CoreProbe(processes: cluster.others(than: node).compactMap { cluster.processes.node($0)?.pid })
         try await Task.sleep(for: .seconds(1))
         try await cluster.stopNode(node)
         use(program, for: node)
         try await bringBack(node)
         let result = try await end(singles)
         waits.append(result.max_ms)
-        flushes.append(probe.end())
+        let (forDisk, forCores) = (disk.end(), CoreProbe.longestWait(in: cores.end(), within: result.max_ms))
+        machineWaits.append(forDisk + forCores)
         acknowledged += result.acknowledged
-        let what = "node \(node) runs \(program.rawValue), longest payment \(result.max_ms) ms"
+        let what =
+            "node \(node) runs \(program.rawValue), longest payment \(Int(result.max_ms)) ms "
+            + "(disk \(Int(forDisk)), cores \(Int(forCores)))"
         if verifies { try await verify(what) } else { say("  \(what)") }
     }
 
