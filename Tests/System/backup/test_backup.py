@@ -74,13 +74,14 @@ class Backups(ClusterTest):
         cluster = self.start(backup={"log_bytes": 128 << 20, "bytes_per_second": 1 << 30})
         away = self.target.rename(self.folder / "away")
         shipped = cluster.digest()[0]
-        eventually(
-            "compaction",
-            lambda: (
-                cluster.pay(2_000) and cluster.ask("GET", "/cluster", node=cluster.leader())["first_index"] > shipped
-            ),
-            seconds=400,
-        )
+
+        def is_compacted() -> bool:
+            return bool(cluster.ask("GET", "/cluster", node=cluster.leader())["first_index"] > shipped)
+
+        # The log also stays until two checkpoints are newer, and they are 64 MiB apart.
+        while not is_compacted() and cluster.metric("redoubt_log_bytes") < 384 << 20:
+            cluster.pay(1_000, merchant="m" * 256)
+        eventually("compaction", is_compacted)
         away.rename(self.target)
         cluster.wait_for("full", shipped)
         self.assertEqual(len(cluster.redoubt("backup", "list")["restorable"]), 2)
