@@ -185,6 +185,7 @@ def replacements(options: argparse.Namespace) -> None:
         found["dumping"].append(quantile([taken for sent, taken in payments if sent < dumped], 0.99))
         found["pause"].append(quantile([taken for sent, taken in payments if paused <= sent < began], 0.99))
         found["beside"].append(quantile([taken for sent, taken in payments if sent >= began], 0.99))
+        print("  a round:", ", ".join(f"{name} {values[-1]:.1f}" for name, values in found.items()), file=sys.stderr)
     show("pg_dump | pg_restore, s", found["dump"])
     show("replace, s", found["replace"], found["dump"])
     show("p99 in pauses, ms", found["pause"])
