@@ -136,6 +136,11 @@ final class OutgoingLink: SecureConnectionOwner {
         attemptStart = transport.loop.nowMilliseconds
         let addresses = transport.addresses(of: self)
         target = addresses[turn % addresses.count]
+        // Each handshake holds up the loops of both nodes.
+        if let node = transport.otherLife(atTargetOf: self) {
+            state = .waiting
+            return retry(ConnectionFailure("\(node) is there now"))
+        }
         let timeout = transport.configuration.handshakeTimeoutMilliseconds
         attemptLimitMilliseconds = timeout
         do throws(EventLoopError) {

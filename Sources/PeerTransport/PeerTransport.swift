@@ -259,6 +259,14 @@ public final class PeerTransport {
             && !links.values.contains { $0 !== link && $0.channel == link.channel && $0.connectedNode == node }
     }
 
+    /// Another life of the link's peer whose own link is connected where this one would dial.
+    func otherLife(atTargetOf link: OutgoingLink) -> NodeID? {
+        links.values.first {
+            $0.peer.number == link.peer.number && $0.channel == link.channel && $0.target == link.target
+                && $0.connectedNode == $0.peer
+        }?.peer
+    }
+
     func deliver(_ event: PeerEvent) { if isRunning { handler(event) } }
 
     // MARK: Incoming
@@ -329,7 +337,9 @@ public final class PeerTransport {
         incoming.remove(at: place)
         logger.info("lost the connection of peer \(peer.id), channel \(peer.channel): \(failure)")
         if !incoming.contains(where: { $0.peer!.id == peer.id }) { dismiss(peer.id) }
-        deliver(.lost(peer.id, peer.channel))
+        // A peer that has only looked for another life of this node goes on sending over its own connection.
+        let own = IncomingConnection.Peer(id: peer.id, channel: peer.channel, isForThisLife: true)
+        if !incoming.contains(where: { $0.peer == own }) { deliver(.lost(peer.id, peer.channel)) }
     }
 
     private func logRefusal(_ connection: IncomingConnection, _ reason: String) {

@@ -140,6 +140,38 @@ import Testing
         #expect(first.events.value.sorted() == Channel.allCases.map { "connected n2/7e57 \($0)" }.sorted())
     }
 
+    @Test func `a former life is dialled only while no other one is connected at its address`() async throws {
+        let ports = try freePorts(2)
+        let first = try await TestNode(1, listening: ports[0], peers: [newLife: ports[1]])
+        defer { first.stop() }
+        let second = try await TestNode(
+            newLife, listening: ports[1], peers: [1: ports[0]], certificate: "ca-blue-2")
+        try await first.waitForConnection(to: newLife)
+        try await first.setPeers([2: ports[1], newLife: ports[1]])
+        try await eventually { first.log.value.count { $0.contains("n2/7e57 is there now") } == 3 }
+        #expect(try await first.send([1], to: newLife, over: .bulk))
+        try await eventually { second.frames.value.count == 1 }
+        #expect(!second.log.value.contains { $0.contains("lost the connection") })
+        second.stop()
+        let former = try await TestNode(2, listening: ports[1], peers: [1: ports[0]])
+        defer { former.stop() }
+        try await first.waitForConnection(to: 2)
+    }
+
+    @Test func `a peer that looks for a former life under another name is not lost`() async throws {
+        let ports = try freePorts(2)
+        let first = try await TestNode(1, listening: ports[0], peers: [newLife: ports[1]]) {
+            $0.peers[NodeID(2)] = PeerAddress(host: "localhost", port: ports[1])
+        }
+        let second = try await TestNode(
+            newLife, listening: ports[1], peers: [1: ports[0]], certificate: "ca-blue-2")
+        defer { for node in [first, second] { node.stop() } }
+        try await first.waitForConnection(to: newLife)
+        let (losses, lines) = (second.events.value.count { $0.hasPrefix("lost") }, second.log.value.count)
+        try await eventually { second.log.value.dropFirst(lines).count { $0.contains("lost the connection") } >= 3 }
+        #expect(second.events.value.count { $0.hasPrefix("lost") } == losses)
+    }
+
     @Test func `invalid peers are refused, and nothing changes`() async throws {
         let ports = try freePorts(2)
         let first = try await TestNode(1, listening: ports[0], peers: [2: ports[1]])

@@ -1,4 +1,4 @@
-"""A node that dies while it installs a snapshot."""
+"""A node that dies while it fetches a snapshot, and again while it installs it."""
 
 import os
 import signal
@@ -19,6 +19,7 @@ class Pieces(ClusterTest):
         # The log is gone after an erasure, so a new node needs a snapshot.
         self.assertTrue(cluster.redoubt("users", "erase", "nobody")["complete"])
         lost = max(set(NODES) - {cluster.leader()})
+        pieces = cluster.home / f"node-{lost}/data/snapshots/pieces"
         oldest = "SELECT xmin FROM transactions ORDER BY id LIMIT 1"
 
         def half_installed() -> bytes:
@@ -32,7 +33,12 @@ class Pieces(ClusterTest):
 
         command = [REPOSITORY / "cluster/replace", str(lost)]
         with cluster.load(), subprocess.Popen(command, env=cluster.environment, stdout=subprocess.DEVNULL) as script:
-            writer = eventually("the first piece", half_installed, 90)
+            eventually("a fetched piece", lambda: any(pieces.glob("*")))
+            os.kill(cluster.pid(lost), signal.SIGKILL)
+            cluster.shell(f"stop_node {lost}; start_node {lost}")
+            writer = eventually("the first piece", half_installed)
+            # The leader looks for both lives of the node now. Only its first try may interrupt the transfer.
+            self.assertLessEqual(cluster.log(lost).count("sends no piece: the connection was lost"), 1)
             self.assertEqual(cluster.request("GET", "/transactions?limit=1", node=lost)[0], 503)
             eventually("the leader shows progress", shows_progress)
             os.kill(cluster.pid(lost), signal.SIGKILL)
@@ -41,4 +47,4 @@ class Pieces(ClusterTest):
             self.assertEqual(script.wait(180), 0)
         self.assertEqual(cluster.query(oldest, lost).strip(), writer)
         self.assertTrue(cluster.redoubt("verify", "--full")["equal"])
-        eventually("no pieces", lambda: not (cluster.home / f"node-{lost}/data/snapshots/pieces").exists())
+        eventually("no pieces", lambda: not pieces.exists())
