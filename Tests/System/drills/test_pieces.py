@@ -32,7 +32,10 @@ class Pieces(ClusterTest):
             return "PostgreSQL has" in str(cluster.request("GET", "/cluster", node=cluster.leader())[1])
 
         command = [REPOSITORY / "cluster/replace", str(lost)]
-        with cluster.load(), subprocess.Popen(command, env=cluster.environment, stdout=subprocess.DEVNULL) as script:
+        script = subprocess.Popen(command, env=cluster.environment, stdout=subprocess.DEVNULL, start_new_session=True)
+        # After a failure it would wait for a day.
+        self.addCleanup(lambda: script.poll() is None and os.killpg(script.pid, signal.SIGTERM))
+        with cluster.load():
             eventually("a fetched piece", lambda: any(pieces.glob("*")))
             os.kill(cluster.pid(lost), signal.SIGKILL)
             cluster.shell(f"stop_node {lost}; start_node {lost}")
