@@ -83,12 +83,12 @@ import Testing
         while taken < 12_000 {
             // Until the thread has read as much as it may.
             if 12_000 - taken > 1_000 {
-                try await eventually { consumer.held.records >= 900 && consumer.pausedPartitions.count == 2 }
+                try await eventually { consumer.held.records >= 1_000 && consumer.pausedPartitions.count == 2 }
                 pauses += 1
             }
             #expect(consumer.held.records <= 1_000)
-            // From the high mark to below the low one, however few records a batch has on a busy machine.
-            let target = min(taken + 800, 12_000)
+            // Down to the low mark and no further: the thread may be at the high one again before the next batch is taken.
+            let target = min(taken + 700, 12_000)
             while taken < target {
                 let batch = try #require(try await consumer.nextBatch())
                 #expect(batch.records.map(\.number) == Array(next[batch.partition, default: 0]..<Int(batch.nextOffset)))
