@@ -112,11 +112,12 @@ struct SnapshotOffer: Sendable {
 /// transfer (B32), and a late answer does not set a running one back.
 ///
 /// Repeated chunks must not look like another silence, or they would fill a slow line for good. So an answer without
-/// progress ends a silence too, and each repetition doubles the patience.
+/// progress ends a silence too, and each repetition doubles the patience, until the line proves fast.
 package struct SnapshotSending: Sendable {
     /// The follower is silent after this many heartbeat intervals without an answer. That is more than for appends,
     /// because a chunk is larger, takes longer to write, and costs more to repeat.
-    private var patienceIntervals = 5
+    private var patienceIntervals = minPatienceIntervals
+    private static let minPatienceIntervals = 5
     private static let maxPatienceIntervals = 80
 
     let outline: SnapshotOutline
@@ -127,6 +128,8 @@ package struct SnapshotSending: Sendable {
     private var silentIntervals = 0
     /// The follower was asked after a silence; its answer is believed.
     private var isAsking = false
+    /// Where the chunk ends that the follower was asked with in this heartbeat interval.
+    private var askedThrough: Int?
 
     package init(_ outline: SnapshotOutline) { self.outline = outline }
 
@@ -144,6 +147,7 @@ package struct SnapshotSending: Sendable {
         silentIntervals = 0
         isAsking = true
         sent = min(stored + chunkBytes, outline.byteCount)
+        askedThrough = sent
         if sent > stored { patienceIntervals = min(2 * patienceIntervals, Self.maxPatienceIntervals) }
         return (stored, sent - stored)
     }
@@ -154,6 +158,9 @@ package struct SnapshotSending: Sendable {
     package mutating func received(through: Int) -> Answer {
         guard (0...outline.byteCount).contains(through), through >= stored || isAsking else { return .goesOn }
         silentIntervals = 0
+        // One prompt answer may be chance on a slow line, so it takes the next chunk too.
+        let isFast = askedThrough.map { through > $0 } ?? false
+        if isFast || through == outline.byteCount { patienceIntervals = Self.minPatienceIntervals }
         let wasComplete = stored == outline.byteCount
         if isAsking { sent = through }
         isAsking = false
@@ -162,7 +169,10 @@ package struct SnapshotSending: Sendable {
         return wasComplete && stored < outline.byteCount ? .isLost : .goesOn
     }
 
-    package mutating func heartbeatTick() { silentIntervals += 1 }
+    package mutating func heartbeatTick() {
+        silentIntervals += 1
+        askedThrough = nil
+    }
 
     /// The connection is gone: the follower is asked as soon as it is heard again.
     package mutating func lost() { silentIntervals = patienceIntervals }

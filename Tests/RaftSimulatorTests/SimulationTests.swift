@@ -19,6 +19,11 @@ struct SimulationTests {
         #expect(Batch(seeds: 763_020_489...763_020_489, jobs: 1).run().failures.map(\.what) == [])
     }
 
+    @Test("finish a snapshot soon after a long silence of its receiver", arguments: [UInt64(490_192_161), 490_194_090])
+    func resumeSnapshot(seed: UInt64) {
+        #expect(Batch(seeds: seed...seed, jobs: 1).run().failures.map(\.what) == [])
+    }
+
     @Test("are the same to the byte for the same seed", arguments: [UInt64(3), 66, 70, 98, 143])
     func replay(seed: UInt64) throws {
         let plan = PlanGenerator.plan(seed: seed)

@@ -28,7 +28,7 @@ struct SnapshotSendingTests {
     private let outline = SnapshotOutline(
         id: 1, index: LogIndex(5), term: Term(1), membership: MembershipTests.membership([1, 2, 3]), byteCount: chunks)
 
-    @Test("is repeated by a few windows at most, however slow the line is", arguments: [1, 2, 5, 30, 300])
+    @Test("is repeated by a few windows at most, however slow the line is", arguments: [1, 2, 5, 25, 30, 300])
     func repeatsLittle(ticksPerChunk: Int) {
         #expect(chunksSent(ticksPerChunk: ticksPerChunk) <= Self.chunks + 3 * Self.window)
     }
@@ -44,5 +44,22 @@ struct SnapshotSendingTests {
         sending.lost()
         let question = sending.question(chunkBytes: 1)
         #expect(question?.offset == 0)
+    }
+
+    @Test(
+        "is asked about often again when the line proves fast, or the file is whole",
+        arguments: [(0, 2, 5), (0, 1, 80), (1, 2, 80), (1, 400, 5)])
+    func recovers(intervalsToAnswer: Int, through: Int, patience: Int) {
+        var sending = SnapshotSending(outline)
+        func intervalsToQuestion() -> Int? {
+            (1...100).first { _ in
+                sending.heartbeatTick()
+                return sending.question(chunkBytes: 1) != nil
+            }
+        }
+        #expect((1...4).map { _ in intervalsToQuestion() } == [5, 10, 20, 40])
+        for _ in 0..<intervalsToAnswer { sending.heartbeatTick() }
+        for stored in 1...through { _ = sending.received(through: stored) }
+        #expect(intervalsToQuestion() == patience)
     }
 }
