@@ -16,6 +16,7 @@ from botocore.credentials import Credentials
 from moto.server import ThreadedMotoServer
 
 from clusters import Cluster, ClusterTest
+from operating import report
 from programs import PROGRAM, only_full, run
 from s3_servers import SECRET, serving
 from waiting import eventually
@@ -155,6 +156,9 @@ class S3(ClusterTest):
 
         self.check_without_conditional_writes(cluster, proxy)
         self.check_refused_deletes(cluster)
+        files = report(cluster, self.folder / "report.tar.gz")
+        self.assertIn("node-1/node.json", files)
+        self.assertEqual([name for name, text in files.items() if SECRET in text], [])
 
         self.assertIn("NoSuchBucket", cluster.refusal("backup", "list", "--from", "s3://other"))
         credentials.write_text("AWS_ACCESS_KEY_ID=tests\nAWS_SECRET_ACCESS_KEY=wrong\n")

@@ -18,9 +18,11 @@ from typing import Any
 from urllib.parse import parse_qs, urlencode, urlsplit
 
 from clusters import NODES, Cluster, ClusterTest
+from operating import report
 from programs import PROGRAM, free_port
 from waiting import eventually
 
+CLIENT_SECRET = "known-to-the-console-alone"
 PAYMENT = {"user_id": "customer-7", "amount": 5, "currency": "EUR", "merchant": "Bakery", "location": "Berlin, DE"}
 
 
@@ -93,7 +95,7 @@ class Provider:
         return {"code": parse_qs(urlsplit(location).query)["code"][0], "redirect_uri": home}
 
     def token(self, user: str, client: str = "redoubt") -> str:
-        form = {"grant_type": "authorization_code", "client_id": client, "client_secret": "any"}
+        form = {"grant_type": "authorization_code", "client_id": client, "client_secret": CLIENT_SECRET}
         return str(json.loads(self._post("/oauth2/token", form | self.code(user, client))[1])["id_token"])
 
 
@@ -102,7 +104,7 @@ class Tokens(ClusterTest):
         provider = Provider()
         secret = self.folder / "client.secret"
         secret.touch(0o600)
-        secret.write_text("any\n")
+        secret.write_text(CLIENT_SECRET + "\n")
         settings = {
             "issuer": provider.issuer,
             "audience": "redoubt",
@@ -136,6 +138,11 @@ class Tokens(ClusterTest):
             self.assertIn(log.read_text().count("GET /jwks"), range(3, 15))
             key_set = provider.key_set()
         self.assertEqual([cluster.pid(node) for node in NODES], pids)
+        with self.subTest("a report has neither the client's secret nor a token"):
+            files = report(cluster, self.folder / "report.tar.gz")
+            self.assertIn("node-1/node.json", files)
+            for hidden in (CLIENT_SECRET, old, new):
+                self.assertEqual([name for name, text in files.items() if hidden in text], [])
         with self.subTest("the keys come from a file, or over TLS"):
             self.other_sources(cluster, key_set, new)
 
