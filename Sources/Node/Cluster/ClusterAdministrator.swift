@@ -44,7 +44,7 @@ final class ClusterAdministrator: NodePart {
         case .add, .remove, .replace, .transfer, .finishUpgrade: try await carry(operation)
         case .snapshot: .snapshot(try await takeSnapshot())
         case .maintenance(let isOn): .maintenance(try await setMaintenance(isOn))
-        case .repair(let source): .repair(try repair.begin(from: source))
+        case .repair(let source): .repair(try await repair.begin(from: source))
         }
     }
 

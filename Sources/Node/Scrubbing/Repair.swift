@@ -1,4 +1,5 @@
 internal import API
+internal import Basics
 internal import Coordinator
 internal import Foundation
 internal import LedgerStore
@@ -32,7 +33,7 @@ final class Repair: NodePart {
     /// Begins a repair, unless one is under way.
     ///
     /// - Parameter number: the member whose rows count instead of the majority's.
-    func begin(from number: UInt64?) throws(BackendError) -> RepairStatus {
+    func begin(from number: UInt64?) async throws(BackendError) -> RepairStatus {
         let membership = replica.overview.current.membership
         let source = number.flatMap(membership.member(number:))
         guard membership.members.count > 1, number == nil || source != nil && source != node else {
@@ -40,7 +41,7 @@ final class Repair: NodePart {
                 code: .memberUnknown,
                 detail: "there is no other member" + (number.map { " with the number \($0)" } ?? ""))
         }
-        guard scrubber.isInUse else { throw .conflict(code: .upgradeNotFinished, detail: "a repair needs version 0.3") }
+        try await coordinator.require(.v0_3, for: "repairs")
         return progress.withLock { progress in
             if let progress, progress.state == .running { return progress }
             progress = RepairStatus()

@@ -34,7 +34,7 @@ final class Scrubber: Service, NodePart {
     private var pace: ScrubPace { ScrubPace(bytesPerSecond: limits.scrubBytesPerSecond) }
 
     /// False while a member may not know the questions, or there is nobody to ask.
-    var isInUse: Bool {
+    private var isInUse: Bool {
         coordinator.clusterVersion >= .v0_3 && replica.overview.current.membership.members.count > 1
     }
 

@@ -3,6 +3,7 @@
 import os
 import signal
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 
 from clusters import NODES, Cluster, ClusterTest
 from programs import REPOSITORY, only_full
@@ -50,6 +51,25 @@ class Damage(ClusterTest):
             self.assertEqual((repair["state"], repair["replaced_pieces"]), ("done", 1))
             eventually("the node", lambda: is_ready(cluster, node))
         self.assertNotEqual(cluster.ask("GET", f"/transactions/{self.payment}", node=node)["score"], 0.125)
+
+    def test_a_node_that_has_just_started_takes_a_repair(self) -> None:
+        """Until there is a leader it knows only the version of its checkpoint, and it has none."""
+        cluster = self.cluster()
+        cluster.script("up", "--no-sample")
+        cluster.kill_all()
+        cluster.shell("start_node 1")
+        with ThreadPoolExecutor(1) as pool:
+            answer = pool.submit(eventually, "an answer", lambda: self.answer_to_repair(cluster))
+            cluster.shell("start_node 2; start_node 3")
+        self.assertEqual(answer.result()[0], 202, answer.result()[1])
+        eventually("the repair", lambda: cluster.ask("GET", "/cluster")["repair"]["state"] == "done")
+
+    def answer_to_repair(self, cluster: Cluster) -> tuple[int, str] | None:
+        try:
+            answer = cluster.request("POST", "/cluster/repair")
+        except OSError:
+            return None
+        return None if answer[0] == 503 else answer
 
     def metrics(self, cluster: Cluster, node: int) -> str:
         return cluster.ask("GET", "/metrics", node=node)
