@@ -109,6 +109,10 @@ extension Coordinator {
     /// Proposes a submission and returns once it is committed on a majority.
     public func submit(_ submission: Submission) async throws(BackendError) -> SubmissionReceipt {
         try checkWrites()
+        // A node that has just started must not read a location as an earlier version does.
+        if clusterVersion < .latest, submission.transactions.contains(where: \.transaction.isReadDifferentlyIn0_2) {
+            try await currentVersion()
+        }
         // A node of version 0.1 stores texts as they were sent, and must know a repetition.
         var submission = submission
         if clusterVersion < .v0_2, let sent = submission.asSent(), try await currentVersion() < .v0_2 {

@@ -12,10 +12,10 @@ import Testing
 @Suite(.serialized, .timeLimit(.minutes(5))) struct `Until an upgrade is finished` {
     private let long = String(repeating: "ร", count: 200)
 
-    private func submission(_ number: Int = 1, merchant: String? = nil) -> Submission {
+    private func submission(_ number: Int = 1, merchant: String? = nil, location: String = "Berlin, DE") -> Submission {
         let payment = Transaction(
             userID: "ada", amount: Amount(minorUnits: 20_000_00, currency: Currency("EUR")!)!,
-            merchant: merchant ?? long, location: "Berlin, DE", occurredAtMicroseconds: 1_000_000_000)
+            merchant: merchant ?? long, location: location, occurredAtMicroseconds: 1_000_000_000)
         return Submission(
             subject: "shop", idempotencyKey: nil,
             transactions: [SubmittedTransaction(transaction: payment, id: TransactionID(rawValue: UInt128(number)))],
@@ -56,6 +56,18 @@ import Testing
         #expect(restarted.coordinator.clusterVersion == .v0_1)
         try await restarted.coordinator.check(submission().transactions)
         #expect(restarted.coordinator.clusterVersion == .latest)
+    }
+
+    @Test func `a node that has just started asks for the version before it reads a state's code`() async throws {
+        let node = try SoloNode.leading()
+        defer { node.stop() }
+        try await node.coordinator.change(VersionChange(to: .latest), by: "ada")
+        let restarted = try node.restarted()
+        defer { restarted.stop() }
+        let submission = submission(merchant: "Books", location: "Springfield, IL")
+        // Without a leader it waits until the node stops.
+        Task { _ = try? await restarted.coordinator.submit(submission) }
+        try await eventually("the version") { restarted.coordinator.clusterVersion == .latest }
     }
 
     @Test func `a webhook has no subscription`() async throws {

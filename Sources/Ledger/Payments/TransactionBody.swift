@@ -243,6 +243,9 @@ extension Transaction {
         read.country = Country.ofLocationIn0_2(location)
         return read
     }
+
+    /// Whether version 0.2 finds another country in its location, such as Israel in "Springfield, IL".
+    package var isReadDifferentlyIn0_2: Bool { asRead(in: .v0_2).understoodCountry != understoodCountry }
 }
 
 extension BlindIndex {
