@@ -9,7 +9,11 @@ let strict: [SwiftSetting] = [
 ]
 
 /// For tests: optimising their assertions takes longer than running them. The product under test stays optimised.
-let unoptimised = strict + [.unsafeFlags(["-Onone", "-no-emit-module-separately-wmo"])]
+let unoptimised =
+    strict + [
+        .unsafeFlags(["-Onone", "-no-emit-module-separately-wmo"]),
+        .unsafeFlags(["-Xfrontend", "-gline-tables-only"], .when(configuration: .release)),
+    ]
 
 extension Target {
     /// A library of the house: Swift 6 mode and the same strict flags everywhere.
