@@ -16,7 +16,7 @@ public enum StreamOutcome: Sendable, Equatable {
 /// Payments.
 extension Coordinator {
     /// Refuses own fields that are not what the rules declare, and payments that a node of an older version can't read,
-    /// while there may be one.
+    /// while there may be one. Afterwards `clusterVersion` is right for sealing them, also on a node that has just started.
     ///
     /// - Parameter mayRepeat: what the cluster has already, by id, reference or `key`, is not held to the present rules.
     public func check(
@@ -44,7 +44,11 @@ extension Coordinator {
         func unreadable(in version: ClusterVersion) -> [InvalidField] {
             transactions.flatMap { $0.transaction.unreadableFields(in: version) }
         }
-        if clusterVersion == .latest || unreadable(in: clusterVersion).isEmpty { return }
+        // Other payments do not wait for the fold, which on a new node takes as long as its snapshot.
+        guard clusterVersion < .latest,
+            !unreadable(in: clusterVersion).isEmpty
+                || transactions.contains(where: \.transaction.isReadDifferentlyIn0_2)
+        else { return }
         let fields = unreadable(in: try await currentVersion())
         guard fields.isEmpty else { throw .invalid(fields) }
     }
@@ -109,10 +113,6 @@ extension Coordinator {
     /// Proposes a submission and returns once it is committed on a majority.
     public func submit(_ submission: Submission) async throws(BackendError) -> SubmissionReceipt {
         try checkWrites()
-        // A node that has just started must not read a location as an earlier version does.
-        if clusterVersion < .latest, submission.transactions.contains(where: \.transaction.isReadDifferentlyIn0_2) {
-            try await currentVersion()
-        }
         // A node of version 0.1 stores texts as they were sent, and must know a repetition.
         var submission = submission
         if clusterVersion < .v0_2, let sent = submission.asSent(), try await currentVersion() < .v0_2 {

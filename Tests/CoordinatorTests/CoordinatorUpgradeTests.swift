@@ -58,16 +58,28 @@ import Testing
         #expect(restarted.coordinator.clusterVersion == .latest)
     }
 
-    @Test func `a node that has just started asks for the version before it reads a state's code`() async throws {
+    /// Payments for Kafka, imports and dry runs are sealed after the same check.
+    @Test(arguments: [false, true])
+    func `a node that has just started reads a state's code as the cluster does`(isOnlyChecked: Bool) async throws {
         let node = try SoloNode.leading()
         defer { node.stop() }
         try await node.coordinator.change(VersionChange(to: .latest), by: "ada")
         let restarted = try node.restarted()
         defer { restarted.stop() }
-        let submission = submission(merchant: "Books", location: "Springfield, IL")
-        // Without a leader it waits until the node stops.
-        Task { _ = try? await restarted.coordinator.submit(submission) }
-        try await eventually("the version") { restarted.coordinator.clusterVersion == .latest }
+        let (coordinator, submission) = (restarted.coordinator, submission(merchant: "M", location: "Springfield, IL"))
+        var read = submission.transactions[0].transaction
+        if isOnlyChecked {
+            try await coordinator.check(submission)
+            read = read.asRead(in: coordinator.clusterVersion)
+        } else {
+            async let receipt = coordinator.submit(submission)
+            try await eventually("the sealed payment") { coordinator.requestsWaiting == 1 }
+            restarted.lead(term: 2)
+            let id = try await receipt.items[0].id
+            read = try #require(try await coordinator.payments.transaction(id, consistency: .linearizable))
+                .transaction
+        }
+        #expect(read.understoodCountry == .unknown, "not Israel")
     }
 
     @Test func `a webhook has no subscription`() async throws {
