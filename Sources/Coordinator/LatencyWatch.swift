@@ -11,15 +11,38 @@ package final class LatencyWatch: Sendable {
         package init() {}
     }
 
+    /// The 99th percentile of payments while no snapshot is under way. It is the median of five periods, because a
+    /// snapshot often follows some seconds of trouble.
+    private struct Usual {
+        private var periods: [Duration] = []
+        private var samples: [Duration] = []
+        private var count = 0
+        private var periodEnd: ContinuousClock.Instant?
+
+        /// Nil if there were too few payments.
+        var percentile: Duration? { periods.isEmpty ? ofSamples : periods.sorted()[(periods.count - 1) / 2] }
+
+        private var ofSamples: Duration? { samples.count < 100 ? nil : samples.sorted()[samples.count * 99 / 100] }
+
+        mutating func add(_ latency: Duration, now: ContinuousClock.Instant) {
+            if let periodEnd, now >= periodEnd, let ofSamples {
+                periods = periods.suffix(4) + [ofSamples]
+                samples.removeAll(keepingCapacity: true)
+            }
+            if samples.isEmpty { periodEnd = now + .seconds(10) }
+            count += 1
+            if samples.count < 2_048 { samples.append(latency) } else { samples[count % samples.count] = latency }
+        }
+    }
+
     private struct State {
-        var usual: [Duration] = []
+        var usual = Usual()
         var counts = Counts()
         var limit = Duration.zero
         /// Until then a snapshot is under way, and latencies are not usual ones.
         var watchedUntil: ContinuousClock.Instant?
     }
 
-    private static let samples = 2_048
     private let state = Mutex(State())
 
     package init() {}
@@ -30,21 +53,18 @@ package final class LatencyWatch: Sendable {
             state.counts.payments += 1
             if let end = state.watchedUntil, now < end {
                 if latency > state.limit { state.counts.slow += 1 }
-            } else if state.usual.count < Self.samples {
-                state.usual.append(latency)
             } else {
-                state.usual[state.counts.payments % Self.samples] = latency
+                state.usual.add(latency, now: now)
             }
         }
     }
 
-    /// To be called regularly during a snapshot. A payment is slow if it exceeds the earlier 99th percentile by
+    /// To be called regularly during a snapshot. A payment is slow if it exceeds the usual 99th percentile by
     /// 40 %, or 50 ms if there were too few.
     package func counts(now: ContinuousClock.Instant = .now) -> Counts {
         state.withLock { state in
             if state.watchedUntil ?? now <= now {
-                let sorted = state.usual.sorted()
-                state.limit = sorted.count < 100 ? .milliseconds(50) : sorted[sorted.count * 99 / 100] * 1.4
+                state.limit = state.usual.percentile.map { $0 * 1.4 } ?? .milliseconds(50)
             }
             state.watchedUntil = now + .seconds(3)
             return state.counts

@@ -12,6 +12,25 @@ import Testing
         #expect(watch.counts(now: now).slow == 3_000)
     }
 
+    /// The loss of a node, and the first steps of its replacement, come just before a snapshot.
+    @Test func `does not take the last seconds' trouble for usual`() {
+        let watch = LatencyWatch()
+        var now = ContinuousClock.now
+        func pay(forSeconds seconds: Int, taking milliseconds: Int) {
+            for _ in 0..<seconds * 100 {
+                now += .milliseconds(10)
+                watch.record(since: now - .milliseconds(milliseconds), now: now)
+            }
+        }
+        pay(forSeconds: 100, taking: 1)
+        pay(forSeconds: 50, taking: 4)
+        pay(forSeconds: 12, taking: 70)
+        #expect(watch.counts(now: now).slow == 0)
+        pay(forSeconds: 1, taking: 5)
+        pay(forSeconds: 1, taking: 6)
+        #expect(watch.counts(now: now).slow == 100)
+    }
+
     @Test func `rises while they are as fast, and never falls below the setting`() {
         #expect(LatencyWatch.speedup(after: 4, payments: 200, slow: 1) > 4)
         #expect(LatencyWatch.speedup(after: 4, payments: 200, slow: 3) < 4)
