@@ -59,6 +59,13 @@ final class ScrubExchange: NodePart {
         return overview.membership.members.filter { $0.number != node.number && overview.reachable.contains($0) }
     }
 
+    /// Without those that need a snapshot from this leader. They may not know it yet, and would wait for every entry that
+    /// they are asked about.
+    var comparable: [NodeID] {
+        let members = replica.overview.current.members
+        return others.filter { id in !members.contains { $0.id == id && $0.state == .snapshot } }
+    }
+
     /// An entry that no member has applied yet, or the last one of a cluster at rest. Each attempt looks further ahead.
     func upcomingIndex(attempt: Int) async throws -> LogIndex {
         let before = replica.lastIndex

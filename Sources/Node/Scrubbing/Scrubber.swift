@@ -105,7 +105,7 @@ final class Scrubber: Service, NodePart {
 
     private func rememberedByOthers() async -> Set<PieceSummary> {
         var common: Set<PieceSummary>?
-        for voter in exchange.others.filter(replica.overview.current.membership.isVoter) {
+        for voter in exchange.comparable.filter(replica.overview.current.membership.isVoter) {
             var found: Set<PieceSummary> = []
             var (tables, first): (ArraySlice<LedgerTable>, UInt128) = (LedgerTable.allCases[...], 0)
             while let table = tables.first,
@@ -137,7 +137,7 @@ final class Scrubber: Service, NodePart {
         var answers: [NodeID: ScrubAnswer] = [:]
         for attempt in ScrubExchange.attempts {
             let index = try await exchange.upcomingIndex(attempt: attempt).rawValue
-            answers = await exchange.ask(exchange.others + [node]) { _ in
+            answers = await exchange.ask(exchange.comparable + [node]) { _ in
                 .content(piece, index: index, wantsRows: false)
             }
             guard answers.values.contains(.missed) else { break }
