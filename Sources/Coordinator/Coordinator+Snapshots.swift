@@ -76,9 +76,7 @@ extension Coordinator {
             do {
                 // One from before a restart may still need its note and its pieces.
                 while store.isInstalling { try await Task.sleep(for: .milliseconds(100)) }
-                try await gatherPieces(ofSnapshot: path)
-                try installation.begin(outline, path: path)
-                try await install(snapshotPath: path)
+                try await receive(outline, path: path)
                 logger.info("snapshot installed", metadata: ["index": "\(outline.index)"])
                 answer(true)
             } catch {
@@ -93,18 +91,39 @@ extension Coordinator {
 
     public var unfinishedSnapshot: String? { installation.unfinished }
 
-    private func gatherPieces(ofSnapshot path: String) async throws {
+    private func receive(_ outline: SnapshotOutline, path: String) async throws {
         let header = try LedgerSnapshot.header(path: path, clusterID: checkpoints.clusterID)
-        guard header.schemaVersion >= ClusterVersion.v0_3.version(of: .schema) else { return }
+        let loaded: LedgerSnapshot? = try await onOwnThread("pieces") { [store] in
+            guard header.schemaVersion >= ClusterVersion.v0_3.version(of: .schema) else { return nil }
+            return try LedgerSnapshot.load(path: path, clusterID: header.clusterID, pace: store.pace)
+        }
+        guard let pieces = loaded?.pieces else {
+            try installation.begin(outline, path: path)
+            return try await install(snapshotPath: path)
+        }
+        let source = try pieceTransfer.source(of: pieces, snapshot: header.id)
+        if await hasNothingToLose() {
+            try installation.expectDatabaseAhead()
+            return try await install(snapshotPath: path, loaded: loaded, source: source) {
+                try installation.begin(outline, path: path)
+            }
+        }
         try await onOwnThread("pieces") { [self] in
-            guard let pieces = try LedgerSnapshot.load(path: path, clusterID: header.clusterID, pace: store.pace).pieces
-            else { return }
             pieceTransfer.gatheredIndex.withLock { $0 = header.index }
             let folder = PieceFolder(ofSnapshot: path)
             installation.removePieces(in: folder, except: pieces)
             installation.awaitRemovals()
-            try pieceTransfer.gather(pieces, ofSnapshot: header.id, in: folder)
+            try pieceTransfer.gather(pieces, from: source, in: folder)
         }
+        try installation.begin(outline, path: path)
+        try await install(snapshotPath: path, loaded: loaded)
+    }
+
+    /// Neither the log nor the database has an entry, so the pieces need not wait in a folder until all are here.
+    private func hasNothingToLose() async -> Bool {
+        guard replica.lastIndex == .zero else { return false }
+        // The node may just have started.
+        return (try? await store.waitUntilReady(deadline: .now + .seconds(5))) != nil && store.appliedIndex == .zero
     }
 
     /// Removes the pieces of snapshots once this node follows the log. They may hold what is erased later.
@@ -123,18 +142,25 @@ extension Coordinator {
     /// Changes nothing before the whole file has been checked and its fold could be read. Returns at once if the node
     /// already has everything in the snapshot. Throws the errors of `LedgerStore.installSnapshot`, `InvalidLedgerState`
     /// if the nodes are configured differently, `FileError`, or `SequencerError.leads`.
-    package func install(snapshotPath path: String) async throws {
+    ///
+    /// - Parameter afterTables: comes between PostgreSQL and the checkpoint. The others go to `installSnapshot`.
+    package func install(
+        snapshotPath path: String, loaded: LedgerSnapshot? = nil, source: (any PieceSource)? = nil,
+        afterTables: () throws -> Void = {}
+    ) async throws {
         let header = try LedgerSnapshot.header(path: path, clusterID: checkpoints.clusterID)
         // The log may already be compacted beyond the snapshot. Falling back to the snapshot would leave a gap.
         if foldedIndex >= header.index, store.flushedIndex >= header.appliedIndex { return }
         let decoded = Mutex<LedgerState?>(nil)
-        let snapshot = try await store.installSnapshot(path: path) { [capacities] snapshot in
+        let snapshot = try await store.installSnapshot(path: path, loaded: loaded, source: source) {
+            [capacities] snapshot in
             let state = try LedgerState(decoding: snapshot.checkpoint.state, configuration: capacities)
             guard state.applied == snapshot.header.index else {
                 throw FileError.damaged(path: path, reason: "its fold is at entry \(state.applied)")
             }
             decoded.withLock { $0 = state }
         }
+        try afterTables()
         try await checkpoints.replace(by: snapshot.checkpoint)
         guard let state = decoded.withLock({ $0.take() }) else { preconditionFailure("accepted without a fold") }
         try await sequencer.install(CommittedFold(state: state, term: header.term, membership: header.membership))

@@ -21,6 +21,7 @@ final class PieceTransfer: Sendable {
 
     private struct Request: Sendable {
         let leader: NodeID
+        let source: ObjectIdentifier
         var rows: [UInt8] = []
         var refusal: String?
     }
@@ -89,13 +90,11 @@ final class PieceTransfer: Sendable {
         guard replica.overview.current.membership.contains(peer), let loan = store.loan(ofSnapshot: id) else {
             return send(.refusal, number, Array("it does not offer this snapshot".utf8), to: peer)
         }
-        loan.read(summary) { [self] outcome in
+        loan.read(summary, pace: store.pace) { [self] outcome in
             do {
                 let rows = try outcome.get()
                 for start in stride(from: 0, to: rows.count, by: Self.frameBytes) {
-                    let part = Array(rows[start...].prefix(Self.frameBytes))
-                    send(.rows, number, part, to: peer)
-                    store.pace.spend(part.count)
+                    send(.rows, number, Array(rows[start...].prefix(Self.frameBytes)), to: peer)
                 }
             } catch {
                 if error is AlteredPiece { altered.withLock { $0 = summary.piece } }
@@ -107,56 +106,95 @@ final class PieceTransfer: Sendable {
 
     // MARK: The receiver
 
-    /// Fills the folder: from this node's own database where that has a piece, and else from the leader. So the
-    /// installation needs nobody else, also after a crash. Blocks.
-    func gather(_ pieces: [PieceSummary], ofSnapshot id: UInt64, in folder: PieceFolder) throws {
+    /// The pieces of a snapshot at the present leader.
+    func source(of pieces: [PieceSummary], snapshot id: UInt64) throws -> any PieceSource {
         let status = replica.overview.status
         guard let leader = status.leader else { throw LedgerSnapshotError.interrupted(reason: "no leader is known") }
-        let term = status.term
+        return Source(self, id: id, leader: leader, term: status.term, pieces: pieces)
+    }
+
+    /// Fills the folder: from this node's own database where that has a piece, and else from the leader. So the
+    /// installation needs nobody else, also after a crash. Blocks.
+    func gather(_ pieces: [PieceSummary], from source: any PieceSource, in folder: PieceFolder) throws {
         var estimate = Estimate(totalBytes: pieces.totalBytes)
         defer { store.showInstallation(nil) }
-        var renewal = PieceLoan.Renewal(pieces)
         try folder.gather(pieces) { bytes in
-            // Nobody waits for the answer.
-            if let summary = renewal.due() { send(.request, 0, id.encoded + summary.encoded, to: leader) }
             store.showInstallation("it has fetched \(estimate.text(at: bytes))")
-        } fetch: { [self] summary in
-            try check(term)
+            // The next fetch reports a failure.
+            try? source.keepOpen()
+        } fetch: { [store] summary in
+            try source.keepOpen()
             let own = store.progress
             if own.state == .ready, own.transactions > 0 || own.isPartial,
-                let rows = try? blockUntilDone({ [store] in try await store.heldRows(of: summary) })
+                let rows = try? blockUntilDone({ try await store.heldRows(of: summary) })
             {
                 return rows
             }
-            return try fetch(summary, of: id, from: leader, in: term)
+            return try source.request(summary)()
         }
     }
 
-    /// This node takes no entries meanwhile, and a new leader may need it for a majority.
-    private func check(_ term: Term) throws {
-        guard replica.overview.status.term == term else {
-            throw LedgerSnapshotError.interrupted(reason: "the leader has changed")
-        }
-    }
+    private final class Source: PieceSource {
+        let isPaced = true
+        private let transfer: PieceTransfer
+        private let id: UInt64
+        private let leader: NodeID
+        private let term: Term
+        private let renewal: Mutex<PieceLoan.Renewal>
 
-    private func fetch(_ summary: PieceSummary, of id: UInt64, from leader: NodeID, in term: Term) throws -> [UInt8] {
-        let number = UInt64.random(in: .min ... .max)
-        requests.withLock { $0[number] = Request(leader: leader) }
-        defer { requests.withLock { $0[number] = nil } }
-        send(.request, number, id.encoded + summary.encoded, to: leader)
-        var (received, deadline) = (0, ContinuousClock.now + Self.patience)
-        while ContinuousClock.now < deadline {
-            try check(term)
-            let ended = requests.wait(timeoutMilliseconds: 100) { requests -> Request? in
-                guard let request = requests[number] else { return nil }
-                if request.rows.count > received { (received, deadline) = (request.rows.count, .now + Self.patience) }
-                return request.refusal != nil || received >= summary.byteCount ? request : nil
-            }
-            if let refusal = ended?.refusal {
-                throw LedgerSnapshotError.interrupted(reason: "node \(leader.number) sends no piece: \(refusal)")
-            }
-            if let ended { return ended.rows }
+        init(_ transfer: PieceTransfer, id: UInt64, leader: NodeID, term: Term, pieces: [PieceSummary]) {
+            (self.transfer, self.id, self.leader, self.term) = (transfer, id, leader, term)
+            renewal = Mutex(PieceLoan.Renewal(pieces))
         }
-        throw LedgerSnapshotError.interrupted(reason: "node \(leader.number) has not sent \(summary.piece)")
+
+        /// Forgets what nobody has waited for.
+        deinit {
+            let gone = ObjectIdentifier(self)
+            transfer.requests.withLock { $0 = $0.filter { $0.value.source != gone } }
+        }
+
+        /// This node takes no entries meanwhile, and a new leader may need it for a majority.
+        func keepOpen() throws {
+            guard transfer.replica.overview.status.term == term else {
+                throw LedgerSnapshotError.interrupted(reason: "the leader has changed")
+            }
+            // Nobody waits for the answer.
+            if let summary = renewal.withLock({ $0.due() }) { ask(for: summary, number: 0) }
+        }
+
+        func request(_ summary: PieceSummary) -> () throws -> [UInt8] {
+            let number = UInt64.random(in: 1...(.max))
+            transfer.requests.withLock { $0[number] = Request(leader: leader, source: ObjectIdentifier(self)) }
+            ask(for: summary, number: number)
+            return { [self] in
+                defer { transfer.requests.withLock { $0[number] = nil } }
+                let rows = try wait(for: summary, number: number)
+                guard summary.describes(rows) else {
+                    throw LedgerSnapshotError.interrupted(reason: "other rows have come for \(summary.piece)")
+                }
+                return rows
+            }
+        }
+
+        private func ask(for summary: PieceSummary, number: UInt64) {
+            transfer.send(.request, number, id.encoded + summary.encoded, to: leader)
+        }
+
+        private func wait(for summary: PieceSummary, number: UInt64) throws -> [UInt8] {
+            var (received, deadline) = (0, ContinuousClock.now + patience)
+            while ContinuousClock.now < deadline {
+                try keepOpen()
+                let ended = transfer.requests.wait(timeoutMilliseconds: 100) { requests -> Request? in
+                    guard let request = requests[number] else { return nil }
+                    if request.rows.count > received { (received, deadline) = (request.rows.count, .now + patience) }
+                    return request.refusal != nil || received >= summary.byteCount ? request : nil
+                }
+                if let refusal = ended?.refusal {
+                    throw LedgerSnapshotError.interrupted(reason: "node \(leader.number) sends no piece: \(refusal)")
+                }
+                if let ended { return ended.rows }
+            }
+            throw LedgerSnapshotError.interrupted(reason: "node \(leader.number) has not sent \(summary.piece)")
+        }
     }
 }

@@ -17,6 +17,8 @@ import Synchronization
 /// 3. Consensus resets the log to begin after the snapshot. Once it has committed the snapshot's index, `committed`
 ///    removes the note and the file.
 ///
+/// A node that has no entry yet writes the note only after PostgreSQL, which takes the pieces as they come from the leader.
+///
 /// After a crash in between, `resume` first updates the checkpoint and the log from the snapshot. The store then starts
 /// with it (`LedgerStoreOptions.firstSnapshotPath`), and `noteProgress` removes the note and the file once PostgreSQL
 /// has it.

@@ -418,6 +418,21 @@ package enum LedgerSchema {
         return found
     }
 
+    /// Takes all migrations back, in a database of the latest version. Rows depend on the schema that their entry meets,
+    /// so emptying the tables would not do. This node's other sessions end, because they have prepared statements.
+    static func remove(_ connection: PostgresConnection) throws(PostgresError) {
+        let tables = LedgerTable.all(inSchema: latestVersion).map(\.rawValue).joined(separator: ", ")
+        try connection.execute(
+            """
+            \(PieceCatalog.removal);
+            DROP TABLE \(tables), payment_links, stale_links, payment_days, alert_search, background_steps, ledger,
+                schema_migrations;
+            DROP FUNCTION txn; DROP TYPE decision, verdict, alert_state;
+            SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = current_database()
+                AND usename = current_user AND application_name LIKE 'redoubt %' AND pid <> pg_backend_pid()
+            """)
+    }
+
     static func foundVersion(_ connection: PostgresConnection) throws(PostgresError) -> Int {
         Int(try connection.query("SELECT coalesce(max(version), 0) FROM schema_migrations").int4(0, 0))
     }

@@ -61,17 +61,40 @@ struct PiecedTables: Sendable {
     /// Writes a snapshot and the folder of its pieces. Returns all pieces that have rows, and how many were fetched.
     @discardableResult
     func lend(to path: String) async throws -> (pieces: [PieceSummary], fetched: Int) {
-        let made = try await store.lendSnapshot(to: path, checkpoint: TestSnapshots.checkpoint(at: log.last), id: 1)
-        let (pieces, fetched) = (made.snapshot.pieces ?? [], Monitor(0))
+        let source = try await source(at: path)
         try await onOwnThread("gather") {
-            try PieceFolder(ofSnapshot: path).gather(pieces) { _ in
-            } fetch: { summary in
-                fetched.withLock { $0 += 1 }
-                let outcome = Monitor<Result<[UInt8], any Error>?>(nil)
-                made.loan!.read(summary) { result in outcome.update { $0 = result } }
-                return try outcome.wait { $0 }.get()
-            }
+            try PieceFolder(ofSnapshot: path).gather(source.pieces, progress: { _ in }) { try source.request($0)() }
         }
-        return (pieces.withRows, fetched.withLock { $0 })
+        return (source.pieces, source.fetched.withLock { $0 })
+    }
+
+    /// Writes a snapshot.
+    func source(at path: String, endingAfter limit: Int = .max) async throws -> LentPieces {
+        let made = try await store.lendSnapshot(to: path, checkpoint: TestSnapshots.checkpoint(at: log.last), id: 1)
+        return LentPieces(pieces: made.snapshot.pieces!.withRows, loan: made.loan!, limit: limit)
+    }
+}
+
+/// Stands in for a leader that goes away after so many pieces.
+struct LentPieces: PieceSource {
+    struct Gone: Error {}
+
+    let pieces: [PieceSummary]
+    let loan: PieceLoan
+    let limit: Int
+    let fetched = Monitor(0)
+    let isPaced = false
+
+    func keepOpen() {}
+
+    func request(_ summary: PieceSummary) -> () throws -> [UInt8] {
+        let outcome = Monitor<Result<[UInt8], any Error>>(.success([]))
+        loan.read(summary, pace: .unlimited) { part in
+            outcome.update { all in all = all.flatMap { rows in part.map { rows + $0 } } }
+        }
+        return {
+            try fetched.withLock { if $0 < limit { $0 += 1 } else { throw Gone() } }
+            return try outcome.wait { (try? $0.get().count < summary.byteCount) == true ? nil : $0 }.get()
+        }
     }
 }

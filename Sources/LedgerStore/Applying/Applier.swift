@@ -242,6 +242,7 @@ final class Applier {
                 signal.withLock { $0.wantsRebuild = false }
                 becameReady(session)
             } else if isDue != nil {
+                if session.position.isPartial { return try startOver(session) }
                 if !hasBacklog { gather(after: applied) }
                 try applyNext(&session)
             } else if !session.connection.isUsable {
@@ -253,19 +254,21 @@ final class Applier {
         }
     }
 
-    /// Puts the content of a snapshot in the place of the database's own, if somebody asked for that. Nil if nothing
-    /// has changed; else the request is still to be answered.
+    /// Puts the content of a snapshot in the place of the database's own, if somebody asked for that. Nil if none
+    /// was installed; else the request is still to be answered.
     private func installIfAsked(_ session: inout ApplySession) throws -> LedgerSnapshot? {
         guard let snapshot = try installer.prepared() else { return nil }
         status.update { $0.state = .installing(through: snapshot.header.appliedIndex) }
         endLongReaders(reason: "another snapshot is being installed")
         background.stop()
-        guard let position = try installer.install(snapshot, session.connection) else { return nil }
+        guard let position = try installer.install(snapshot, over: session.position.index, session.connection) else {
+            return nil
+        }
         session.position = position
         flush.replaced(at: position.index)
         digests.contentWasReplaced(through: position.index)
         session.partitions = try Partitions(session.connection)
-        return snapshot
+        return position.isPartial ? nil : snapshot
     }
 
     private func endLongReaders(reason: String) {
@@ -284,12 +287,17 @@ final class Applier {
         }
     }
 
+    /// The database holds a part of a snapshot, but a new leader sends its log from the first entry. Ends the session.
+    private func startOver(_ session: ApplySession) throws {
+        // Throws if the log begins later.
+        _ = try readBatch(after: session.position)
+        logger.notice("the database begins again without the part of a snapshot that it holds")
+        background.stop()
+        try LedgerSchema.remove(session.connection)
+    }
+
     private func applyNext(_ session: inout ApplySession) throws {
         let (batch, damage) = try readBatch(after: session.position)
-        guard !session.position.isPartial else {
-            throw LedgerStoreError.unsuitableDatabase(
-                reason: "it holds a part of a snapshot whose files are gone: give this node an empty database")
-        }
         lastRows = batch.rows
         if !batch.isEmpty { try write(batch, &session) }
         if let damage { throw damage }

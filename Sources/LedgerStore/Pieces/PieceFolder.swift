@@ -2,9 +2,9 @@ import Basics
 import Glibc
 
 /// The rows of a snapshot that is a list of pieces: a file for each piece, named by its digest. All calls block.
-package struct PieceFolder: Sendable {
+package struct PieceFolder: PieceSource {
     /// So many pieces are on their way at once.
-    private static let lanes = 4
+    static let lanes = 4
 
     private let path: String
 
@@ -65,7 +65,13 @@ package struct PieceFolder: Sendable {
 
     func has(_ summary: PieceSummary) -> Bool { FileSystem.exists(file(summary)) }
 
-    func rows(of summary: PieceSummary) throws -> [UInt8] {
+    package var isPaced: Bool { false }
+
+    package func request(_ summary: PieceSummary) -> () throws -> [UInt8] { { try rows(of: summary) } }
+
+    package func keepOpen() {}
+
+    private func rows(of summary: PieceSummary) throws -> [UInt8] {
         guard let bytes = try FileSystem.contents(of: file(summary)), summary.describes(bytes) else {
             throw FileError.damaged(path: file(summary), reason: "it does not hold \(summary.piece)")
         }

@@ -9,13 +9,14 @@ import Raft
 struct PieceInstallation {
     let pieces: [PieceSummary]
     let header: LedgerSnapshotHeader
-    let folder: PieceFolder
+    let source: any PieceSource
     let connection: PostgresConnection
     let pace: Pace
     /// Gets the bytes that are in place. What it throws ends the installation.
     let report: (Int) throws -> Void
 
-    /// Leaves the last transaction open, for the ledger's row. After an error the connection must be closed.
+    /// Leaves the last transaction open, for the ledger's row. After an error of PostgreSQL the connection must be closed;
+    /// others come between transactions.
     func run() throws {
         try begin()
         var partitions = try Partitions(connection)
@@ -53,9 +54,8 @@ struct PieceInstallation {
             }
             // Random ids first: they show `Partitions` that months are of no use.
             let far = missing.firstIndex { $0.piece.keys.lowerBound > Partitions.usualIDs.upperBound } ?? 0
-            for summary in Array(missing[far...]) + Array(missing[..<far]) where summary.rows > 0 {
+            try source.read((Array(missing[far...]) + Array(missing[..<far])).withRows) { summary, rows in
                 try report(done)
-                let rows = try folder.rows(of: summary)
                 try makeRoom(for: rows, in: table)
                 try insert(rows, as: summary)
                 done += summary.byteCount
@@ -101,7 +101,7 @@ struct PieceInstallation {
                 pieces: { () -> UnsafeRawBufferPointer? in
                     let next = UnsafeRawBufferPointer(rebasing: bytes[offset...].prefix(64 << 10))
                     offset += next.count
-                    pace.spend(next.count)
+                    if !source.isPaced { pace.spend(next.count) }
                     return next.isEmpty ? nil : next
                 })
         }

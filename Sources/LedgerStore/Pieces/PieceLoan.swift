@@ -1,12 +1,16 @@
-import Basics
+package import Basics
 import Dispatch
 import Postgres
+import Security
 
 /// Keeps the transaction of a snapshot open, so that its receivers can fetch pieces as they were then. It ends when
 /// nothing refers to it, when the applier needs the tables, or after minutes without a request.
 ///
 /// The connection changes hands once, from the exporter's queue to this one.
 package final class PieceLoan: @unchecked Sendable {
+    /// A part ends with the row that reaches this size.
+    private static let partBytes = 64 << 10
+
     let id: UInt64
     let interrupter: PostgresInterrupter
     private let connection: PostgresConnection
@@ -22,9 +26,29 @@ package final class PieceLoan: @unchecked Sendable {
         self.connection = connection
     }
 
-    /// `take` is called on the loan's queue, and must spend the pace for the rows.
-    package func read(_ summary: PieceSummary, _ take: @escaping @Sendable (Result<[UInt8], any Error>) -> Void) {
-        queue.async { [self] in take(Result { try connection.checkedRows(of: summary, pace: .unlimited) }) }
+    /// Gives the rows in parts as it reads them, on the loan's queue. If they are not those of the summary, an error
+    /// comes in place of the last part, so that nobody has all bytes.
+    package func read(
+        _ summary: PieceSummary, pace: Pace, _ take: @escaping @Sendable (Result<[UInt8], any Error>) -> Void
+    ) {
+        queue.async { [self] in
+            let hash = SHA256Stream()
+            var (part, byteCount) = ([UInt8](), 0)
+            do {
+                try connection.copyRows(of: summary.piece, limit: summary.rows + 1, pace: pace) { row in
+                    hash.update(row)
+                    byteCount += row.count
+                    if byteCount <= summary.byteCount { part.append(contentsOf: row) }
+                    if part.count >= Self.partBytes, byteCount < summary.byteCount {
+                        take(.success(exchange(&part, with: [])))
+                    }
+                }
+                guard "\(hash.finish())" == summary.digest else { throw AlteredPiece(piece: summary.piece) }
+                take(.success(part))
+            } catch {
+                take(.failure(error))
+            }
+        }
     }
 }
 

@@ -50,7 +50,7 @@ extension [PieceSummary] {
     }
 }
 
-/// The rows of a piece are not those that its digest was made of. They are copied nowhere.
+/// The rows of a piece are not those that its digest was made of. They are stored nowhere else.
 package struct AlteredPiece: Error, CustomStringConvertible {
     package let piece: Piece
 
@@ -94,7 +94,7 @@ extension PostgresConnection {
         return summary.describes(bytes) ? bytes : nil
     }
 
-    /// For another node or a backup.
+    /// For a backup.
     func checkedRows(of summary: PieceSummary, pace: Pace) throws -> [UInt8] {
         guard let bytes = try heldRows(of: summary, pace: pace) else { throw AlteredPiece(piece: summary.piece) }
         return bytes

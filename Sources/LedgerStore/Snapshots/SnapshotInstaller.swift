@@ -27,11 +27,24 @@ extension LedgerStore {
     public func installSnapshot(
         path: String, accept: @escaping @Sendable (LedgerSnapshot) throws -> Void = { _ in }
     ) async throws -> LedgerSnapshot {
+        try await installSnapshot(path: path, loaded: nil, source: nil, accept: accept)
+    }
+
+    /// - Parameters:
+    ///   - loaded: what the file holds, if the caller has checked it and it lists pieces.
+    ///   - source: gives the pieces instead of the file's folder. If it fails, the store goes on, and the database keeps
+    ///     the pieces that have come, for the next snapshot.
+    @discardableResult
+    package func installSnapshot(
+        path: String, loaded: LedgerSnapshot?, source: (any PieceSource)?,
+        accept: @escaping @Sendable (LedgerSnapshot) throws -> Void = { _ in }
+    ) async throws -> LedgerSnapshot {
         let number = UInt64.random(in: .min ... .max)
         return try await withTaskCancellationHandler {
             try await withCheckedThrowingContinuation { continuation in
                 let request = InstallationRequest(
-                    number: number, path: path, accept: accept, continuation: continuation)
+                    number: number, path: path, loaded: loaded, source: source, accept: accept,
+                    continuation: continuation)
                 let refusal = signal.update { signal -> (any Error)? in
                     if signal.isOver || signal.isClosing { return status.current.finalError ?? .closed }
                     if signal.installation != nil { return LedgerSnapshotError.busy }
@@ -61,6 +74,8 @@ struct InstallationRequest: Sendable {
     /// Tells it from other requests.
     let number: UInt64
     let path: String
+    var loaded: LedgerSnapshot?
+    var source: (any PieceSource)?
     /// The caller's check of the file's content, before the database is touched.
     let accept: @Sendable (LedgerSnapshot) throws -> Void
     /// Nil if it was asked for at the start, by the options: nothing may be applied without it.
@@ -106,13 +121,11 @@ final class SnapshotInstaller {
         if let checked { return checked }
         do {
             extent = PaymentExtent()
-            let snapshot = try LedgerSnapshot.load(
-                path: request.path, clusterID: options.snapshotClusterID ?? identity.clusterID, pace: options.pace,
-                isStopped: { isStopped }, onPayments: { extent.add(copyData: $0) })
-            let folder = PieceFolder(ofSnapshot: request.path)
-            if let lost = snapshot.pieces?.first(where: { $0.rows > 0 && !folder.has($0) }) {
-                throw FileError.damaged(path: request.path, reason: "there is no file for \(lost.piece)")
-            }
+            let snapshot =
+                try request.loaded
+                ?? LedgerSnapshot.load(
+                    path: request.path, clusterID: options.snapshotClusterID ?? identity.clusterID, pace: options.pace,
+                    isStopped: { isStopped }, onPayments: { extent.add(copyData: $0) })
             try request.accept(snapshot)
             checked = snapshot
             return snapshot
@@ -122,14 +135,27 @@ final class SnapshotInstaller {
         }
     }
 
-    /// Replaces the content; nil if it stays as it is, because the file or the database does not allow it: the request
-    /// is answered then. A database that is lost is a reason to come again.
+    /// Replaces the content of a database that is at `index`, and returns where it is now; nil if it stays as it is. The
+    /// request is answered unless the snapshot was installed. A database that is lost is a reason to come again.
     func install(
-        _ snapshot: LedgerSnapshot, _ connection: PostgresConnection
+        _ snapshot: LedgerSnapshot, over index: LogIndex, _ connection: PostgresConnection
     ) throws -> AppliedPosition? {
         guard let request = signal.withLock({ $0.installation }) else { return nil }
+        let folder = PieceFolder(ofSnapshot: request.path)
+        if request.source == nil, let lost = snapshot.pieces?.withRows.first(where: { !folder.has($0) }) {
+            // Before a crash the pieces went straight into the database.
+            let isDone = request.continuation == nil && index >= snapshot.appliedIndex
+            let damage = FileError.damaged(path: request.path, reason: "there is no file for \(lost.piece)")
+            try conclude(isDone ? .success(snapshot) : .failure(damage))
+            return nil
+        }
         do {
-            let schema = try replaceContent(by: snapshot, path: request.path, connection)
+            let schema: Int =
+                if let pieces = snapshot.pieces {
+                    try replacePieces(pieces, of: snapshot, from: request.source ?? folder, connection)
+                } else {
+                    try replaceContent(by: snapshot, path: request.path, connection)
+                }
             logger.notice(
                 "snapshot installed",
                 metadata: [
@@ -142,9 +168,14 @@ final class SnapshotInstaller {
         } catch let error as PostgresError where error.isTemporary {
             throw error
         } catch  where snapshot.pieces != nil {
-            // The old content is gone, so this session must not go on.
+            // The old content is gone. Only a node that takes the pieces from the leader can do without it.
             if isClosing { throw error }
-            throw LedgerStoreError.snapshotNotInstalled(reason: "\(error)")
+            guard request.source != nil, !(error is PostgresError) else {
+                throw LedgerStoreError.snapshotNotInstalled(reason: "\(error)")
+            }
+            let schema = try LedgerSchema.foundVersion(connection)
+            try conclude(.failure(error))
+            return AppliedPosition(index: .zero, lastEntryMicroseconds: 0, transactions: 0, schema: schema)
         } catch  where isClosing {
             // Answered at the end.
             return nil
@@ -197,7 +228,6 @@ final class SnapshotInstaller {
     private func replaceContent(
         by snapshot: LedgerSnapshot, path: String, _ connection: PostgresConnection
     ) throws -> Int {
-        if let pieces = snapshot.pieces { return try replacePieces(pieces, of: snapshot, path: path, connection) }
         try connection.begin()
         let schema: Int
         do {
@@ -211,15 +241,16 @@ final class SnapshotInstaller {
     }
 
     private func replacePieces(
-        _ pieces: [PieceSummary], of snapshot: LedgerSnapshot, path: String, _ connection: PostgresConnection
+        _ pieces: [PieceSummary], of snapshot: LedgerSnapshot, from source: any PieceSource,
+        _ connection: PostgresConnection
     ) throws -> Int {
         status.withLock { $0.isPartial = true }
         var estimate = Estimate(totalBytes: pieces.totalBytes)
         let installation = PieceInstallation(
-            pieces: pieces, header: snapshot.header, folder: PieceFolder(ofSnapshot: path), connection: connection,
-            pace: options.pace
+            pieces: pieces, header: snapshot.header, source: source, connection: connection, pace: options.pace
         ) { [self] bytes in
             if isClosing { throw LedgerSnapshotError.unwanted }
+            try source.keepOpen()
             let text = "PostgreSQL has \(estimate.text(at: bytes))"
             status.withLock { $0.installation = text }
         }
