@@ -191,6 +191,7 @@ def replacements(options: argparse.Namespace) -> None:
     show("p99 in pauses, ms", found["pause"])
     show("p99 beside pg_dump, ms", found["dumping"], found["pause"])
     show("p99 beside replace, ms", found["beside"], found["pause"])
+    print("  the nodes are equal:", redoubt("verify", "--full", *LONG)["equal"], flush=True)
 
 
 def restores(folder: Path, rounds: int) -> None:
