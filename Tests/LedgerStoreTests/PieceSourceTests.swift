@@ -38,7 +38,7 @@ import Testing
         let database = try SharedPostgres.get().makeDatabase()
         let store = try await interrupt(tables, in: database, path: folder.file("incoming-1.part"))
         defer { store.close() }
-        // This prepares a statement with a type that is about to be made anew.
+        // This prepares a statement with a type that is about to be replaced.
         await #expect(throws: LedgerStoreError.self) { try await store.labels(of: [TestCommands.id(0)]) }
         try await store.applyAll(tables.log)
         #expect(try tables.trueDigest(of: database) == tables.trueDigest())
