@@ -22,6 +22,7 @@ extension Replica {
                 heldMessages.append((message, after))
             }
         case .commit(let index):
+            committed = index
             overview.commitAdvanced(to: index)
             delegate?.committed(through: index)
         case .readReady(let tag, let index):

@@ -61,6 +61,8 @@ public actor Replica {
     /// Messages that must not leave before their ticket is durable, in the order of the tickets.
     var heldMessages: Deque<(message: Message, after: PersistTicket)> = []
     var durable = PersistTicket.none
+    /// The last entry that the core has reported as committed.
+    var committed: LogIndex
     // What waits for the core's answer, by a tag that no other request of any life of this node has had.
     var reads: [UInt64: CheckedContinuation<LogIndex?, Never>] = [:]
     var changes: [UInt64: CheckedContinuation<Result<LogIndex, ChangeRefused>, Never>] = [:]
@@ -85,6 +87,7 @@ public actor Replica {
         self.log = log
         self.options = options
         self.logger = logger
+        committed = commit
         snapshots = SnapshotFiles(
             directory: options.snapshotDirectory, pace: options.pace, logger: logger)
         let outline = LogOutline(
@@ -197,9 +200,10 @@ public actor Replica {
     ///
     /// - Parameter keepsSnapshots: what snapshots on their way need after them stays.
     public func compact(through index: LogIndex, keepsSnapshots: Bool) {
+        // The state has an installed snapshot, and the log begins after it, before that counts as committed here.
+        let index = min(index, committed)
         log.compact(through: keepsSnapshots ? core.snapshotsInUse.reduce(index) { min($0, $1.index) } : index)
-        let dropped = log.firstIndex.previous
-        step(.compacted(through: dropped))
+        step(.compacted(through: min(log.firstIndex.previous, committed)))
         releaseSnapshots()
     }
 

@@ -112,6 +112,14 @@ import struct Security.SealingKey
         #expect(taker.store.appliedIndex == LogIndex(8))
     }
 
+    @Test func `lets a compaction come before the log's reset is durable`() async throws {
+        let taker = try SoloNode(number: 2)
+        defer { taker.stop() }
+        taker.log.reset(ticket: PersistTicket(1), hardState: nil, baseIndex: LogIndex(4), baseTerm: .zero)
+        for index: UInt64 in [0, 4] { await taker.replica.compact(through: LogIndex(index), keepsSnapshots: true) }
+        #expect(taker.log.firstIndex == LogIndex(5))
+    }
+
     @Test func `is refused by a node that is configured otherwise, before anything has changed`() async throws {
         let giver = try await giver(at: 6)
         defer { giver.stop() }

@@ -28,6 +28,7 @@ import struct Security.SealingKey
 /// A node with a real PostgreSQL and no other nodes. What it proposes is committed at once.
 final class SoloNode: Sendable {
     let coordinator: Coordinator
+    let replica: Replica
     let alerts: AlertService
     let access: AccessService
     let store: LedgerStore
@@ -39,7 +40,7 @@ final class SoloNode: Sendable {
     let blindIndex: BlindIndex
     private let entries: LogInMemory
     private let loop: EventLoop
-    private let log: RaftLog
+    let log: RaftLog
 
     /// Plays consensus.
     private final class LogInMemory: Consensus {
@@ -110,7 +111,7 @@ final class SoloNode: Sendable {
             directory: directory + "/checkpoints", clusterID: "test", last: .zero, logBase: .zero, logger: logger)
         installation = SnapshotInstallation(dataDirectory: directory)
         let membership = Membership(voters: [node], contacts: [node: []])
-        let replica = Replica(
+        replica = Replica(
             loop: loop, log: log, recovered: recovered, membership: (.zero, membership), commit: .zero,
             options: Replica.Options(
                 raft: RaftConfiguration(
