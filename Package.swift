@@ -284,7 +284,7 @@ let package = Package(
         // product, so that a rename there does not touch them.
         .testTarget(
             name: "ReleasedTests", dependencies: ["SocketFixture", .product(name: "Yams", package: "Yams")],
-            exclude: ["0.1.0", "0.2.0", "Cluster"], swiftSettings: unoptimised),
+            exclude: ["0.1.0", "0.2.0", "0.3.0", "Cluster"], swiftSettings: unoptimised),
         .testTarget(
             name: "RaftTests", dependencies: ["Raft"], resources: [.copy("Scenarios")], swiftSettings: unoptimised),
         .tests("Basics"),

@@ -7,6 +7,7 @@ public enum ClusterVersion: UInt8, ByteCodable, CaseIterable, Comparable, Sendab
     case v0_1 = 1
     case v0_2
     case v0_3
+    case v0_4
 
     /// That of this program.
     public static let latest = allCases[allCases.count - 1]
@@ -27,6 +28,8 @@ public enum ClusterVersion: UInt8, ByteCodable, CaseIterable, Comparable, Sendab
         case .v0_2: [.log: 3, .state: 3, .snapshot: 4, .schema: 4, .backup: 1]
         // The log differs in its number alone, so that 0.2 refuses it.
         case .v0_3: [.log: 4, .state: 4, .snapshot: 5, .schema: 5, .model: 2, .sealedBody: 2]
+        // The state and the files of backups name their timeline. The log differs in its number alone.
+        case .v0_4: [.log: 5, .state: 5, .backup: 2]
         }
     }
 
@@ -43,6 +46,7 @@ public enum ClusterVersion: UInt8, ByteCodable, CaseIterable, Comparable, Sendab
         case .v0_1: "0.1"
         case .v0_2: "0.2"
         case .v0_3: "0.3"
+        case .v0_4: "0.4"
         }
     }
 

@@ -45,7 +45,7 @@ extension Coordinator {
             transactions.flatMap { $0.transaction.unreadableFields(in: version) }
         }
         // Other payments do not wait for the fold, which on a new node takes as long as its snapshot.
-        guard clusterVersion < .latest,
+        guard clusterVersion < .v0_3,
             !unreadable(in: clusterVersion).isEmpty
                 || transactions.contains(where: \.transaction.isReadDifferentlyIn0_2)
         else { return }

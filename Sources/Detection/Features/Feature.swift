@@ -147,7 +147,7 @@ public enum Feature: UInt8, CaseIterable, Sendable {
         switch version {
         case .v0_1: Int(amountRank.rawValue)
         case .v0_2: Int(newUserRank.rawValue)
-        case .v0_3: count
+        case .v0_3, .v0_4: count
         }
     }
 }

@@ -23,7 +23,7 @@ extension InvalidField {
 extension Transaction {
     /// The fields that a node of this version can't read. The transaction is valid otherwise.
     public func unreadableFields(in version: ClusterVersion) -> [InvalidField] {
-        guard version < .latest else { return [] }
+        guard version < .v0_3 else { return [] }
         var fields = PaymentField.allCases.compactMap { field -> InvalidField? in
             guard let text = field == .country ? country?.code : self[field] else {
                 let reason = "is required until `redoubt cluster upgrade finish`"
