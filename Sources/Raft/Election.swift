@@ -1,6 +1,7 @@
 /// Elections: when a node campaigns, what it does with the answers, and what follows.
 extension Raft {
     mutating func electionTick() {
+        leaderlessTicks += 1
         if timer.tick() {
             if mayCampaign { startPreVote() } else { forgetLeader() }
         } else if role == .preCandidate, timer.elapsed.isMultiple(of: configuration.heartbeatTicks) {
@@ -10,10 +11,20 @@ extension Raft {
     }
 
     /// Votes are counted by the newest membership that the candidate knows, committed or not.
-    var mayCampaign: Bool { isFitToLead && mayBeNeededAsLeader }
+    var mayCampaign: Bool { (mayLead || isLastResort) && canAppend && mayBeNeededAsLeader }
+
+    /// A node that should not lead may be the only one that can win: its log is the longest of the connected majority, or
+    /// all others should not lead either. So it campaigns once the fit nodes have had their chance. As leader it brings
+    /// them up to date, and hands over as soon as one can take over.
+    private var isLastResort: Bool { leaderlessTicks >= Self.lastResortTimeouts * configuration.electionTicks }
+
+    private static let lastResortTimeouts = 3
+
+    /// There is no last resort for this: a majority that needs such a node commits nothing under any leader.
+    private var canAppend: Bool { disk == .healthy && !isInstalling }
 
     /// What this node tells the leader about its fitness to succeed it.
-    var isFitToLead: Bool { mayLead && disk == .healthy && !isInstalling }
+    var isFitToLead: Bool { mayLead && canAppend }
 
     /// Asks the others whether an election could be won, before any term is spent on it.
     private mutating func startPreVote() {
@@ -33,7 +44,7 @@ extension Raft {
 
     /// With `isTransfer` the leader has asked for the election, so there is no pre-vote.
     mutating func startElection(isTransfer: Bool) {
-        precondition(mayCampaign, "only a node that may be needed and is fit campaigns")
+        precondition(mayCampaign, "only a node that may be needed, and is fit or the last resort, campaigns")
         refuseForwardedReads()
         role = .candidate
         leader = nil
@@ -92,6 +103,7 @@ extension Raft {
         precondition(role == .candidate && hardState.vote == id, "only a candidate becomes leader")
         role = .leader
         leader = id
+        leaderlessTicks = 0
         isLogNeeded = false
         incoming = nil
         let noopIndex = log.lastIndex.next
@@ -125,6 +137,7 @@ extension Raft {
         precondition(leader == nil || leader == sender, "two leaders in one term")
         if role != .follower || leader == nil { becomeFollower(leader: sender) }
         timer.leaderHeard()
+        leaderlessTicks = 0
         isLogNeeded = false
     }
 

@@ -45,6 +45,8 @@ public struct Raft: Sendable {
     var role = Status.Role.follower
     var leader: NodeID?
     var timer: ElectionTimer
+    /// Ticks since this node last led or heard a leader.
+    var leaderlessTicks = 0
     /// True if a candidate that considers this node a voter was refused for its older log, and no leader was heard
     /// since.
     var isLogNeeded = false

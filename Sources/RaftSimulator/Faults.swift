@@ -68,7 +68,7 @@ extension SimulatedCluster {
                 node.isUnderMaintenance = true
                 node.step(.mayLead(false))
                 after(time) {
-                    guard node.isUnderMaintenance else { return }
+                    guard self.isHostile, node.isUnderMaintenance else { return }
                     node.isUnderMaintenance = false
                     node.step(.mayLead(true))
                 }

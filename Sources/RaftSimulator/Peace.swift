@@ -17,10 +17,8 @@ extension SimulatedCluster {
             node.slowApplyUntil = 0
             node.disk.isFull = false
             node.disk.failsNextSync = false
-            if node.isUnderMaintenance {
-                node.isUnderMaintenance = false
-                if node.isRunning { node.step(.mayLead(true)) }
-            }
+            // No operator is needed for a leader: some nodes stay unfit to lead for good, and others become so.
+            drawFitness(of: node)
             if core.contains(node.position) {
                 resume(node)
                 // A disk or a state machine that was stalled continues.
@@ -34,6 +32,12 @@ extension SimulatedCluster {
         }
         workload.probe()
         after(10 * millisecond) { self.checkRecovery() }
+    }
+
+    private func drawFitness(of node: Node) {
+        guard node.isUnderMaintenance || faultRandom.chance(percent: 25) else { return }
+        node.isUnderMaintenance = true
+        if node.isRunning { node.step(.mayLead(false)) }
     }
 
     /// A random choice of the intact nodes, enough for a majority of every membership that may still be in force.

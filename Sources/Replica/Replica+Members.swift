@@ -29,7 +29,7 @@ extension Replica {
         }
     }
 
-    /// May this node lead? While it may not, it hands leadership over.
+    /// May this node lead? While it may not, it hands leadership over, and leads only if no other node does.
     public func setMayLead(_ mayLead: Bool, because reason: ReasonNotToLead = .maintenance) {
         let before = reasonsNotToLead
         if mayLead { reasonsNotToLead.remove(reason) } else { reasonsNotToLead.insert(reason) }

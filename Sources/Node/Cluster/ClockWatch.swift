@@ -69,7 +69,7 @@ extension ClusterClock.Standing {
         case .agreed, .unknown: nil
         case .off(let microseconds):
             "this node's clock is \(abs(microseconds) / 1_000_000) s \(microseconds > 0 ? "ahead of" : "behind") the "
-                + "majority's: the node does not lead until it is corrected"
+                + "majority's: until it is corrected, the node leads only if no other can"
         case .disputed: "no majority of the voters' clocks agrees: nothing expires until they are corrected"
         }
     }
