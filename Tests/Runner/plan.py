@@ -127,6 +127,9 @@ class Plan:
         if self._wants("faults"):
             # The longest ones come last in the list, and should begin first.
             faults = list(self._faults())[::-1]
+            if self.word in "disasters":
+                # The short form follows the quick scenario, while `everything` still runs.
+                faults.insert(0 if is_full else len(faults), self._disasters())
             yield [[step] for step in faults if step.name != HEAVY_FAULT], cores
             yield [[step for step in faults if step.name == HEAVY_FAULT]], 1
 
@@ -231,6 +234,13 @@ class Plan:
                 words += ["--minutes", 0.5] * (is_volume and self.speed != "full")
                 words += ["--minutes", 0.6] * (name == "everything" and self.speed != "full")
                 yield self._chaos(f"faults {name}", number, words, is_loopback=is_volume)
+
+    def _disasters(self) -> Step:
+        """It has the ports of the first area, which has ended by then."""
+        command = ["chaos/disasters", "--seed", self.seed, "--output", REPOSITORY / ".build/test-logs/faults"]
+        command += ["--minutes", 15] if self.speed == "full" else ["--short"]
+        environment = self._environment() | {"REDOUBT_TEST_PORT_OFFSET": str(self.port_offset)}
+        return Step("faults disasters", command, environment)
 
     def _upgrades(self) -> Iterator[tuple[Step, Step]]:
         """For each release, its build and the upgrade from it."""
