@@ -30,6 +30,8 @@ class Model:
 
     def erase(self, customer: str) -> None:
         self.erased.add(customer)
+        # A restore repeats an erasure that followed a release, and that ends the restored hold too.
+        self.held.discard(customer)
         self.payments = {key: one for key, one in self.payments.items() if one.customer != customer}
 
     def expire(self) -> list[str]:
