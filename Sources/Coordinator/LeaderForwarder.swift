@@ -129,12 +129,7 @@ package final class LeaderForwarder: Sendable {
             let error: BackendError =
                 switch refusal {
                 case .unreadable: .internal("the leader can't open what this node sealed: their sealing keys differ")
-                case .tooLarge:
-                    .invalid([
-                        InvalidField(
-                            field: "transaction_id",
-                            reason: "names payments of more than 12 MiB together; send at most 500 in one request")
-                    ])
+                case .tooLarge: .invalid(final.map(\.proposal.excess))
                 case .keyReused: .idempotencyKeyReused
                 default: .overloaded(reason: "the leader's queue is full", retryAfterSeconds: 1)
                 }
@@ -184,6 +179,8 @@ private struct ForwardedRequest: Sendable {
     /// The request was sent and may have been taken, so its outcome is unknown.
     var mayHaveBeenTaken = false
     var lastRefusal: ProposalReply.Refusal?
+    /// The most requests in a batch that begins with this one. It is halved while their entry is too large.
+    var batchLimit = Int.max
 
     /// Answers a request whose deadline has passed.
     func giveUp(hasLeader: Bool) {
@@ -321,7 +318,9 @@ private struct ForwarderQueues: Sendable {
         var records = requests[0].proposal.recordCount
         var bytes = requests[0].bytes
         // Proposals of other kinds are sent alone.
-        while let next = self[lane].first, next.proposal.isJoinable(with: requests[0].proposal) {
+        while requests.count < requests[0].batchLimit, let next = self[lane].first,
+            next.proposal.isJoinable(with: requests[0].proposal)
+        {
             records += next.proposal.recordCount
             bytes += next.bytes
             guard records <= limits.recordsPerBatch, bytes <= limits.bytesPerBatch else { break }
@@ -351,6 +350,9 @@ private struct ForwarderQueues: Sendable {
             case .overloaded where request.mayHaveBeenTaken:
                 // An earlier copy may still be committed, so the request must not be reported as not taken.
                 putBack(request, mayHaveBeenTaken: true)
+            case .tooLarge where batch.requests.count > 1:
+                request.batchLimit = batch.requests.count / 2
+                putBack(request, mayHaveBeenTaken: false)
             case .overloaded, .unreadable, .keyReused, .tooLarge:
                 forget(request)
                 final.append(request)
@@ -385,5 +387,23 @@ private struct ForwarderQueues: Sendable {
             for request in batch.requests { noteDeadline(of: request) }
         }
         return expired
+    }
+}
+
+extension Proposal {
+    /// What to say if an entry can't hold it.
+    fileprivate var excess: InvalidField {
+        let tooLarge = "are too large for one entry of the log, together with the reasons for their decisions"
+        return switch self {
+        case .numbered(_, let proposal): proposal.excess
+        case .groups(let groups) where groups.contains { $0.stream != nil }:
+            InvalidField(field: "records", reason: "\(tooLarge); lower kafka.batch_records to 1000")
+        case .groups, .import:
+            InvalidField(field: "transactions", reason: "\(tooLarge); send at most 500 in one request")
+        default:
+            InvalidField(
+                field: "transaction_id",
+                reason: "names payments of more than 12 MiB together; send at most 500 in one request")
+        }
     }
 }

@@ -74,7 +74,7 @@ package enum ProposalReply: Sendable {
         case unreadable
         /// The request's number belongs to another content. Nothing was taken.
         case keyReused
-        /// An entry can't hold the bodies of all the payments that it names. Nothing was taken. From version 0.3 on.
+        /// An entry can't hold its payments with their bodies and reasons. Nothing was taken. From version 0.3 on.
         case tooLarge
     }
 }

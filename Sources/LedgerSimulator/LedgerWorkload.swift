@@ -35,6 +35,7 @@ struct LedgerShape {
         limits.proposalsWaiting = random.pick([6, 4_096, 4_096])
         limits.gatherMilliseconds = random.pick([2, 2, 40])
         limits.bytesPerCheckpoint = random.pick([2, 8, 32]) << 10
+        if random.chance(percent: 15) { limits.encodedBytesPerEntry = 3 << 10 }
         lookUpDelay = random.pick([300, 3_000, 40_000])
         storeSlowness = random.pick([1, 1, 20])
     }

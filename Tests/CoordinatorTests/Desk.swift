@@ -60,9 +60,10 @@ final class Desk: Consensus, LedgerDatabase {
     }
 
     func sequencer(
-        _ configuration: LedgerConfiguration = LedgerConfiguration(), bytesPerCheckpoint: Int = 64 << 20
+        _ configuration: LedgerConfiguration = LedgerConfiguration(), bytesPerCheckpoint: Int = 64 << 20,
+        limits: Sequencer.Limits = Sequencer.Limits()
     ) -> Sequencer {
-        var limits = Sequencer.Limits()
+        var limits = limits
         limits.bytesPerCheckpoint = bytesPerCheckpoint
         let sequencer = Sequencer(
             consensus: self, database: self, sealer: sealer, blindIndex: blindIndex, checkpoints: checkpoints,

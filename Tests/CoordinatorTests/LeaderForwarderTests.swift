@@ -75,6 +75,24 @@ private final class Leader: Sendable {
         #expect(sent == [500])
     }
 
+    @Test func `only the request that is too large by itself is refused`() {
+        let taken = Mutex<[Int: Bool]>([:])
+        let forwarder = LeaderForwarder { _, proposal, _, answer in
+            guard case .groups(let groups) = proposal else { return }
+            let isTooLarge = groups.contains { $0.records[0].id.rawValue == 5 }
+            answer(isTooLarge ? .refused(.tooLarge) : .committed(LogIndex(1), .groups(groups.map { _ in .keyReused })))
+        }
+        for number in 0..<8 {
+            forwarder.submit(payment(number), deadline: soon) { answer in
+                taken.withLock { $0[number] = (try? answer.get()) != nil }
+            }
+        }
+        forwarder.leadershipChanged(leader: n1, term: Term(1))
+        for _ in 0..<4 { forwarder.tick() }
+        let answers = taken.withLock { $0 }
+        #expect(answers.count == 8 && answers.filter { !$0.value }.map(\.key) == [5])
+    }
+
     @Test func `stretches of a stream keep their order, and hold up no request`() async throws {
         let leader = Leader()
         let forwarder = leader.forwarder()

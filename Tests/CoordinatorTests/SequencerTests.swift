@@ -56,6 +56,24 @@ import struct Security.SealingKey
         sequencer.stop()
     }
 
+    @Test func `an entry that is too large is undone, and the proposals beside it are taken`() async throws {
+        var limits = Sequencer.Limits()
+        limits.encodedBytesPerEntry = 2_000
+        let sequencer = desk.sequencer(limits: limits)
+        defer { sequencer.stop() }
+        lead(sequencer, term: 1)
+        sequencer.submit(.change(author: "", VersionChange(to: .latest)), reply: answers.reply(0))
+        try await desk.wait { $0.log.count == 2 }
+        sequencer.submit(.groups((1...50).map { desk.group($0) }), reply: answers.reply(1))
+        sequencer.submit(.groups([desk.group(1)]), reply: answers.reply(2))
+        sequencer.committed(through: LogIndex(2))
+        if case .refused(.tooLarge)? = try await answers.wait(for: 1) {} else { Issue.record("it is not refused") }
+        try await desk.wait { $0.log.count == 3 }
+        sequencer.committed(through: LogIndex(3))
+        #expect(isAccepted(try await answers.wait(for: 2)))
+        #expect(try await sequencer.committedFold().state.transactionCount == 1)
+    }
+
     @Test func `what was sealed before a new key counts goes into the log under that key`() async throws {
         let (sequencer, oldKey, late) = (desk.sequencer(), desk.sealer.keyID, desk.group(2))
         defer { sequencer.stop() }

@@ -15,6 +15,7 @@ extension Sequencer {
             guard case .groups(let own) = next.proposal else { break }
             records += next.proposal.recordCount
             bytes += next.proposal.byteCount
+            if let first = proposals.first, first.goesAlone || next.goesAlone { break }
             if !proposals.isEmpty, records > limits.recordsPerEntry || bytes > limits.bytesPerEntry { break }
             if own.contains(where: { state.needsLookUp($0, forgottenBefore: forgotten) }) {
                 // A proposal with a lookup result is taken alone. Those before it come first, to keep the order.

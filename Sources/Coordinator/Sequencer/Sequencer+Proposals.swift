@@ -109,7 +109,7 @@ extension Sequencer {
             let time = state.timeMicroseconds
             let command = Command.verify(timeMicroseconds: time, id: id)
             onTake?(Take(proposal: next.proposal, outcome: .nothing, command: command, timeMicroseconds: time))
-            propose(command, undo: nil, replies: [(next.reply, .nothing)], term: term)
+            propose(command.encode(), rows: 0, undo: nil, replies: [(next.reply, .nothing)], term: term)
         }
     }
 
@@ -139,7 +139,7 @@ extension Sequencer {
         closing: [ProposedReview], known: KnownPayments, term: Term
     ) throws(LedgerError) {
         guard !closing.isEmpty else { return conclude(taken, outcome, of: proposals, term: term) }
-        conclude(taken, outcome, of: proposals, replies: [], term: term)
+        guard conclude(taken, outcome, of: proposals, replies: [], term: term) else { return }
         let closed = try state.takeReviews(closing, known: known, nowMicroseconds: now, sealer: sealer)
         var second = own(.reviews(closing))
         second.request = proposals[0].request
@@ -149,10 +149,12 @@ extension Sequencer {
     }
 
     /// If nothing has changed, the proposals may repeat an entry that is not committed yet; the replies wait for it.
+    /// Returns false if the entry is too large, and all of it is undone.
+    @discardableResult
     private func conclude<Outcome>(
         _ taken: Taken<Outcome>, _ outcome: ProposalOutcome, of proposals: [QueuedProposal],
         replies: [(reply: Reply, outcome: ProposalOutcome)], term: Term
-    ) {
+    ) -> Bool {
         let request = proposals[0].request
         var (taken, answer) = (taken, Answer?.none)
         // A node sends nothing again after an answer, but a client may.
@@ -162,12 +164,20 @@ extension Sequencer {
             let new = Answer(to: request, outcome: outcome.encoded)
             (taken, answer) = (state.take(new, with: taken, nowMicroseconds: now), new)
         }
+        // Only now is the size known: a payment's reasons can be a hundred times as large as the payment.
+        let payload = taken.command?.encode(with: answer) ?? []
+        if let undo = taken.undo, payload.count > limits.encodedBytesPerEntry {
+            state.undo(undo)
+            refuseOrSeparate(proposals)
+            return false
+        }
         onTake?(
             Take(
                 proposal: .joined(proposals.map(\.proposal)), outcome: outcome, command: taken.command,
                 timeMicroseconds: max(now, state.timeMicroseconds), request: request, answer: replies.first?.outcome))
         if let command = taken.command, let undo = taken.undo {
-            return propose(command, answer, undo: undo, replies: replies, term: term)
+            propose(payload, rows: command.rowCount, undo: undo, replies: replies, term: term)
+            return true
         }
         var replies = replies
         // That a payment was taken stays true under another leader.
@@ -178,6 +188,20 @@ extension Sequencer {
             for (reply, outcome) in replies { reply(.committed(folded, outcome)) }
         } else {
             speculations[speculations.count - 1].replies.append(contentsOf: replies)
+        }
+        return true
+    }
+
+    /// For proposals whose entry is too large. Payments that were only taken together get an entry each.
+    private func refuseOrSeparate(_ proposals: [QueuedProposal]) {
+        for var proposal in proposals.reversed() {
+            if proposals.count > 1, case .groups = proposal.proposal {
+                proposal.goesAlone = true
+                waiting.prepend(proposal)
+            } else {
+                // Older nodes do not know the reason.
+                proposal.reply(.refused(state.clusterVersion >= .v0_3 ? .tooLarge : .overloaded))
+            }
         }
     }
 
@@ -199,13 +223,13 @@ extension Sequencer {
     }
 
     private func propose(
-        _ command: Command, _ answer: Answer? = nil, undo: LedgerUndo?,
+        _ payload: [UInt8], rows: Int, undo: LedgerUndo?,
         replies: [(reply: Reply, outcome: ProposalOutcome)], term: Term
     ) {
         sequence += 1
-        lastEntry = (clock.monotonic(), command.rowCount)
-        speculations.append(Speculation(sequence: sequence, undo: undo, records: command.rowCount, replies: replies))
-        consensus.propose(command.encode(with: answer), term: term, epoch: epoch) { [self, sequence] isTaken in
+        lastEntry = (clock.monotonic(), rows)
+        speculations.append(Speculation(sequence: sequence, undo: undo, records: rows, replies: replies))
+        consensus.propose(payload, term: term, epoch: epoch) { [self, sequence] isTaken in
             if !isTaken { enter(.refused(sequence: sequence)) }
         }
     }

@@ -3,6 +3,7 @@ import DequeModule
 package import Ledger
 package import Logging
 package import Raft
+import RaftLog
 package import Security
 package import Synchronization
 
@@ -27,7 +28,9 @@ package final class Sequencer: @unchecked Sendable {
         package var foldMilliseconds = 10
         package var recordsPerEntry = 8192
         package var bytesPerEntry = 6 << 20
-        /// For one proposal that names stored payments. A frame between nodes holds 16 MiB.
+        /// The encoded entry, with all that the leader has added.
+        package var encodedBytesPerEntry = RaftLog.maximumPayloadBytes
+        /// For one proposal that names stored payments.
         package var bodyBytesPerEntry = 12 << 20
         /// The most proposals that may wait at the leader, and their bytes. More are refused.
         package var proposalsWaiting = 4096
@@ -53,6 +56,8 @@ package final class Sequencer: @unchecked Sendable {
         var imported: ImportLookUp?
         /// The key that its sealed values were last put under.
         var sealingKey: KeyID?
+        /// Its entry was too large together with other proposals.
+        var goesAlone = false
         var reply: Reply
     }
 
@@ -135,6 +140,8 @@ package final class Sequencer: @unchecked Sendable {
     let publishedIndex: Atomic<UInt64>
     let publishedTerm: Atomic<UInt64>
     let published: Mutex<ControlState>
+    /// The log's time, with what the leader has proposed.
+    let publishedTime = Atomic<Int64>(0)
     /// A deletion has made a lookup void. The `Sweeper` then pauses, so that the next one counts.
     package let hasVoidLookUp = Atomic(false)
     /// Of the cluster, as committed; zero: not looked at yet.
