@@ -44,8 +44,10 @@ public enum RFC3339 {
     }
 
     /// Appends the time in UTC, with microseconds unless they are zero: `2026-11-22T12:45:00.123456Z`.
+    ///
+    /// A time before 1970 or after 9999, as a damaged or foreign file may hold, is written as the nearest of these ends.
     public static func append(_ microseconds: Int64, to bytes: inout [UInt8]) {
-        precondition((0...maxMicroseconds).contains(microseconds), "a time outside 1970 to 9999 cannot be written")
+        let microseconds = min(max(0, microseconds), maxMicroseconds)
         let seconds = Int(microseconds / 1_000_000)
         let fraction = Int(microseconds % 1_000_000)
         let (year, month, day) = civil(daysSince1970: seconds / 86_400)

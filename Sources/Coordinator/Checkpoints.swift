@@ -49,13 +49,13 @@ package final class CheckpointWriter: Sendable {
     package var newestBytes: Int { content.withLock { $0.bytes } }
     package var isIdle: Bool { content.withLock { $0.pending == 0 } }
 
-    /// To be called only while idle. After a failed write the older checkpoint remains, so the log is kept and a
+    /// To be called only while idle, because each checkpoint holds a whole state in memory.
+    ///
+    /// After a failed write the older checkpoint remains, so the log is kept and a
     /// restart folds more of it.
     package func write(_ fold: CommittedFold) {
-        content.withLock { content in
-            precondition(content.pending == 0, "one checkpoint at a time: each holds a whole state in memory")
-            content.pending += 1
-        }
+        // Another thread may have queued its work since the caller looked.
+        content.withLock { $0.pending += 1 }
         let index = fold.index
         // Released once it is encoded: while it is held, the ledger copies every profile that it changes.
         let held = Monitor<CommittedFold?>(fold)

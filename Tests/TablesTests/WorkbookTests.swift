@@ -147,6 +147,9 @@ struct WorkbookTests {
             let refusal = WorkbookFixture(rows, strings: ["<t>\(many("x", 10_000))</t>"]).refusal()
             #expect(refusal.contains(reason))
         }
+        let repeated = WorkbookFixture(
+            many("<row><c t='s'><v>0</v></c></row>", 100), strings: ["<t>\(many("x", 10_000))</t>"])
+        #expect(repeated.refusal(maximumBytes: 50_000).contains("bytes of text"))
         var book = WorkbookFixture(many(" ", 100_000))
         #expect(book.refusal(maximumBytes: 50_000).contains("after unpacking"))
         book.parts["xl/texts.xml"] = "<!DOCTYPE sst [<!ENTITY a 'b'>]><sst/>"

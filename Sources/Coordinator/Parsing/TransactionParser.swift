@@ -172,7 +172,7 @@ private struct DocumentScan {
         if faults.isEmpty, strayFaults.isEmpty, own.faults.isEmpty, invalid.isEmpty {
             return SubmittedTransaction(
                 transaction: transaction, id: id, isOccurrenceGiven: occurredAt != nil,
-                sent: isInNormalForm ? nil : sent)
+                sent: isInNormalForm || !sent.validate().isEmpty ? nil : sent)
         }
         if currency == nil, isPresent(.amount) { checkAmountForm() }
         let named = Set(faults.map(\.field))

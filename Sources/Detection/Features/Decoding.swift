@@ -42,7 +42,8 @@ extension ByteReader {
 
     mutating func readAmount() throws(MalformedBytes) -> Float {
         let number = try readFloat()
-        guard number >= 0, number <= 1e20 else {
+        // A sum of amounts has no bound of its own.
+        guard number >= 0, number.isFinite else {
             throw MalformedBytes(offset: offset - 4, reason: "an amount outside its range")
         }
         return number

@@ -43,8 +43,8 @@ extension Responder {
         }
         let number = fields.integer("partition", in: 0...UInt64(Int32.max))
         let clusterID = fields.optionalString("cluster_id")
-        if let clusterID, !StreamRange.isValid(clusterID: clusterID) {
-            fields.note("cluster_id", "must have 1 to \(StreamRange.maximumClusterIDBytes) bytes")
+        if let clusterID, !StreamRange.isValid(clusterID: clusterID) || clusterID.utf8.contains(0) {
+            fields.note("cluster_id", "must have 1 to \(StreamRange.maximumClusterIDBytes) bytes, and no NUL")
         }
         let isForgotten = fields.optionalBoolean("forget") ?? false
         let offsets = 0...UInt64(Int64.max)

@@ -72,7 +72,8 @@ extension PrivacyState: ByteCodable {
 
     public init(from reader: inout ByteReader) throws(MalformedBytes) {
         retention = try reader.next()
-        holds = try reader.readArray(atMost: Self.holdsKept)
+        // A restore repeats later holds but no releases, and so may exceed the limit for new ones.
+        holds = try reader.readArray()
         erasures = try reader.readArray(atMost: Self.erasuresKept)
         (erasuresBackedUp, deletions) = try (reader.next(), reader.next())
     }

@@ -26,6 +26,8 @@ extension ApplyBatch {
         }
         let reached = last.compactMap { partition, place in place.position.map { (partition, $0, place.index) } }
         if !reached.isEmpty {
+            // Earlier versions have taken ids with a NUL, which PostgreSQL refuses.
+            let clusterIDs = reached.map { String(decoding: $0.1.clusterID.utf8.filter { $0 != 0 }, as: UTF8.self) }
             try connection.query(
                 """
                 INSERT INTO stream_offsets (topic, partition, cluster_id, next_offset, log_index)
@@ -35,7 +37,7 @@ extension ApplyBatch {
                 """,
                 [
                     .textArray(reached.map(\.0.topic)), .int4Array(reached.map(\.0.number)),
-                    .textArray(reached.map(\.1.clusterID)), .int8Array(reached.map(\.1.nextOffset)),
+                    .textArray(clusterIDs), .int8Array(reached.map(\.1.nextOffset)),
                     .int8Array(reached.map { Int64(bitPattern: $0.2.rawValue) }),
                 ])
         }

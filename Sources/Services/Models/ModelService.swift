@@ -85,13 +85,17 @@ public struct ModelService: LedgerService {
                     field: "model", reason: "must be 1 to \(DetectionRegistry.modelBytes) bytes, has \(artifact.count)")
             ])
         }
-        let id: String
+        let header: ModelHeader
         do {
-            id = try DetectionModel(decoding: artifact).header.id
+            header = try DetectionModel(decoding: artifact).header
         } catch {
             throw .invalid([InvalidField(field: "model", reason: "\(error)")])
         }
-        guard let id = ModelID(id) else { throw .internal("a model has the id \(id)") }
+        let times = [header.createdAtMicroseconds, header.trainedFromMicroseconds, header.trainedToMicroseconds]
+        guard times.allSatisfy((0...RFC3339.maxMicroseconds).contains) else {
+            throw .invalid([InvalidField(field: "model", reason: "has a time before 1970 or after 9999 in its header")])
+        }
+        guard let id = ModelID(header.id) else { throw .internal("a model has the id \(header.id)") }
         return id
     }
 }

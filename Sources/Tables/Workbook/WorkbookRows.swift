@@ -5,6 +5,8 @@ public final class WorkbookRows: RowSource {
     private let reader: SheetReader
     private var failure: TableError?
     private var isAtEnd = false
+    private let maximumTextBytes: Int
+    private var textBytes = 0
 
     public var names: [String]? { nil }
     public var consumedBytes: Int { isAtEnd ? archive.size : min(archive.size, archive.consumedBytes) }
@@ -24,6 +26,8 @@ public final class WorkbookRows: RowSource {
         descriptor: Int32, path: String, sheet: String?, maximumBytes: Int? = nil, notice: @escaping (String) -> Void
     ) throws(TableError) {
         self.path = path
+        // Any number of cells may refer to one shared text, so the rows can be larger than the file.
+        maximumTextBytes = maximumBytes.map { 8 * $0 } ?? .max
         archive = WorkbookArchive(descriptor: descriptor, maximumBytes: maximumBytes)
         do {
             let book = try Workbook(archive)
@@ -40,8 +44,12 @@ public final class WorkbookRows: RowSource {
 
     public func next(into row: inout RowBuffer) throws(TableError) -> Bool {
         if let failure { throw failure }
-        do {
+        do throws(TableError) {
             isAtEnd = try !reader.next(into: &row)
+            textBytes += row.text.count
+            guard textBytes <= maximumTextBytes else {
+                throw TableError("the sheet has more than \(maximumTextBytes) bytes of text")
+            }
             return !isAtEnd
         } catch {
             failure = error.located(path)
