@@ -1,5 +1,9 @@
 // swift-tools-version: 6.2
+import Foundation
 import PackageDescription
+
+/// Debian and Ubuntu have it in GCC's libraries, which every Swift toolchain needs.
+let hasLibbacktrace = FileManager.default.fileExists(atPath: "/etc/debian_version")
 
 let strict: [SwiftSetting] = [
     .enableUpcomingFeature("ExistentialAny"),
@@ -81,6 +85,9 @@ let package = Package(
         .systemLibrary(name: "CCompression", providers: [.apt(["liblz4-dev", "libsnappy-dev", "libzstd-dev"])]),
         .target(name: "CChecksum"),
         .target(name: "CScoring"),
+        .target(
+            name: "CCrashReport", cSettings: hasLibbacktrace ? [.define("HAS_LIBBACKTRACE")] : [],
+            linkerSettings: hasLibbacktrace ? [.linkedLibrary("backtrace")] : []),
         .target(name: "COpenSSLShims", dependencies: ["COpenSSL"]),
         .target(name: "CRdkafkaShims", dependencies: ["CRdkafka"]),
 
@@ -189,7 +196,7 @@ let package = Package(
             [
                 "API", "Gateway", "Deliveries", "KafkaIngest", "Kafka", "Services", "Coordinator", "LedgerStore",
                 "Ledger",
-                "CVersion",
+                "CVersion", "CCrashReport",
                 "Backup", "Replica", "Identity", "RaftLog", "HTTPSClient", "Postgres",
                 "PeerTransport", "EventLoop", "Raft", "Basics", "Detection", "Security", logging, metrics,
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
