@@ -14,15 +14,20 @@ package struct S3Versions: Sendable {
         var id: String? { before.id ?? after.id }
     }
 
-    private static let fileLimit = 2_000_000
-
+    private let fileLimit: Int
     private let moment: Int64
     private var files: [String: History] = [:]
+    /// The last key of the last page. The next page may have more of its versions.
+    private var openKey: String?
 
-    package init(sinceMicroseconds: Int64) { moment = sinceMicroseconds }
+    package init(sinceMicroseconds: Int64, fileLimit: Int = 2_000_000) {
+        moment = sinceMicroseconds
+        self.fileLimit = fileLimit
+    }
 
     /// Takes a page of ListObjectVersions, which has the newest version of a key first.
     package mutating func add(page xml: String) throws {
+        var keys: Set<String> = openKey.map { [$0] } ?? []
         for kind in ["Version", "DeleteMarker"] {
             for item in xml.components(separatedBy: "<\(kind)>").dropFirst() {
                 let parts = ["Key", "VersionId", "LastModified"].compactMap { S3Target.texts(of: $0, in: item).first }
@@ -34,10 +39,14 @@ package struct S3Versions: Sendable {
                 if time < moment, time > history.before.time { history.before = (time, id) }
                 if time >= moment, time <= history.after.time, id != nil { history.after = (time, id) }
                 files[parts[0]] = history
+                keys.insert(parts[0])
             }
         }
-        guard files.count <= Self.fileLimit else {
-            throw BackupError("--deleted-since takes a target of at most \(Self.fileLimit) files, with deleted ones")
+        // Files that were deleted long ago leave their markers, by the million.
+        openKey = keys.max { $0.utf8.lexicographicallyPrecedes($1.utf8) }
+        for key in keys where key != openKey && files[key]?.id == nil { files[key] = nil }
+        guard files.count <= fileLimit else {
+            throw BackupError("--deleted-since takes a target of at most \(fileLimit) files at that time or since")
         }
     }
 

@@ -46,6 +46,20 @@ import Testing
         }
     }
 
+    @Test func `files that were deleted long ago take no room`() throws {
+        func item(_ kind: String, _ key: Int, second: Int) -> String {
+            "<\(kind)><Key>\(key)</Key><VersionId>v</VersionId><LastModified>1970-01-01T00:00:0\(second)Z</LastModified>"
+        }
+        var versions = S3Versions(sinceMicroseconds: 5_000_000, fileLimit: 2)
+        for key in 10..<20 {
+            try versions.add(page: item("DeleteMarker", key, second: 2))
+            try versions.add(page: item("Version", key, second: 1))
+        }
+        try versions.add(page: item("Version", 20, second: 1) + item("Version", 21, second: 1))
+        #expect(versions.names(in: "") == ["20", "21"])
+        #expect(throws: BackupError.self) { try versions.add(page: item("Version", 22, second: 1)) }
+    }
+
     @Test func `later deletions and overwrites don't count, and later files do`() throws {
         for seed: UInt64 in seeds(200) {
             var random = SeededRandom(seed: seed)
