@@ -22,6 +22,10 @@ public struct BackupStatus: Codable, Equatable, Sendable {
     public var test: Job
     /// Why old files were not deleted or renewed the last time.
     public var pruneFailure: String?
+    /// From version 0.4 of the cluster on.
+    public var timeline: String?
+    /// Since then no second node has confirmed a full backup.
+    public var unconfirmedSince: String?
 
     public init(target: String, node: UInt64?, log: Job, full: Job, test: Job, pruneFailure: String? = nil) {
         self.pruneFailure = pruneFailure

@@ -57,7 +57,7 @@ public struct ClusterStatus: Codable, Equatable, Sendable {
     /// Something at this node that an operator must repair.
     public struct Problem: Codable, Equatable, Sendable {
         /// Later versions may add some.
-        public static let kinds = ["log_disk", "database", "clock", "content"]
+        public static let kinds = ["log_disk", "database", "clock", "content", "unchecked", "lock", "log_time"]
 
         public var kind, detail: String
         /// The node is not ready and does not lead meanwhile.
@@ -181,6 +181,8 @@ public struct NodeDigest: Codable, Equatable, Sendable {
     public var transactions: UInt64
     /// Nil before version 0.2 of the cluster.
     public var audit: AuditFindings?
+    /// What the node knows to be wrong with its tables. A digest from remembered pieces may not show it.
+    public var damage: String?
 
     public init(node: UInt64, index: UInt64, digest: String, transactions: UInt64) {
         self.node = node

@@ -3261,6 +3261,7 @@ paths:
                   index: { type: integer }
                   digest: { type: string, pattern: "^[0-9a-f]+$" }
                   transactions: { type: integer }
+                  damage: { type: string, description: What the node knows to be wrong with its tables. }
                   audit:
                     type: object
                     description: Absent until the cluster's upgrade is finished.
@@ -3477,6 +3478,11 @@ paths:
                   full: { $ref: "#/components/schemas/BackupJob" }
                   test: { $ref: "#/components/schemas/BackupJob" }
                   prune_failure: { type: string, description: Why old files were not deleted or renewed the last time. }
+                  timeline: { type: string, description: The identity of the cluster's history. From version 0.4 on. }
+                  unconfirmed_since:
+                    type: string
+                    format: date-time
+                    description: Since then no second node has confirmed a full backup.
         "401": { $ref: "#/components/responses/Unauthorized" }
         "403": { $ref: "#/components/responses/Problem" }
         "404": { $ref: "#/components/responses/Problem" }
@@ -3598,7 +3604,7 @@ paths:
               additionalProperties: false
               properties:
                 from:
-                  description: The member whose rows count, whatever the majority has.
+                  description: The member whose rows count, whatever the majority has. The node's own number accepts its rows.
                   $ref: "#/components/schemas/MemberNumber"
       responses:
         "202":
@@ -4295,7 +4301,7 @@ components:
             type: object
             required: [kind, detail, takes_out_of_service]
             properties:
-              kind: { type: string, examples: [log_disk, database, clock, content] }
+              kind: { type: string, examples: [log_disk, database, clock, content, unchecked, lock, log_time] }
               detail: { type: string }
               takes_out_of_service: { type: boolean, description: The node is not ready and does not lead. }
         repair: { $ref: "#/components/schemas/Repair" }

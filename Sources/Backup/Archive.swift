@@ -1,16 +1,30 @@
 import Basics
+package import Ledger
 package import Raft
 package import Security
 
 /// The backups of one cluster in a target. All calls block. docs/internals/backups.md describes the files.
 package struct Archive: Sendable {
     enum Folder: String {
-        case full, parts, log, digests, erasures, pieces, merged, needs
+        case full, parts, log, digests, erasures, pieces, merged, needs, privacy, damage
+
+        /// A name is two or three numbers.
+        fileprivate var nameLengths: [Int] {
+            switch self {
+            case .parts, .pieces: [62]
+            case .damage: [41, 62]
+            default: [41]
+            }
+        }
     }
 
     package let target: any BackupTarget
     package let clusterID: String
-    let sealer: Sealer
+    /// The timeline of the cluster that writes. It appears while a node runs, when the upgrade to 0.4 is finished.
+    package var ownTimeline: @Sendable () -> Timeline? = { nil }
+    /// The timeline that a person wants restored. Nil: the only one that has no descendant.
+    package var chosenTimeline: TimelineID?
+    private(set) var sealer: Sealer
     /// The log files in the merged file that was read last.
     let lastMerged = Monitor<[String: [UInt8]]>([:])
 
@@ -21,6 +35,13 @@ package struct Archive: Sendable {
     }
 
     package var keyID: KeyID { sealer.keyID }
+
+    /// For the files that must outlive a change of the backup key.
+    func with(_ key: SealingKey) -> Archive {
+        var other = self
+        other.sealer = Sealer(key: key)
+        return other
+    }
 
     /// The clusters that have a full backup there.
     package static func clusters(in target: any BackupTarget) throws -> [String] {
@@ -38,7 +59,7 @@ package struct Archive: Sendable {
     /// Without what other programs have put there.
     func names(in folder: Folder, after: String = "", before: String? = nil) throws -> [String] {
         try target.names(in: "\(clusterID)/\(folder)", after: after, before: before).filter { name in
-            name.utf8.count == (folder == .parts || folder == .pieces ? 62 : 41)
+            folder.nameLengths.contains(name.utf8.count)
                 && name.utf8.allSatisfy { $0 == 0x2D || $0 &- 0x30 < 10 }
         }
     }
@@ -55,9 +76,15 @@ package struct Archive: Sendable {
     /// Returns the file's hash.
     @discardableResult
     func create(_ folder: Folder, _ name: String, _ content: [UInt8]) throws -> String {
-        var writer = BackupFile.Writer(name: path(folder, name), sealer: sealer, expectedBytes: content.count)
+        var writer = BackupFile.Writer(
+            name: path(folder, name), sealer: sealer, timeline: ownTimeline()?.id, expectedBytes: content.count)
         writer.append(content)
         return try create(&writer)
+    }
+
+    /// For a file that another node may write too.
+    func createUnlessPresent(_ folder: Folder, _ name: String, _ content: [UInt8]) throws {
+        if try !target.exists(path(folder, name)) { try create(folder, name, content) }
     }
 
     func create(_ writer: inout BackupFile.Writer) throws -> String {
@@ -66,7 +93,7 @@ package struct Archive: Sendable {
         return hash
     }
 
-    func read(_ folder: Folder, _ name: String) throws -> (content: [UInt8], hash: String) {
+    func read(_ folder: Folder, _ name: String) throws -> BackupFile.Opened {
         let path = path(folder, name)
         guard let bytes = try folder == .log ? logBytes(named: name) : target.read(path) else {
             throw BackupError.damage("\(path) is missing")
@@ -78,8 +105,7 @@ package struct Archive: Sendable {
 
     /// Keeps the digest that a node had at an entry, for restores to compare theirs with.
     package func record(digest: String, at index: LogIndex, chain: UInt64) throws {
-        let name = Self.name(chain, index.rawValue)
-        if try !target.exists(path(.digests, name)) { try create(.digests, name, Array(digest.utf8)) }
+        try createUnlessPresent(.digests, Self.name(chain, index.rawValue), Array(digest.utf8))
     }
 
     /// The last one that was recorded between two entries, if any.

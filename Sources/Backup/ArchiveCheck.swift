@@ -30,6 +30,7 @@ package struct ArchiveCheck: Encodable, Sendable {
         guard !readable.isEmpty || unreadable.contains(where: \.error.isDamage) else { throw archive.lack(unreadable) }
         cluster = archive.clusterID
         faults = unreadable.map { "\($0.error)" }
+        if let ambiguity = try archive.timelines(of: readable).ambiguity { faults.append(ambiguity) }
         let stored = try StoredPieces(archive)
         // Each piece is read once, and named once.
         var (sound, named): (Set<UInt128>, Set<UInt128>) = ([], [])
@@ -41,6 +42,8 @@ package struct ArchiveCheck: Encodable, Sendable {
                 if faults.count == count { sound.insert(tag) } else { named.insert(tag) }
             }
             if full.pieceTags != nil { try noteDamage { _ = try archive.needs(ofFull: full.name) } }
+            try noteDamage { _ = try archive.privacy(of: full) }
+            if let fork = ForkDetector.fork(before: full, among: readable) { faults.append(fork) }
             // Those from before a change of the sealing key are checked as files.
             if let blocks, full == readable.last || (try? full.check(blocks.keys)) != nil {
                 try noteDamage { try Self.readBlocks(of: full, archive, blocks) }
@@ -54,7 +57,7 @@ package struct ArchiveCheck: Encodable, Sendable {
                 (faults, named) = before
             }
         }
-        if let blocks { try noteDamage { _ = try archive.erasures(after: 0, keys: blocks.keys) } }
+        faults += try archive.erasureFaults(for: readable, keys: blocks?.keys)
         for var chain in readable.byChain {
             let before = (faults, logFiles)
             while !chain.isEmpty {
@@ -70,8 +73,10 @@ package struct ArchiveCheck: Encodable, Sendable {
         // Nil after a file that can't be read.
         var position: ChainPosition? = start
         let names = try archive.logNames(after: start.lastName, before: end) { faults.append("\($0)") }
+        var forks = ForkDetector()
         for name in names {
             let expected = position.take()
+            if expected?.nextName != name { forks = ForkDetector() }
             if let next = expected?.nextName, next < name { faults.append("\(archive.path(.log, next)) is missing") }
             logFiles += 1
             try noteDamage {
@@ -82,6 +87,7 @@ package struct ArchiveCheck: Encodable, Sendable {
                         try archive.logFile(named: name)
                     }
                 position = file.end
+                if let fork = file.entries.compactMap({ forks.fork(at: $0) }).first { throw BackupError.damage(fork) }
                 for entry in file.entries where readsEntries && entry.kind == .command {
                     do throws(MalformedBytes) { _ = try Command.decode(entry.payload) } catch {
                         throw BackupError.damage("\(archive.path(.log, name)): entry \(entry.index): \(error)")

@@ -16,16 +16,18 @@ package struct ArchiveListing: Encodable, Sendable {
         package let writtenBytes: Int
         package let digest: String
         package let confirmedBy: UInt64?
+        package let timeline: String
     }
 
     /// Every entry of a span can be restored.
     package struct Span: Encodable, Sendable {
         package let from: Moment
         package let through: Moment
+        package let timeline: String
     }
 
     package let cluster: String
-    package let fullBackups: [Full]
+    package private(set) var fullBackups: [Full] = []
     package private(set) var restorable: [Span] = []
     package private(set) var warnings: [String]
 
@@ -35,13 +37,19 @@ package struct ArchiveListing: Encodable, Sendable {
         guard !readable.isEmpty else { throw archive.lack(unreadable) }
         cluster = archive.clusterID
         warnings = unreadable.map { "\($0.error)" }
-        fullBackups = readable.map {
+        let timelines = try archive.timelines(of: readable)
+        if let ambiguity = timelines.ambiguity { warnings.append(ambiguity) }
+        for timeline in timelines { try add(timeline, of: archive) }
+    }
+
+    private mutating func add(_ timeline: ArchivedTimeline, of archive: Archive) throws {
+        fullBackups += timeline.fulls.map {
             Full(
                 index: $0.index, time: RFC3339.text($0.timeMicroseconds), transactions: $0.transactions,
                 bytes: $0.bytes, writtenBytes: $0.writtenBytes ?? $0.bytes,
-                digest: $0.digest, confirmedBy: $0.confirmedBy)
+                digest: $0.digest, confirmedBy: $0.confirmedBy, timeline: "\(timeline.id)")
         }
-        for chain in readable.byChain {
+        for chain in timeline.fulls.byChain {
             let (oldest, newest) = (chain[0], chain[chain.count - 1])
             var last = (newest.index, newest.timeMicroseconds)
             do {
@@ -53,7 +61,7 @@ package struct ArchiveListing: Encodable, Sendable {
             restorable.append(
                 Span(
                     from: Moment(index: oldest.index, time: RFC3339.text(oldest.timeMicroseconds)),
-                    through: Moment(index: last.0, time: RFC3339.text(last.1))))
+                    through: Moment(index: last.0, time: RFC3339.text(last.1)), timeline: "\(timeline.id)"))
         }
     }
 }

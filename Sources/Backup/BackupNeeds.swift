@@ -7,10 +7,13 @@ import Security
 struct BackupNeeds: Codable {
     /// The log from this file on.
     let logName: String
+    /// Nil before version 0.4.
+    let timeline: TimelineID?
     private let pieceTags: Data?
 
     init(_ full: FullBackup) {
         logName = full.log.lastName
+        timeline = full.timeline?.id
         pieceTags = full.pieceTags
     }
 
@@ -19,9 +22,7 @@ struct BackupNeeds: Codable {
 
 extension Archive {
     /// Its key is no secret: the files hold only names, which a listing of the target shows too.
-    private var ofNeeds: Archive {
-        Archive(target: target, clusterID: clusterID, key: SealingKey(bytes: [UInt8](repeating: 0, count: 32)))
-    }
+    private var ofNeeds: Archive { with(SealingKey(bytes: [UInt8](repeating: 0, count: 32))) }
 
     func recordNeeds(of full: FullBackup) throws {
         try ofNeeds.create(.needs, full.name, Array(try JSONEncoder().encode(BackupNeeds(full))))

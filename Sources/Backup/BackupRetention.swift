@@ -36,6 +36,11 @@ extension Archive {
     package func prune(_ retention: BackupRetention, nowMicroseconds: Int64) throws {
         let now = UInt64(nowMicroseconds)
         let (readable, unreadable) = try fullBackups()
+        if let foreign = try ownership(of: (readable, unreadable)).foreign {
+            throw BackupError(
+                "nothing is deleted beside the backups of another timeline. Delete those with `redoubt backup forget` "
+                    + "when you do not need them. Found: \(foreign)")
+        }
         var removal = Removal(archive: self)
         // Those of an earlier key grow old like the others.
         let all: [(name: String, log: ChainPosition?)] =
@@ -45,10 +50,11 @@ extension Archive {
             if !removal.remove(.full, all[place].name) { kept.insert(place) }
         }
 
-        for folder in [Folder.parts, .needs] {
+        for folder in [Folder.parts, .needs, .privacy] {
             for name in try names(in: folder) {
                 let owner = all.firstIndex { name.hasPrefix($0.name) }
-                let isNeeded = owner.map(kept.contains) ?? (Self.numbers(of: name).first > now - BackupRetention.day)
+                let isNeeded =
+                    owner.map(kept.contains) ?? (Self.numbers(of: name).first > now - min(now, BackupRetention.day))
                 if !isNeeded { removal.remove(folder, name) }
             }
         }
@@ -85,6 +91,7 @@ extension Archive {
                 for name in try names(in: folder, before: oldest) { removal.remove(folder, name) }
             }
         }
+        for name in try outdatedDamageNotes() { removal.remove(.damage, name) }
         if let reason = removal.firstReason {
             throw BackupError("\(removal.left) old files are not deleted: \(reason)")
         }

@@ -34,7 +34,7 @@ package struct BackupError: Error, Equatable, CustomStringConvertible {
 
     package init(_ description: String) { self.description = description }
 
-    static func damage(_ description: String) -> BackupError {
+    package static func damage(_ description: String) -> BackupError {
         var error = BackupError(description)
         error.isDamage = true
         return error
@@ -86,7 +86,13 @@ package struct FolderTarget: BackupTarget {
     }
 
     package func read(_ name: String) throws -> [UInt8]? {
-        try exists(name) ? FileSystem.contents(of: "\(path)/\(name)", count: BackupFile.maximumBytes) : nil
+        guard try exists(name) else { return nil }
+        do throws(FileError) {
+            return try FileSystem.contents(of: "\(path)/\(name)", count: BackupFile.maximumBytes)
+        } catch {
+            guard case .system(_, _, let reason) = error, reason == String(cString: strerror(EIO)) else { throw error }
+            throw BackupError.damage("\(name) is damaged: \(reason)")
+        }
     }
 
     package func exists(_ name: String) throws -> Bool {

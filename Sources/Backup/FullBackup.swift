@@ -30,6 +30,13 @@ package struct FullBackup: Codable, Equatable, Sendable {
     package let log: ChainPosition
     let sealingKeyID: UInt32
     package let capacities: LedgerConfiguration
+    /// Nil before version 0.4.
+    let timeline: Timeline?
+    /// The folder `erasures` had the erasures up to this number. Nil if the backup has no file in `privacy`.
+    let erasures: UInt64?
+
+    /// When it was begun, by the cluster's clock.
+    var beganMicroseconds: Int64 { Int64(clamping: Archive.numbers(of: name).first) }
 
     package func check(_ keys: KeyRing) throws(BackupError) {
         guard !keys.keyIDs.contains(KeyID(rawValue: sealingKeyID)) else { return }
@@ -62,7 +69,8 @@ package final class FullBackupWriter: Sendable {
                 parts.open.take()
                 ?? BackupFile.Writer(
                     name: archive.path(.parts, FullBackup.partName(parts.hashes.count, of: name)),
-                    sealer: archive.sealer, expectedBytes: partBytes + FileSystem.pieceBytes)
+                    sealer: archive.sealer, timeline: archive.ownTimeline()?.id,
+                    expectedBytes: partBytes + FileSystem.pieceBytes)
             part.append(bytes)
             parts.open = part
             return part.byteCount >= partBytes
@@ -70,14 +78,21 @@ package final class FullBackupWriter: Sendable {
         if isFull { try endPart() }
     }
 
-    /// - Parameter log: how far the log was shipped before the snapshot was begun.
+    /// - Parameters:
+    ///   - log: how far the log was shipped before the snapshot was begun.
+    ///   - privacy: the holds and erasures at the snapshot's entry, or at a later one. Kept from version 0.4 on.
     package func finish(
         _ snapshot: LedgerSnapshot, digest: String, confirmedBy: UInt64? = nil, log: ChainPosition, sealingKeyID: KeyID,
-        capacities: LedgerConfiguration
+        capacities: LedgerConfiguration, privacy: PrivacyState? = nil
     ) throws -> FullBackup {
         precondition(snapshot.header.index == snapshot.appliedIndex, "a full backup is of one entry")
-        precondition(log.last <= snapshot.appliedIndex.rawValue, "the log goes on from a full backup without a gap")
+        guard log.last <= snapshot.appliedIndex.rawValue else {
+            throw BackupError("the backup's log reaches entry \(log.last), and this node only \(snapshot.appliedIndex)")
+        }
         try endPart()
+        let timeline = archive.ownTimeline()
+        let privacy = timeline == nil ? nil : privacy
+        if let privacy { try archive.create(.privacy, name, privacy.encoded) }
         let full = FullBackup(
             name: name, index: snapshot.appliedIndex.rawValue, timeMicroseconds: snapshot.header.lastEntryMicroseconds,
             digest: digest, confirmedBy: confirmedBy, transactions: snapshot.transactions,
@@ -85,7 +100,7 @@ package final class FullBackupWriter: Sendable {
             writtenBytes: snapshot.byteCount + pieces.writtenBytes,
             pieceTags: try snapshot.pieces.map { try pieces.checkedTags(of: $0) },
             partHashes: parts.withLock { $0.hashes }, log: log, sealingKeyID: sealingKeyID.rawValue,
-            capacities: capacities)
+            capacities: capacities, timeline: timeline, erasures: privacy?.erasuresBackedUp)
         if full.pieceTags != nil { try archive.recordNeeds(of: full) }
         try archive.create(.full, name, Array(try JSONEncoder().encode(full)))
         return full
@@ -107,18 +122,20 @@ package final class FullBackupWriter: Sendable {
 }
 
 extension Archive {
-    /// Those that can be read, oldest first, and what is wrong with the others, by name.
-    package func fullBackups(after: String = "") throws -> (
-        readable: [FullBackup], unreadable: [(name: String, error: BackupError)]
-    ) {
+    /// The full backups that can be read, oldest first, and what is wrong with the others, by name.
+    package typealias FullBackups = (readable: [FullBackup], unreadable: [(name: String, error: BackupError)])
+
+    package func fullBackups(after: String = "") throws -> FullBackups {
         var (readable, unreadable): ([FullBackup], [(name: String, error: BackupError)]) = ([], [])
         for name in try names(in: .full, after: after) {
-            // Retention may have deleted it meanwhile.
-            guard let bytes = try target.read(path(.full, name)) else { continue }
+            var bytes: [UInt8]?
             do {
+                bytes = try target.read(path(.full, name))
+                // Retention may have deleted it meanwhile.
+                guard let bytes else { continue }
                 let content = try BackupFile.open(bytes, name: path(.full, name), sealer: sealer).content
                 readable.append(try JSONDecoder().decode(FullBackup.self, from: Data(content)))
-            } catch let error as BackupError {
+            } catch let error as BackupError where error.isDamage || bytes != nil {
                 unreadable.append((name, error))
             }
         }
@@ -132,11 +149,16 @@ extension Archive {
 
     func part(_ number: Int, of full: FullBackup) throws -> [UInt8] {
         let name = FullBackup.partName(number, of: full.name)
-        let (content, hash) = try read(.parts, name)
-        guard hash == full.partHashes[number] else {
+        let file = try read(.parts, name)
+        guard file.hash == full.partHashes[number] else {
             throw BackupError.damage("\(path(.parts, name)) is not the file that its full backup names")
         }
-        return content
+        return file.content
+    }
+
+    /// Nil for a backup from before version 0.4.
+    func privacy(of full: FullBackup) throws -> PrivacyState? {
+        full.erasures == nil ? nil : try PrivacyState(decoding: try read(.privacy, full.name).content)
     }
 
     /// Writes the snapshot to a file.

@@ -2,7 +2,8 @@ internal import Ledger
 internal import Raft
 internal import RaftLog
 
-/// What the backup's log says about legal holds and retention after the entry that is restored.
+/// What the backup says about legal holds, erasures and retention after the entry that is restored: the newest full
+/// backup that lists them, and the log after it.
 ///
 /// A restore repeats the holds, because without them it would open customers to erasure and retention. It only names
 /// releases and policies: either may be the mistake that the restore is to undo.
@@ -12,19 +13,53 @@ struct LaterProtections {
         []
     private var releases: Set<[UInt64]> = []
     private var policy: RetentionPolicy??
-    private var unreadable: String?
+    /// What the newest full backup lists.
+    private(set) var listed: PrivacyState?
+    /// The erasures in the log, in case that their files are lost.
+    private(set) var loggedErasures: [RepeatedErasure] = []
+    /// Why a part of the log is unknown.
+    private var gap: String?
 
-    /// - Parameter entries: the rest of the file that ends at `position`.
-    init(after entries: ArraySlice<LogEntry>, and position: ChainPosition, in archive: Archive) {
-        do {
-            try follow(entries)
-            let names = try archive.logNames(after: position.lastName) { unreadable = "\($0)" }
-            for name in names where name >= position.nextName {
-                try follow(try archive.logFile(named: name).entries[...])
-            }
-        } catch {
-            unreadable = "\(error)"
+    /// - Parameter position: in the restored chain, not after the restored entry.
+    init(after restored: PrivacyState, at position: ChainPosition, _ plan: RestorePlan) {
+        var position = position
+        var last = plan.last.rawValue
+        for full in plan.laterFulls.reversed() {
+            guard let privacy = try? plan.archive.privacy(of: full) else { continue }
+            adopt(privacy, after: restored)
+            position = full.log
+            last = full.index
+            break
         }
+        do {
+            for name in try plan.logNames(after: position, onDamage: { gap = "\($0)" }) {
+                do {
+                    let file = try plan.archive.logFile(named: name)
+                    if file.end.first > last + 1 { gap = gap ?? "it has a gap after entry \(last)" }
+                    try follow(file.entries.drop { $0.index.rawValue <= last })
+                    last = max(last, file.end.last)
+                } catch let error as BackupError where error.isDamage {
+                    gap = gap ?? "\(error)"
+                }
+            }
+            if plan.laterFulls.contains(where: { $0.index > last }) { gap = gap ?? "it ends with entry \(last)" }
+        } catch {
+            gap = "\(error)"
+        }
+    }
+
+    var warnings: [String] {
+        gap.map { ["later legal holds may be missing, because the log can't be read: \($0)"] } ?? []
+    }
+
+    private mutating func adopt(_ privacy: PrivacyState, after restored: PrivacyState) {
+        listed = privacy
+        let before = Dictionary(restored.holds.map { ($0.userKeys, $0.reason) }) { first, _ in first }
+        holds = privacy.holds.filter { before[$0.userKeys] != $0.reason }.map {
+            ($0.timeMicroseconds, $0.author, $0.userKeys, $0.sealedUser, $0.reason)
+        }
+        releases = Set(before.keys).subtracting(privacy.holds.map(\.userKeys))
+        policy = .some(privacy.retention)
     }
 
     private mutating func follow(_ entries: ArraySlice<LogEntry>) throws {
@@ -41,6 +76,9 @@ struct LaterProtections {
             case .release(let keys):
                 holds.removeAll { $0.userKeys.contains(where: keys.contains) }
                 releases.insert(keys)
+            case .erase(let request, let keys, let payments, _):
+                loggedErasures.append(
+                    RepeatedErasure(request: request, userKeys: keys, payments: payments, author: author, time: time))
             case .setRetention(let new): policy = new
             default: break
             }
@@ -61,9 +99,6 @@ struct LaterProtections {
             notes.append(
                 "Retention was later set to \(words(policy)), and is \(words(restored.retention)) here. It deletes "
                     + "nothing before `redoubt cluster resume`.")
-        }
-        if let unreadable {
-            notes.append("Later legal holds may be missing, because the log can't be read: \(unreadable)")
         }
         return notes
     }

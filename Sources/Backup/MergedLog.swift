@@ -13,9 +13,7 @@ extension Archive {
 
     /// Merges the small files between the last two full backups that are old enough.
     package func mergeLog(nowMicroseconds now: Int64) throws {
-        let old = try fullBackups().readable.filter {
-            Int64(clamping: Self.numbers(of: $0.name).first) < now - Self.mergeAgeMicroseconds
-        }
+        let old = try fullBackups().readable.filter { $0.beganMicroseconds < now - Self.mergeAgeMicroseconds }
         // Version 0.2 reads no merged file.
         guard let last = old.last, last.pieceTags != nil, let before = old.dropLast().last, before.pieceTags != nil,
             before.log.chain == last.log.chain, !before.log.isEmpty

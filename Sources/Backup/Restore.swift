@@ -12,6 +12,7 @@ import Synchronization
 package struct RestoreReport: Codable, Equatable, Sendable {
     /// The cluster that made the backup.
     package let cluster: String
+    package let timeline: String
     package let index: UInt64
     package let time: String
     package let transactions: Int
@@ -40,6 +41,8 @@ package final class Restore {
     private let store: LedgerStore
     private let pending = PendingEntries()
     private var position: ChainPosition
+    /// Where the chain was before the file that was read last.
+    private var positionBefore: ChainPosition
     /// Read from the backup, and not folded yet.
     private var entries: ArraySlice<LogEntry> = []
     private var state: LedgerState
@@ -66,16 +69,17 @@ package final class Restore {
             try restore.replay(through: plan.last, progress)
             digest = try restore.digest()
         }
-        let erasures = try plan.archive.erasures(after: restore.state.privacy.erasureCount, keys: keys)
+        let later = isTest ? nil : LaterProtections(after: restore.state.privacy, at: restore.positionBefore, plan)
+        let erasures = try LaterErasures(after: restore.state.control, plan, later, keys: keys)
         let time = restore.state.timeMicroseconds
-        try restore.repeatErasures(erasures)
+        try restore.repeatErasures(erasures.all)
         var report = RestoreReport(
-            cluster: plan.archive.clusterID, index: plan.last.rawValue,
+            cluster: plan.archive.clusterID, timeline: "\(plan.timeline.id)", index: plan.last.rawValue,
             time: RFC3339.text(time),
             transactions: restore.store.progress.transactions, digest: digest,
-            provenIndex: plan.recorded.index.rawValue, erasures: erasures.count, warnings: plan.warnings,
-            confirmedBy: plan.full.confirmedBy)
-        if !isTest { report.later = try restore.repeatHolds() }
+            provenIndex: plan.recorded.index.rawValue, erasures: erasures.all.count,
+            warnings: plan.warnings + erasures.warnings + (later?.warnings ?? []), confirmedBy: plan.full.confirmedBy)
+        if let later { report.later = try restore.repeatHolds(later) }
         return (report, restore.state, restore.term)
     }
 
@@ -110,6 +114,7 @@ package final class Restore {
         self.plan = plan
         self.database = database
         position = plan.full.log
+        positionBefore = position
         sealer = Sealer(keys)
         var options = LedgerStoreOptions(connectionString: database.connectionString)
         options.firstSnapshotPath = plan.snapshotPath
@@ -139,7 +144,8 @@ package final class Restore {
         while state.applied < last {
             if entries.isEmpty {
                 let file = try plan.archive.logFile(after: position)
-                (position, entries) = (file.end, file.entries.drop { $0.index <= state.applied })
+                positionBefore = exchange(&position, with: file.end)
+                entries = file.entries.drop { $0.index <= state.applied }
                 continue
             }
             let next = entries.prefix { $0.index <= last }
@@ -160,10 +166,10 @@ package final class Restore {
     }
 
     /// As entries after the restored one.
-    private func repeatErasures(_ erasures: [Erasure]) throws {
+    private func repeatErasures(_ erasures: [RepeatedErasure]) throws {
         for erasure in erasures {
             let command = Command.change(
-                timeMicroseconds: max(state.timeMicroseconds, erasure.timeMicroseconds), author: erasure.author,
+                timeMicroseconds: max(state.timeMicroseconds, erasure.time), author: erasure.author,
                 PrivacyChange.erase(
                     request: erasure.request, userKeys: erasure.userKeys, payments: erasure.payments,
                     unread: state.clusterVersion < .v0_3 ? nil : []))
@@ -173,8 +179,7 @@ package final class Restore {
     }
 
     /// Returns the notes for the operator.
-    private func repeatHolds() throws -> [String] {
-        let later = LaterProtections(after: entries, and: position, in: plan.archive)
+    private func repeatHolds(_ later: LaterProtections) throws -> [String] {
         try state.rotation?.activate(in: sealer)
         let resealer = try Resealer(sealer, to: sealer.keyID, from: sealer.ring.keyIDs)
         for hold in later.holds {

@@ -1,5 +1,7 @@
 import API
+import Basics
 import Ledger
+import LedgerStore
 package import Raft
 import RaftLog
 
@@ -22,6 +24,9 @@ package enum RestoreGoal: Equatable, Sendable {
 /// What a restore will use. All of it has been read and checked, before a database is touched.
 package struct RestorePlan: Sendable {
     let archive: Archive
+    /// The timeline that is restored. The full backup may be that of an ancestor.
+    let timeline: ArchivedTimeline
+    private let timelines: [ArchivedTimeline]
     package let full: FullBackup
     let snapshotPath: String
     /// The last entry to restore.
@@ -41,8 +46,12 @@ package struct RestorePlan: Sendable {
         _ archive: Archive, to goal: RestoreGoal, snapshotPath: String, progress: (String) -> Void,
         accept: (FullBackup) throws -> Void
     ) throws {
-        let (readable, unreadable) = try archive.fullBackups()
-        guard let oldest = readable.first else { throw archive.lack(unreadable) }
+        let (all, unreadable) = try archive.fullBackups()
+        guard !all.isEmpty else { throw archive.lack(unreadable) }
+        timelines = try archive.timelines(of: all)
+        timeline = try timelines.chosen(archive.chosenTimeline)
+        let readable = timelines.filter(timeline.includes).flatMap(\.fulls)
+        let oldest = readable[0]
         var usable = readable.filter { goal.includes(LogIndex($0.index), timeMicroseconds: $0.timeMicroseconds) }
         guard var full = usable.popLast() else {
             let reasons = ["the backup begins later, with \(Self.words(oldest.index, oldest.timeMicroseconds))"]
@@ -70,10 +79,14 @@ package struct RestorePlan: Sendable {
         recorded = (last, full.digest)
         try findLastEntry(goal)
         // Nobody shall get less than the backup has without asking for it.
-        let later = goal == .latest ? try archive.names(in: .log, after: Archive.name(full.log.chain + 1)) : []
-        if last < least || later.contains(where: { Archive.numbers(of: $0).second > last.rawValue }) {
+        if try last < least || goal == .latest && hasLaterChain() {
             let reasons = warnings + ["the backup has a gap after entry \(last), and no usable full backup after it"]
             throw BackupError(reasons.joined(separator: "; ") + ". To go without what came later, add --to \(last)")
+        }
+        if let left = timeline.named?.ancestors.first(where: { $0.id == full.timeline?.id }),
+            last.rawValue > left.lastIndex
+        {
+            warnings.append("the entries after \(left.lastIndex) were lost in a recovery, and are restored here")
         }
         do {
             recorded = try archive.lastDigest(after: recorded.index, through: last, chain: full.log.chain) ?? recorded
@@ -82,7 +95,39 @@ package struct RestorePlan: Sendable {
         }
     }
 
+    // MARK: What comes after the restored entry
+
+    /// The timelines that are neither ancestors nor descendants.
+    private var foreign: [ArchivedTimeline] { timelines.filter { !timeline.includes($0) && !$0.includes(timeline) } }
+
+    func isForeign(_ id: TimelineID) -> Bool { foreign.contains { $0.id == id } }
+
+    /// Oldest first, with those of descendants.
+    var laterFulls: [FullBackup] {
+        timelines.filter { !isForeign($0.id) }.flatMap(\.fulls).filter { $0.index > last.rawValue }
+    }
+
+    /// The log files after a position, with those of later chains that are not foreign.
+    func logNames(after position: ChainPosition, onDamage: (BackupError) -> Void) throws -> [String] {
+        let skipped = Set(foreign.flatMap(\.fulls).map(\.log.chain))
+        return try archive.logNames(after: position.lastName, onDamage: onDamage).filter {
+            !skipped.contains(Archive.numbers(of: $0).first)
+        }
+    }
+
+    /// Whether there are later entries in a chain that has no full backup yet.
+    private func hasLaterChain() throws -> Bool {
+        let known = Set(timelines.flatMap(\.fulls).map(\.log.chain))
+        return try archive.names(in: .log, after: Archive.name(full.log.chain + 1)).map(Archive.numbers).contains {
+            !known.contains($0.first) && $0.second > last.rawValue
+        }
+    }
+
+    // MARK: The last entry
+
     private mutating func findLastEntry(_ goal: RestoreGoal) throws {
+        var forks = ForkDetector(term: try LedgerSnapshot.header(path: snapshotPath, clusterID: archive.clusterID).term)
+        try pass(fork: ForkDetector.fork(before: full, among: timeline.fulls), for: goal)
         var (position, time) = (full.log, full.timeMicroseconds)
         let lastName = try archive.lastLogName(after: position) ?? ""
         while position.nextName <= lastName, goal != .entry(last) {
@@ -93,7 +138,10 @@ package struct RestorePlan: Sendable {
                 throw BackupError.damage("\(error). To go without what came later, use --to \(last)")
             }
             for entry in file.entries where entry.index > last {
-                guard goal.includes(entry.index, timeMicroseconds: entry.timeMicroseconds) else { return }
+                guard goal.includes(entry.index, timeMicroseconds: entry.timeMicroseconds) else {
+                    return try checkClock(at: entry, after: position, for: goal)
+                }
+                try pass(fork: forks.fork(at: entry), for: goal)
                 (last, time) = (entry.index, entry.timeMicroseconds ?? time)
             }
             position = file.end
@@ -102,6 +150,36 @@ package struct RestorePlan: Sendable {
             throw BackupError(
                 "the backup does not reach so far, only to \(Self.words(last.rawValue, time)): use --to \(last)")
         }
+    }
+
+    /// Only a person who names an entry gets a mixture of two histories.
+    private mutating func pass(fork: String?, for goal: RestoreGoal) throws {
+        guard let fork else { return }
+        guard case .entry = goal else {
+            throw BackupError(
+                "\(fork). Use --to \(last) to stop before the fork, or name a later entry of `redoubt backup list`")
+        }
+        warnings.append(fork)
+    }
+
+    /// The log's time never falls, so after a clock that was ahead, entries have later times than they really had. That
+    /// shows if the first entry that is left out was already in the backup before its own time.
+    private func checkClock(at entry: LogEntry, after position: ChainPosition, for goal: RestoreGoal) throws {
+        guard case .time(let moment) = goal, let claimed = entry.timeMicroseconds else { return }
+        var writes = laterFulls.filter { $0.log.last > last.rawValue }.map {
+            (time: $0.beganMicroseconds, last: $0.index)
+        }
+        // Damage after the restored entry must not prevent the restore.
+        for name in try logNames(after: position, onDamage: { _ in }) {
+            guard let file = try? archive.logFile(named: name), let written = file.writtenMicroseconds else { continue }
+            if written < claimed { writes.append((written, file.end.last)) }
+        }
+        guard writes.contains(where: { $0.time + 2 * ClusterClock.toleranceMicroseconds < claimed }) else { return }
+        let certain = writes.filter { $0.time <= moment }.map(\.last).max() ?? last.rawValue
+        throw BackupError(
+            "the cluster's clock has jumped, so the times from \(Self.words(entry.index.rawValue, claimed)) on do not "
+                + "show what was accepted until that moment. At least the entries up to \(certain) were: use --to "
+                + "\(certain), or a later entry")
     }
 
     private static func words(_ index: UInt64, _ time: Int64) -> String { "entry \(index) of \(RFC3339.text(time))" }

@@ -77,6 +77,10 @@ package struct S3Target: BackupTarget {
         }
         let response = try server.send("GET", prefix + name, query: query)
         if response.isSuccess { return Array(buffer: response.body) }
+        // The file is in an archive class, or its own key is gone. Other files may be readable.
+        if ["InvalidObjectState", "KMS.DisabledException", "KMS.NotFoundException"].contains(response.s3Code) {
+            throw BackupError.damage("\(refusal(response, to: "read", name))")
+        }
         guard response.status == 404, response.s3Code == "NoSuchKey" else {
             throw refusal(response, to: "read", name)
         }

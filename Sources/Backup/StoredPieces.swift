@@ -70,11 +70,13 @@ struct StoredPieces: Sendable {
     }
 
     private func checkedRows(in file: String) throws -> [UInt8] {
-        let rows = try archive.read(.pieces, file).content
-        guard archive.tag(of: "\(SHA256Digest(of: rows))") == Self.tag(ofFile: file) else {
-            throw BackupError.damage("\(archive.path(.pieces, file)) is not the piece that its name says")
+        try archive.notingDamage(in: .pieces, file) {
+            let rows = try archive.read(.pieces, file).content
+            guard archive.tag(of: "\(SHA256Digest(of: rows))") == Self.tag(ofFile: file) else {
+                throw BackupError.damage("\(archive.path(.pieces, file)) is not the piece that its name says")
+            }
+            return rows
         }
-        return rows
     }
 }
 
@@ -120,7 +122,9 @@ extension UInt128 {
 
 /// Stores the pieces of one full backup that the target lacks.
 package final class PieceWriter: PieceSink {
-    /// Each backup reads so many of the files that it refers to, and writes damaged ones again.
+    /// The backups read the files that they refer to in turn, each once in this time.
+    private static let turnMicroseconds: UInt64 = 7 * 86_400_000_000
+    /// Each backup also reads so many at random.
     private static let samples = 8
     /// Their tags fill a file.
     private static let mostPieces = 3_000_000
@@ -149,12 +153,20 @@ package final class PieceWriter: PieceSink {
             guard let name = stored.newest[tag] else { return false }
             return inherited.contains(tag) || Archive.numbers(of: name).first > lastBegin
         }
-        for tag in usable.shuffled().prefix(Self.samples) {
+        let noted = try archive.notedDamage()
+        let due = usable.filter { stored.newest[$0].map(noted.contains) == true || hasTurn($0, since: lastBegin) }
+        for tag in due.union(usable.shuffled().prefix(Self.samples)) {
             do { _ = try stored.rows(of: tag) } catch let error as BackupError where error.isDamage {
                 usable.remove(tag)
             }
         }
         return pieces.indices.filter { !usable.contains(tags[$0]) }.map { pieces[$0] }
+    }
+
+    /// A tag is a hash, and so gives each piece its own moment of the week.
+    private func hasTurn(_ tag: UInt128, since lastBegin: UInt64) -> Bool {
+        let shift = UInt64(truncatingIfNeeded: tag) % Self.turnMicroseconds
+        return (lastBegin + shift) / Self.turnMicroseconds < (time + shift) / Self.turnMicroseconds
     }
 
     package func add(_ rows: [UInt8], as summary: PieceSummary) throws {

@@ -52,6 +52,7 @@ extension Coordinator {
                     // A database that claims an older schema has lost all records.
                     let check = content.audit ?? (chain.count > 0 ? AuditCheck() : nil)
                     digest.audit = check.map { AuditFindings($0, chain) }
+                    digest.damage = damage ?? store.progress.fault.map { "this node's PostgreSQL \($0)" }
                     return digest
                 }
                 guard ContinuousClock.now < deadline else { return nil }
@@ -59,8 +60,8 @@ extension Coordinator {
             }
         } catch LedgerStoreError.digestNotReadyInTime {
             return nil
-        } catch LedgerStoreError.noDigest {
-            throw .notFound(what: "verification at index \(index.rawValue), or its result is not kept any more")
+        } catch LedgerStoreError.noDigest(_, let reason) {
+            throw .notFound(what: "digest at index \(index.rawValue): \(reason)")
         } catch {
             throw .internal("\(error)")
         }

@@ -102,6 +102,7 @@ extension Coordinator {
             return try await install(snapshotPath: path)
         }
         let source = try pieceTransfer.source(of: pieces, snapshot: header.id)
+        try installation.setUncomparedSource(replica.overview.status.leader?.number ?? 0)
         if await hasNothingToLose() {
             try installation.expectDatabaseAhead()
             return try await install(snapshotPath: path, loaded: loaded, source: source) {
@@ -153,11 +154,12 @@ extension Coordinator {
         if foldedIndex >= header.index, store.flushedIndex >= header.appliedIndex { return }
         let decoded = Mutex<LedgerState?>(nil)
         let snapshot = try await store.installSnapshot(path: path, loaded: loaded, source: source) {
-            [capacities] snapshot in
+            [capacities, store] snapshot in
             let state = try LedgerState(decoding: snapshot.checkpoint.state, configuration: capacities)
             guard state.applied == snapshot.header.index else {
                 throw FileError.damaged(path: path, reason: "its fold is at entry \(state.applied)")
             }
+            store.follow(state.timeline, at: state.applied)
             decoded.withLock { $0 = state }
         }
         try afterTables()

@@ -110,6 +110,12 @@ public final class Coordinator: Sendable {
     }
 
     public var foldedIndex: LogIndex { sequencer.foldedIndex }
+
+    /// The log's time if it is ahead of the cluster's clock, because that clock was set back. Nothing expires meanwhile.
+    package var futureLogTime: Int64? {
+        let time = sequencer.publishedTime.load(ordering: .relaxed)
+        return time > clock.now + 2 * ClusterClock.toleranceMicroseconds ? time : nil
+    }
     /// The version that all nodes keep to, as far as this one has folded the log.
     public var clusterVersion: ClusterVersion { sequencer.clusterVersion }
     /// The number of this node's requests that wait for the leader's answer.

@@ -33,6 +33,9 @@ package final class SnapshotInstallation: Sendable {
     private let note: String
     /// This file exists while the node's PostgreSQL may be ahead of its log.
     private let ahead: String
+    /// This file contains `uncomparedSource`.
+    private let copied: String
+    private let source: Mutex<UInt64?>
     private let pending = Mutex<Pending?>(nil)
     /// Serializes changes of the note, which several threads make.
     private let disk = DispatchQueue(label: "redoubt.installation", qos: .utility)
@@ -40,6 +43,9 @@ package final class SnapshotInstallation: Sendable {
     package init(dataDirectory: String) {
         note = dataDirectory + "/installing"
         ahead = dataDirectory + "/catching-up"
+        copied = dataDirectory + "/copied-from"
+        let text = (try? FileSystem.contents(of: copied)).map { String(decoding: $0, as: UTF8.self) }
+        source = Mutex(text.map { UInt64($0) ?? 0 })
     }
 
     /// The snapshot whose installation has begun but not ended.
@@ -116,6 +122,17 @@ package final class SnapshotInstallation: Sendable {
             ticket: PersistTicket(1), hardState: state, baseIndex: snapshot.header.index,
             baseTerm: snapshot.header.term)
         return path
+    }
+
+    // MARK: The source
+
+    /// The number of the node that this node's tables were copied from, until they have been compared with another's.
+    package var uncomparedSource: UInt64? { source.withLock { $0 } }
+
+    package func setUncomparedSource(_ number: UInt64?) throws(FileError) {
+        source.withLock { $0 = number }
+        guard let number else { return try FileSystem.removeDurably(copied) }
+        try FileSystem.replace(copied, by: Array("\(number)".utf8))
     }
 
     // MARK: PostgreSQL ahead of the log

@@ -78,6 +78,12 @@ extension ChangeList: SimulatedChange {
                     .assigned(node: clients.random.pick([1, 2])), .wanted(index: clients.nextNumber()), .resumed,
                 ]
                 notes.append(.pruned(failure: notes[0] == .assigned(node: 1) ? "locked" : nil))
+                if clients.version >= .v0_4 {
+                    notes.append(
+                        .completed(
+                            .full, chain: 1, index: clients.nextNumber(), clockMicroseconds: 1,
+                            lacksWitness: clients.random.chance(percent: 50)))
+                }
                 return (notes as? [Element] ?? [clients.webhookChange(node)] as? [Element]).map(Self.init)
             }
         ]

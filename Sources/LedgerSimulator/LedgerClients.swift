@@ -89,7 +89,8 @@ final class LedgerClients: @unchecked Sendable {
         let machine = running[operation.client % running.count]
         let due = upgrades.last { 100 * operation.time >= $0.percent * cluster.plan.hostileTime }?.version
         if let due, due > version, random.chance(percent: 50) {
-            return send(.change(author: "operator", VersionChange(to: due)), to: machine) { _ in
+            let upgrade = VersionChange(to: due, timeline: TimelineID(rawValue: nextNumber()))
+            return send(.change(author: "operator", upgrade), to: machine) { _ in
                 self.version = max(self.version, due)
             }
         }

@@ -111,6 +111,7 @@ final class DigestWorker: Sendable {
     init(identity: LedgerStoreIdentity, options: LedgerStoreOptions, logger: Logger) {
         configuration = PostgresConfiguration(
             connectionString: options.connectionString, applicationName: "redoubt digest \(identity.nodeID)",
+            onDamage: options.onDamage,
             responseTimeoutMilliseconds: options.applyTimeoutMilliseconds, waitsWhileServerWorks: true)
         self.logger = logger
         state = Observed(State(), waiterLimit: options.waiterLimit)

@@ -333,10 +333,6 @@ package enum LedgerSchema {
             version: 5, script: PieceCatalog.schema,
             ahead: """
                 DO $$ BEGIN
-                -- A row without a verdict takes a label back.
-                IF (SELECT attnotnull FROM pg_attribute WHERE attrelid = 'labels'::regclass AND attname = 'verdict') THEN
-                    ALTER TABLE labels ALTER COLUMN verdict DROP NOT NULL;
-                END IF;
                 IF to_regclass('counter_fills') IS NOT NULL THEN RETURN; END IF;
                 ALTER TYPE decision ADD VALUE IF NOT EXISTS 'challenge';
 
@@ -372,7 +368,8 @@ package enum LedgerSchema {
             try connection.execute(
                 """
                 CREATE TABLE IF NOT EXISTS schema_migrations (
-                    version integer PRIMARY KEY, applied_at timestamptz NOT NULL DEFAULT now())
+                    version integer PRIMARY KEY, applied_at timestamptz NOT NULL DEFAULT now());
+                \(StoredTimeline.schema)
                 """)
             let found = try foundVersion(connection)
             if found < firstVersion {
@@ -446,4 +443,8 @@ package enum LedgerSchema {
                 "INSERT INTO schema_migrations (version) VALUES ($1)", [.int4(Int32(migration.version))])
         }
     }
+}
+
+extension PostgresConnection {
+    func hasLedger() throws(PostgresError) -> Bool { try query("SELECT to_regclass('ledger') IS NOT NULL").bool(0, 0) }
 }

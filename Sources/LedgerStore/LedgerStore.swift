@@ -43,8 +43,12 @@ public final class LedgerStore: Sendable {
         identity: LedgerStoreIdentity, options: LedgerStoreOptions, sealer: Sealer, blindIndex: BlindIndex,
         logger: Logger, events: LedgerStoreEvents = LedgerStoreEvents(), source: @escaping LedgerSource
     ) throws(PostgresError) {
+        let status = Observed(LedgerStoreProgress(), waiterLimit: options.waiterLimit)
+        var options = options
+        options.onFault = { fault in status.withLock { $0.record(fault) } }
         let reading = PostgresConfiguration(
             connectionString: options.connectionString, applicationName: "redoubt read \(identity.nodeID)",
+            onDamage: options.onDamage,
             responseTimeoutMilliseconds: options.readTimeoutMilliseconds + 5_000,
             statementTimeoutMilliseconds: options.readTimeoutMilliseconds,
             sessionSettings: [
@@ -67,13 +71,13 @@ public final class LedgerStore: Sendable {
         caseIndex = Mutex(CaseIndex(capacity: options.alertsInCases))
         let scrubbing = PostgresConfiguration(
             connectionString: options.connectionString, applicationName: "redoubt scrub \(identity.nodeID)",
+            onDamage: options.onDamage,
             responseTimeoutMilliseconds: options.readTimeoutMilliseconds + 5_000,
             statementTimeoutMilliseconds: options.readTimeoutMilliseconds,
             sessionSettings: [
                 "enable_seqscan": "off", "enable_sort": "off", "jit": "off", "max_parallel_workers_per_gather": "0",
             ])
         scrubPool = PostgresPool(name: "pg-scrub", size: 1, configuration: scrubbing, queueLimit: 16, logger: logger)
-        let status = Observed(LedgerStoreProgress(), waiterLimit: options.waiterLimit)
         let digests = DigestWorker(identity: identity, options: options, logger: logger)
         self.status = status
         self.digests = digests
@@ -82,7 +86,7 @@ public final class LedgerStore: Sendable {
         let exporters = [exporter, backupExporter]
         let links = LinkReader(sealer: sealer, blindIndex: blindIndex)
         self.links = links
-        let signal = Monitor(ApplySignal())
+        let signal = Monitor(ApplySignal(followed: .init(timeline: options.timeline.value, index: options.timeline.at)))
         let background = BackgroundWorker(
             identity: identity, options: options, links: links, status: status, logger: logger,
             onSearchFilled: { signal.update { $0.hasFilledSearch = true } })
@@ -94,7 +98,7 @@ public final class LedgerStore: Sendable {
         }
         self.signal = signal
         let interrupter = interrupter
-        thread = DedicatedThread(name: "pg-apply") {
+        thread = DedicatedThread(name: "pg-apply") { [options] in
             Applier(
                 identity: identity, options: options, source: source, events: events, logger: logger,
                 signal: signal, status: status, digests: digests, exporters: exporters, background: background,

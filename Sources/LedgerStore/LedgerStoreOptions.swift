@@ -1,4 +1,6 @@
 package import Basics
+package import Ledger
+import Postgres
 public import Raft
 public import RaftLog
 
@@ -55,6 +57,12 @@ public struct LedgerStoreOptions: Sendable {
 
     /// Of the snapshots that are written and installed.
     package var pace = Pace.unlimited
+    /// The timeline of the node's state at the start.
+    package var timeline: (value: Timeline?, at: LogIndex) = (nil, .zero)
+
+    /// The store sets it, for all of its parts.
+    var onFault: @Sendable (StoreFault) -> Void = { _ in }
+    var onDamage: @Sendable (PostgresError) -> Void { { [onFault] in onFault(.badPage($0.message)) } }
 
     public init(connectionString: String) { self.connectionString = connectionString }
 }

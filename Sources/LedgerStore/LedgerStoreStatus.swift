@@ -54,6 +54,11 @@ public struct LedgerStoreProgress: Equatable, Sendable {
     /// The database may hold alerts or labels of entries up to here that nobody has been told of.
     var alerts = LogIndex.zero
 
+    /// What this store has found wrong with its database, until a repair or a snapshot.
+    package internal(set) var fault: StoreFault?
+    /// Which session keeps a `TableChange` waiting, in words.
+    package internal(set) var lockWait: String?
+
     /// Why entries can't be applied although the server takes connections, as with a full disk; nil if they can.
     public var obstacle: String? { stuck.flatMap { applied <= $0.at && lag > 0 ? $0.reason : nil } }
     var stuck: Stuck?

@@ -25,10 +25,13 @@ package struct DataDirectory: Sendable {
     private var incomplete: String { path + "/incomplete" }
     /// This file exists if the node must begin a new life at the next start. It contains the reason.
     private var givenUp: String { path + "/given-up" }
-    /// This file exists while the node's tables are known to differ from the majority's. It says where.
+    /// This file exists while the node's tables are known to be damaged. It says how.
     private var damaged: String { path + "/damaged" }
     /// This file exists from the first change of a restore to its end.
     private var restoring: String { path + "/restoring" }
+
+    /// This file exists from `redoubt recover` until the node has begun its new timeline.
+    var recovered: String { path + "/recovered" }
 
     /// Creates missing directories, accessible only to the owner.
     package init(_ path: String) throws {
@@ -130,16 +133,11 @@ package struct DataDirectory: Sendable {
 
     // MARK: Damage
 
-    /// A file that can't be understood still means damage, and most rows are payments.
-    var damagedPiece: Piece? {
-        FileManager.default.contents(atPath: damaged).map {
-            (try? JSONDecoder().decode(Piece.self, from: $0)) ?? Piece(table: .transactions)
-        }
-    }
+    var damage: Damage { FileManager.default.contents(atPath: damaged).map(Damage.init(file:)) ?? Damage() }
 
-    func setDamagedPiece(_ piece: Piece?) throws {
-        guard let piece else { return try FileSystem.removeDurably(damaged) }
-        try FileSystem.replace(damaged, by: Array(try JSONEncoder().encode(piece)))
+    func setDamage(_ damage: Damage) throws {
+        guard damage != Damage() else { return try FileSystem.removeDurably(damaged) }
+        try FileSystem.replace(damaged, by: Array(try JSONEncoder().encode(damage)))
     }
 
     // MARK: Snapshots

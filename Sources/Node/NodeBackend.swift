@@ -32,7 +32,7 @@ struct NodeBackend: GatewayBackend, NodePart {
     let sending: NodeDeliveries
     /// Nil without a target.
     let scheduler: BackupScheduler?
-    let damageReport: DamageReport
+    let scrubber: Scrubber
     let space: DiskSpace
 
     /// With Kafka, sends payments through the topic if possible.
@@ -101,8 +101,15 @@ struct NodeBackend: GatewayBackend, NodePart {
         if let detail = standing.problem {
             found.append(.init(kind: "clock", detail: detail, takesOutOfService: standing.isOff))
         }
-        if let problem = damageReport.problem { found.append(problem) }
-        return found
+        if let detail = progress.lockWait {
+            found.append(.init(kind: "lock", detail: detail, takesOutOfService: false))
+        }
+        if standing == .agreed, let time = coordinator.futureLogTime {
+            let detail =
+                "the cluster's clock was ahead: entries are dated \(RFC3339.text(time)), and nothing expires until then"
+            found.append(.init(kind: "log_time", detail: detail, takesOutOfService: false))
+        }
+        return found + scrubber.problems
     }
 
     /// A node has started when it is ready, or when only an operator's choice keeps it from being ready: maintenance, or

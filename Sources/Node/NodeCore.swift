@@ -18,6 +18,7 @@ final class NodeCore: Sendable {
     let configuration: NodeConfiguration
     let directory: DataDirectory
     let history: History
+    let installation: SnapshotInstallation
     let replica: Replica
     let store: LedgerStore
     let coordinator: Coordinator
@@ -34,6 +35,7 @@ final class NodeCore: Sendable {
         self.configuration = configuration
         self.directory = directory
         self.history = history
+        self.installation = installation
         if let path = installation.unfinished {
             logger.warning("an installation was cut short, and is done again", metadata: ["snapshot": "\(path)"])
         }
@@ -54,6 +56,7 @@ final class NodeCore: Sendable {
         var storeOptions = LedgerStoreOptions(connectionString: configuration.postgres)
         storeOptions.firstSnapshotPath = snapshotPath
         storeOptions.pace = pace
+        storeOptions.timeline = (fold.state.timeline, fold.index)
         store = try LedgerStore(
             identity: LedgerStoreIdentity(clusterID: configuration.clusterID, nodeID: configuration.nodeID),
             options: storeOptions, sealer: sealer, blindIndex: blindIndex, logger: logger,
@@ -83,7 +86,7 @@ final class NodeCore: Sendable {
     }
 
     /// The fold from the newest checkpoint that is whole.
-    private static func newestFold(
+    static func newestFold(
         _ directory: DataDirectory, _ configuration: NodeConfiguration, founding: Membership, _ logger: Logger
     ) throws -> CommittedFold {
         let (checkpoint, damaged) = try LedgerCheckpoint.newest(
@@ -101,7 +104,7 @@ final class NodeCore: Sendable {
             term: checkpoint.term, membership: checkpoint.membership)
     }
 
-    private static func check(_ recovered: RecoveredLog, against fold: CommittedFold, _ logger: Logger) throws {
+    static func check(_ recovered: RecoveredLog, against fold: CommittedFold, _ logger: Logger) throws {
         guard recovered.baseIndex <= fold.index else {
             throw NodeFault.checkpointMissing(logStartsAfter: recovered.baseIndex, checkpoint: fold.index)
         }

@@ -1,5 +1,6 @@
 import API
 import Basics
+import CCrashReport
 import Coordinator
 import Deliveries
 import EventLoop
@@ -43,6 +44,7 @@ public enum NodeService {
             handler.metadata["node"] = "\(configuration.nodeID.rawValue)"
             return handler
         }
+        redoubt_report_crashes(configuration.nodeID.number, configuration.logFormat == .json)
         MetricsSystem.bootstrap(metrics)
         let logger = Logger(label: "redoubt")
         let reloader = Reloader(configuration, path: configurationPath, log: log, metrics: metrics, logger: logger)
@@ -73,6 +75,7 @@ public enum NodeService {
             throw NodeFault.dataDirectory(path: directory.path, reason: "a restore is unfinished: run it again")
         }
         directory.removeForgottenSnapshots()
+        try await RecoveredTimeline.beginIfAnnounced(configuration, in: directory, keys: ring, logger: logger)
         let installation = SnapshotInstallation(dataDirectory: directory.path)
         let end = ProcessEnd(directory: directory, logger: logger)
         let history = History(directory, logger: logger)
@@ -119,7 +122,7 @@ public enum NodeService {
         let backups = try BackupScheduler(
             core, configurationPath: configurationPath, members: membershipManager, scrubber: scrubber)
         let services = try await services(
-            core, identity: outcome, membershipManager, administrator, upgrade, backups, scrubber.damageReport,
+            core, identity: outcome, membershipManager, administrator, upgrade, backups, scrubber,
             certificates, serviceManager, reloader, metrics: metrics, logger: logger)
         let watches = Clock {
             while await sleepUntilNext(.seconds(1)) {
@@ -152,7 +155,7 @@ public enum NodeService {
     private static func services(
         _ core: NodeCore, identity: BootClaimDriver.Outcome,
         _ membershipManager: MembershipManager, _ administrator: ClusterAdministrator, _ upgrade: Upgrade,
-        _ backups: BackupScheduler?, _ damageReport: DamageReport, _ certificates: CertificateWatcher,
+        _ backups: BackupScheduler?, _ scrubber: Scrubber, _ certificates: CertificateWatcher,
         _ serviceManager: ServiceManager?, _ reloader: Reloader, metrics: PrometheusRegistry, logger: Logger
     ) async throws -> [ServiceGroupConfiguration.ServiceConfiguration] {
         let (configuration, directory) = (core.configuration, core.directory)
@@ -174,7 +177,7 @@ public enum NodeService {
             core: core, recorder: audit, alertService: AlertService(coordinator), access: core.access,
             backtests: core.backtests, identity: identity, administrator: administrator, departure: departure,
             readinessWatch: ReadinessWatch(core, membershipManager: membershipManager), streams: kafka,
-            sending: deliveries, scheduler: backups, damageReport: damageReport, space: space)
+            sending: deliveries, scheduler: backups, scrubber: scrubber, space: space)
         // Before the first request.
         _ = backend.health
         NodeMetrics.register(in: metrics, backend: backend, coordinator: coordinator)

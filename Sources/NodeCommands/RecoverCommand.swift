@@ -83,9 +83,9 @@ package enum RecoveryText {
         Done: entry \(plan.index) of term \(plan.term) makes \(plan.node) the only voter of cluster \(plan.clusterID).
         Now, in this order:
           1. Wipe the data directory and the database of every other member\(plan.voters.map { " (\(list($0.filter { $0 != plan.node })))" } ?? "").
-          2. Start this node, and check that it leads: redoubt cluster status
+          2. Start this node and its PostgreSQL, and check that it leads: redoubt cluster status
           3. Start the others, empty and with `cluster: { join: true }`, and admit them: redoubt cluster add
-        Until they have joined, this node has the only copy.
+        Until they have joined, this node has the only copy. Its log goes on at a far higher index, in a new timeline.
         """
     }
 

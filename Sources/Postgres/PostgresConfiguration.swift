@@ -18,15 +18,19 @@ public struct PostgresConfiguration: Sendable {
     public var statementTimeoutMilliseconds: Int
     /// Run-time parameters that each session sets, regardless of the server's configuration.
     public var sessionSettings: [String: String]
+    /// Gets each error with `isDamage` before it is thrown.
+    public var onDamage: (@Sendable (PostgresError) -> Void)?
 
     public init(
-        connectionString: String, applicationName: String, responseTimeoutMilliseconds: Int = 0,
+        connectionString: String, applicationName: String, onDamage: (@Sendable (PostgresError) -> Void)? = nil,
+        responseTimeoutMilliseconds: Int = 0,
         waitsWhileServerWorks: Bool = false, statementTimeoutMilliseconds: Int = 0,
         sessionSettings: [String: String] = [:]
     ) {
         precondition(responseTimeoutMilliseconds >= 0 && statementTimeoutMilliseconds >= 0, "a timeout is not negative")
         self.connectionString = connectionString
         self.applicationName = applicationName
+        self.onDamage = onDamage
         self.waitsWhileServerWorks = waitsWhileServerWorks
         self.responseTimeoutMilliseconds = responseTimeoutMilliseconds
         self.statementTimeoutMilliseconds = statementTimeoutMilliseconds
@@ -80,6 +84,9 @@ public struct PostgresConfiguration: Sendable {
         "lock_timeout": "0", "idle_in_transaction_session_timeout": "0", "idle_session_timeout": "0",
         "default_transaction_isolation": "read committed", "default_transaction_read_only": "off",
         "client_min_messages": "warning", "search_path": "public",
+        // They change what a statement means, or what its failure does.
+        "standard_conforming_strings": "on", "array_nulls": "on", "transform_null_equals": "off",
+        "quote_all_identifiers": "off", "exit_on_error": "off",
         // To compile a plan takes longer than to run it here.
         "jit": "off",
         // The server ends the session of a dead machine, and frees its locks, after 11 s instead of two hours.
@@ -157,6 +164,12 @@ public struct PostgresError: Error, Equatable, Sendable, CustomStringConvertible
             || [.lockNotAvailable, .readOnlyTransaction].contains(sqlState)
     }
 
+    /// A page of a table or of an index can't be read, as on a failing disk.
+    public var isDamage: Bool { sqlState == .dataCorrupted || sqlState == .indexCorrupted }
+
+    /// Without data checksums, a bad page causes any of the server's internal errors. So may a race in its catalogs.
+    public var mayBeDamage: Bool { sqlState?.errorClass == "XX" && !isConnectionLost }
+
     public var description: String {
         var text = "PostgreSQL"
         if let sqlState { text += " \(sqlState)" }
@@ -184,4 +197,6 @@ public struct SQLState: Hashable, Sendable, CustomStringConvertible {
     public static let cannotConnectNow = SQLState("57P03")
     public static let lockNotAvailable = SQLState("55P03")
     public static let diskFull = SQLState("53100")
+    public static let dataCorrupted = SQLState("XX001")
+    public static let indexCorrupted = SQLState("XX002")
 }

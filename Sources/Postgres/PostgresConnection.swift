@@ -305,9 +305,11 @@ public final class PostgresConnection {
         let sqlState = field(.sqlState, of: result).map { SQLState($0) }
         // A server that shuts down reports this error just before it closes the connection.
         let isGoodbye = [.adminShutdown, .crashShutdown, .cannotConnectNow].contains(sqlState)
-        return PostgresError(
+        let error = PostgresError(
             lost || isGoodbye ? .connectionLost : .server, message, severity: field(.severity, of: result),
             sqlState: sqlState, detail: field(.detail, of: result), isConnectionLost: lost || isGoodbye)
+        if error.isDamage { configuration.onDamage?(error) }
+        return error
     }
 
     /// The `PG_DIAG_*` codes, which are character literals that Swift does not import.

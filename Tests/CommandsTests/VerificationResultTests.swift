@@ -8,7 +8,7 @@ struct VerificationResultTests {
     @Test(
         "says that nodes differ only if their digests do",
         arguments: [
-            (["a", "a", "a"], "Equal at index 7: 3"), (["a", nil, "a"], "Equal at index 7 where answered; 1 of 3"),
+            (["a", "a", "a"], "Equal at index 7: 3"), (["a", nil, "a"], "INCOMPLETE at index 7: 1 of 3"),
             (["a", nil, "b"], "NOT EQUAL"), ([nil, nil, nil], "Nothing was compared"),
         ] as [([String?], String)])
     func verdict(digests: [String?], begins: String) throws {

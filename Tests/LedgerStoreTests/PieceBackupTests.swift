@@ -13,11 +13,16 @@ import struct Security.SealingKey
 struct LockedFolder: BackupTarget {
     let folder: FolderTarget
     var locked = ""
+    /// It can't be read, as in an archive class.
+    var archived = ""
     var termsOfFile: @Sendable (String) -> [FileTerm] = { _ in [] }
 
     var description: String { folder.description }
     func create(_ name: String, _ bytes: [UInt8]) throws { try folder.create(name, bytes) }
-    func read(_ name: String) throws -> [UInt8]? { try folder.read(name) }
+    func read(_ name: String) throws -> [UInt8]? {
+        guard name != archived else { throw BackupError.damage("\(name) is archived") }
+        return try folder.read(name)
+    }
     func exists(_ name: String) throws -> Bool { try folder.exists(name) }
     func names(in name: String, after: String, before: String?) throws -> [String] {
         try folder.names(in: name, after: after, before: before)

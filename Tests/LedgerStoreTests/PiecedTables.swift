@@ -24,11 +24,17 @@ struct PiecedTables: Sendable {
     }
 
     func pay(_ numbers: [Int]) async throws {
+        log.append(Self.payments(numbers, paddingBytes: 7_800))
+        try await store.applyAll(log)
+    }
+
+    /// An entry whose bodies can be read, as the later schemas need them.
+    static func payments(_ numbers: some Sequence<Int>, paddingBytes: Int = 0) -> Command {
         let transaction = Transaction(
             userID: "u", amount: Amount(minorUnits: 100, currency: Currency("EUR")!)!, merchant: "m",
             location: "Berlin, DE", merchantID: nil, deviceID: nil, ip: nil, occurredAtMicroseconds: TestCommands.start)
         let (body, sealer) = (TransactionBody.encode(transaction, BlindIndex(key: testKey)), Sealer(key: testKey))
-        let padding = String(repeating: "x", count: 7_800)
+        let padding = String(repeating: "x", count: paddingBytes)
         let decision = ScoredDecision(decision: .approve, score: 0.5, reasons: Array("[\"\(padding)\"]".utf8))
         let records = numbers.map { (number: Int) -> LedgerRecord in
             let id = TestCommands.id(number)
@@ -37,9 +43,7 @@ struct PiecedTables: Sendable {
                 occurredAtMicroseconds: TestCommands.start, body: TransactionBody.seal(body, of: id, sealer))
             return LedgerRecord(record, decision, token: .zero)
         }
-        log.append(
-            .transactions(timeMicroseconds: TestCommands.start, groups: [LedgerGroup(key: nil, records: records)]))
-        try await store.applyAll(log)
+        return .transactions(timeMicroseconds: TestCommands.start, groups: [LedgerGroup(key: nil, records: records)])
     }
 
     /// From all rows of a database that is at the end of the log.

@@ -20,11 +20,12 @@ final class TestHistory {
     /// What the leader said, by id, in the order of the log.
     private(set) var judged: [(id: TransactionID, decision: Decision, score: Float)] = []
 
-    init() {
+    init(version: ClusterVersion = .latest, timeline: UInt64 = 1) {
         sealer = Sealer(key: testKey)
         blindIndex = BlindIndex(key: testKey)
         state = LedgerState(configuration: configuration)
-        append(state.take(VersionChange(to: .latest), author: "ada", nowMicroseconds: 0).command)
+        let upgrade = VersionChange(to: version, timeline: TimelineID(rawValue: timeline))
+        append(state.take(upgrade, author: "ada", nowMicroseconds: 0).command)
         _ = change(.setAlertLimit(.perThousand(200)))
     }
 
@@ -67,6 +68,15 @@ final class TestHistory {
         let taken = state.take(change, author: "ada", nowMicroseconds: 0)
         append(taken.command)
         return taken.outcome
+    }
+
+    func make(_ change: some Change) throws {
+        let leader = LeaderView(sealer: sealer, members: [1])
+        append(try state.take(change, by: leader, author: "ada", nowMicroseconds: 0).command)
+    }
+
+    func recover(as timeline: UInt64) {
+        state.beginRecovery(after: state.applied, timeline: TimelineID(rawValue: timeline))
     }
 
     private func record(_ number: Int) -> ProposedRecord {

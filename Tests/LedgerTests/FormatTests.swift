@@ -90,7 +90,7 @@ import Testing
     @Test("The replicated state", arguments: ClusterVersion.allCases)
     func replicatedState(version: ClusterVersion) throws {
         let known: [ClusterVersion: String] = [
-            .v0_1: "c0274ccf53376e2e", .v0_2: "f84dbaa86ee7cbca", .v0_3: "7b97b44989719a14",
+            .v0_1: "c0274ccf53376e2e", .v0_2: "f84dbaa86ee7cbca", .v0_3: "7b97b44989719a14", .v0_4: "d0f978eccba39d44",
         ]
         let bytes = try state(version).encode()
         #expect(Int(bytes[0]) == version.version(of: .state))
@@ -101,7 +101,7 @@ import Testing
     func decisions(version: ClusterVersion) throws {
         var state = try state(version)
         let known: [ClusterVersion: String] = [
-            .v0_1: "085a660e94c0ee23", .v0_2: "0947f9cb90cadb87", .v0_3: "51ebd78075b55e70",
+            .v0_1: "085a660e94c0ee23", .v0_2: "0947f9cb90cadb87", .v0_3: "51ebd78075b55e70", .v0_4: "51ebd78075b55e70",
         ]
         var said: [UInt8] = []
         for (place, amount) in ["3.00", "700.00", "12000.00"].enumerated() {
@@ -186,7 +186,9 @@ import Testing
 
     @Test("Access, audit and privacy, in entries and in the state", arguments: ClusterVersion.allCases.dropFirst())
     func governed(version: ClusterVersion) throws {
-        let known: [ClusterVersion: String] = [.v0_2: "a024cda1cd96d3a1", .v0_3: "bdf3b07b3b82f4b9"]
+        let known: [ClusterVersion: String] = [
+            .v0_2: "a024cda1cd96d3a1", .v0_3: "bdf3b07b3b82f4b9", .v0_4: "b1f8306b308cef8e",
+        ]
         let (entries, state) = try governance(version)
         #expect(text(entries) == "15f65dbc3fcbc147")
         #expect(text(state) == known[version])
@@ -206,6 +208,22 @@ import Testing
         #expect(try commands.map { try Command.decode($0.encode()) } == commands)
         let answer = Answer(to: RequestNumber(5, fingerprint: 6, memo: [7]), outcome: [8])
         #expect(text(commands.flatMap { $0.encode(with: answer) }) == "2b4388354665ba34")
+    }
+
+    @Test("The entries that version 0.4 has brought, and a recovered state")
+    func entriesOfVersion4() throws {
+        let note = BackupNote.completed(.full, chain: 1, index: 2, clockMicroseconds: 3, lacksWitness: true)
+        let commands: [Command] = [
+            .change(timeMicroseconds: 1, author: "", VersionChange(to: .v0_4, timeline: TimelineID(rawValue: 7))),
+            .change(timeMicroseconds: 1, author: "", ChangeList([note])),
+        ]
+        #expect(try commands.map { try Command.decode($0.encode()) } == commands)
+        var state = try state(.v0_4)
+        state.beginRecovery(after: LogIndex(1 << 50), timeline: TimelineID(rawValue: 8))
+        #expect(
+            try LedgerState(decoding: state.encode()[...], configuration: state.configuration).control == state.control)
+        #expect(state.timeline?.root.rawValue == 1 && state.backups == BackupProgress())
+        #expect(text(commands.flatMap { $0.encode() } + state.encode()) == "7d23f2cb8908ff93")
     }
 
     @Test("Own data, counters and origins, in a body, in entries and in the state")

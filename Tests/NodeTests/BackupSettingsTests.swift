@@ -10,6 +10,29 @@ import Testing
         .shipped(ChainPosition(chain: chain, keyID: 1, first: 1, last: last, hash: "", timeMicroseconds: 0))
     }
 
+    @Test func `goes on after a clock that was three days ahead, and does each job once`() throws {
+        let yaml = leastConfiguration + "backup: { target: /mnt/b, key: k, scratch_postgres: dbname=s }"
+        let settings = try #require(try NodeConfiguration(file: "node.yaml", yaml: yaml).backup)
+        let logTime = midnight + 3 * 1_440 * minute
+        var progress = BackupProgress()
+        progress.make(position(chain: 1, last: 2), timeMicroseconds: midnight)
+        for job in [BackupProgress.Job.full, .test] {
+            progress.make(.succeeded(job, chain: 1, index: 3), timeMicroseconds: logTime)
+            #expect(settings.isDue(job, progress, nowMicroseconds: midnight))
+            #expect(!settings.isDue(job, progress, nowMicroseconds: midnight + minute, ownSuccess: midnight))
+            progress.make(
+                .completed(job, chain: 1, index: 4, clockMicroseconds: midnight, lacksWitness: job == .full),
+                timeMicroseconds: logTime)
+            #expect(!settings.isDue(job, progress, nowMicroseconds: midnight + minute))
+            #expect(settings.isDue(job, progress, nowMicroseconds: midnight + 1_440 * minute))
+        }
+        #expect(progress.unconfirmedSinceMicroseconds == midnight)
+        progress.make(
+            .completed(.full, chain: 1, index: 5, clockMicroseconds: midnight, lacksWitness: false), timeMicroseconds: 0
+        )
+        #expect(progress.unconfirmedSinceMicroseconds == nil)
+    }
+
     @Test func `has a full one each hour, on request and after a gap, and a test each night`() throws {
         let yaml = leastConfiguration + "backup: { target: /mnt/b, key: k, scratch_postgres: dbname=s }"
         let settings = try #require(try NodeConfiguration(file: "node.yaml", yaml: yaml).backup)

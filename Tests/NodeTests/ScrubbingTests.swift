@@ -5,11 +5,12 @@ import Testing
 
 @Suite struct `A comparison of a piece` {
     /// A letter for the digest of each of the nodes 1, 2 …; `-` for no answer. Those after the voters are learners.
-    private func comparison(_ digests: String, voters: Int = 3) -> Comparison {
+    private func comparison(_ digests: String, voters: Int = 3, copies: [UInt64: UInt64] = [:]) -> Comparison {
         let answers = digests.enumerated().filter { $1 != "-" }.map { (NodeID(UInt64($0 + 1)), String($1)) }
         return Comparison(
             Piece(table: .transactions, keys: 1 << 100...UInt128.max - 1),
-            digests: Dictionary(uniqueKeysWithValues: answers), voters: (1...voters).map { NodeID(UInt64($0)) })
+            digests: Dictionary(uniqueKeysWithValues: answers), voters: (1...voters).map { NodeID(UInt64($0)) },
+            copies: copies)
     }
 
     @Test(arguments: [
@@ -21,6 +22,28 @@ import Testing
         let marks: [Comparison.Standing?: String] = [.equal: "=", .differs: "x", .disputed: "?", nil: " "]
         let found = (1...digests.count).map { marks[comparison(digests, voters: voters).standing(of: UInt64($0))]! }
         #expect(found.joined() == standings)
+    }
+
+    @Test func `gives a copy no vote against the peers of its source`() {
+        #expect(comparison("aba", copies: [3: 1]).majority == nil)
+        #expect(comparison("abb", copies: [3: 1]).majority == "b")
+        #expect(comparison("aba", copies: [2: 1, 3: 1]).majority == "a")
+        #expect(comparison("abb", copies: [2: 1, 3: 1]).majority == "b")
+        #expect(comparison("abbaa", voters: 5, copies: [4: 1, 5: 1]).majority == nil)
+    }
+
+    @Test func `that had no result stays a gap, and keeps its age, until all of it is compared`() {
+        let start = ContinuousClock.now
+        var gaps = ScrubGaps()
+        gaps.open(Piece(table: .labels, keys: 10...19), because: "away", now: start)
+        gaps.open(Piece(table: .labels, keys: 30...39), because: "behind", now: start + .seconds(9))
+        gaps.close(Piece(table: .alerts))
+        gaps.close(Piece(table: .labels, keys: 11...99))
+        #expect(gaps.oldest?.piece.keys == 10...39 && gaps.oldest?.since == start)
+        gaps.close(Piece(table: .labels, keys: 0...38))
+        #expect(gaps.oldest?.piece.keys == 39...39)
+        gaps.close(Piece(table: .labels, keys: 39...39))
+        #expect(gaps.oldest == nil)
     }
 
     @Test func `travels between nodes`() throws {

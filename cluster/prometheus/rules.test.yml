@@ -354,6 +354,54 @@ tests:
               summary: Node 3 differs from another one, and no majority shows which is right.
               description: "`redoubt cluster status` names the rows. Neither node makes a snapshot until one is repaired."
 
+  - name: a bad page, which is no disagreement
+    interval: 10s
+    input_series:
+      - { series: 'redoubt_database_damaged{node="2"}', values: "0 1x30" }
+      - { series: 'redoubt_problem{node="2",kind="content"}', values: "0 1x30" }
+    alert_rule_test:
+      - { eval_time: 0s, alertname: RedoubtDatabaseDamaged, exp_alerts: [] }
+      - { eval_time: 3m, alertname: RedoubtNodesDisagree, exp_alerts: [] }
+      - eval_time: 3m
+        alertname: RedoubtDatabaseDamaged
+        exp_alerts:
+          - exp_labels: { severity: critical, node: "2" }
+            exp_annotations:
+              summary: The PostgreSQL of node 2 has a bad page or a wrong count of payments.
+              description: Check its disk, then run `redoubt cluster repair`.
+
+  - name: checks and changes that do not come to an end
+    interval: 1m
+    input_series:
+      - { series: 'redoubt_problem{node="2",kind="unchecked"}', values: "1x70" }
+      - { series: 'redoubt_problem{node="3",kind="lock"}', values: "1x70" }
+      - { series: 'redoubt_backup_unconfirmed_seconds{node="1"}', values: "7200+60x70" }
+    alert_rule_test:
+      - { eval_time: 50m, alertname: RedoubtCheckIncomplete, exp_alerts: [] }
+      - { eval_time: 50m, alertname: RedoubtUpgradeWaitsForLock, exp_alerts: [] }
+      - { eval_time: 50m, alertname: RedoubtBackupUnconfirmed, exp_alerts: [] }
+      - eval_time: 65m
+        alertname: RedoubtCheckIncomplete
+        exp_alerts:
+          - exp_labels: { severity: warning, node: "2", kind: unchecked }
+            exp_annotations:
+              summary: Node 2 has been unable to finish a check for an hour.
+              description: "`redoubt cluster status` says which, and why."
+      - eval_time: 65m
+        alertname: RedoubtUpgradeWaitsForLock
+        exp_alerts:
+          - exp_labels: { severity: warning, node: "3", kind: lock }
+            exp_annotations:
+              summary: Node 3 can't change a table for the upgrade.
+              description: "`redoubt cluster status` names the session that holds the lock."
+      - eval_time: 65m
+        alertname: RedoubtBackupUnconfirmed
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: No second node has confirmed a full backup for three hours.
+              description: The PostgreSQL of the other nodes is away, behind or damaged.
+
   - name: a node that is not compared
     interval: 10s
     input_series:

@@ -51,7 +51,9 @@ groups:
           summary: Node {{ $labels.node }} differs in {{ $labels.table }}, from {{ $labels.from }} to {{ $labels.to }}.
           description: It is out of service. Find out who has changed its PostgreSQL, then run `redoubt cluster repair`.
       - alert: RedoubtNodesDisagree
-        expr: redoubt_problem{kind="content"} == 1 unless on (node) redoubt_differing_piece == 1
+        expr: >-
+          redoubt_problem{kind="content"} == 1
+          unless on (node) (redoubt_differing_piece == 1 or redoubt_database_damaged == 1)
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -63,6 +65,26 @@ groups:
         annotations:
           summary: The tables of node {{ $labels.node }} have not been compared with another node's for an hour.
           description: Its PostgreSQL is behind or too slow, or those of the others are away.
+      - alert: RedoubtDatabaseDamaged
+        expr: redoubt_database_damaged == 1
+        labels: { severity: critical }
+        annotations:
+          summary: The PostgreSQL of node {{ $labels.node }} has a bad page or a wrong count of payments.
+          description: Check its disk, then run `redoubt cluster repair`.
+      - alert: RedoubtCheckIncomplete
+        expr: redoubt_problem{kind="unchecked"} == 1
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: Node {{ $labels.node }} has been unable to finish a check for an hour.
+          description: "`redoubt cluster status` says which, and why."
+      - alert: RedoubtUpgradeWaitsForLock
+        expr: redoubt_problem{kind="lock"} == 1
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: Node {{ $labels.node }} can't change a table for the upgrade.
+          description: "`redoubt cluster status` names the session that holds the lock."
       - alert: RedoubtDiskFull
         expr: max_over_time(redoubt_problem{kind=~"log_disk|database"}[1m]) == 1
         for: 2m
@@ -310,6 +332,12 @@ groups:
         annotations:
           summary: The last full backup is more than a day old.
           description: A restore takes longer and longer. See `redoubt backup status`.
+      - alert: RedoubtBackupUnconfirmed
+        expr: min(redoubt_backup_unconfirmed_seconds) > 3 * 3600
+        labels: { severity: warning }
+        annotations:
+          summary: No second node has confirmed a full backup for three hours.
+          description: The PostgreSQL of the other nodes is away, behind or damaged.
       - alert: RedoubtBackupUnproven
         expr: min(redoubt_backup_test_age_seconds) > 50 * 3600
         labels: { severity: warning }

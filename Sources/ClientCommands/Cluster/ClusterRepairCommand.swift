@@ -11,6 +11,7 @@ struct ClusterRepairCommand: AdministrationCommand {
             vote meanwhile. The repair goes on if this command is interrupted.
 
               redoubt cluster repair 2
+              redoubt cluster repair 2 --from 2      accepts the last survivor as it is
 
             Exit code: 0 when the node is equal, 1 when it was refused or has failed, 2 when the outcome is not known.
             """)

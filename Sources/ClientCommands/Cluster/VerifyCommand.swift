@@ -6,11 +6,11 @@ import NIOCore
 package struct VerifyCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
         commandName: "verify",
-        abstract: "Prove that all nodes hold the same content.",
+        abstract: "Check that all nodes hold the same content.",
         discussion: """
             Commits a verification entry, and asks every node for the digest of its PostgreSQL's content at that \
             entry. Each node also checks the chain of its audit log. Exit code: 0 when all nodes answered, all digests \
-            are equal and no audit record is missing or altered, 1 otherwise.
+            are equal, no node knows of damage and no audit record is missing or altered, 1 otherwise.
             """)
 
     @OptionGroup package var cluster: ClusterOptions
@@ -66,6 +66,7 @@ package struct VerificationResult: CommandResult {
         let digest: String?
         let transactions: UInt64?
         let audit: AuditFindings?
+        let damage: String?
         let error: String?
 
         package init(_ endpoint: HTTPSEndpoint, _ answer: NodeDigest?, error: String? = nil) {
@@ -74,12 +75,15 @@ package struct VerificationResult: CommandResult {
             digest = answer?.digest
             transactions = answer?.transactions
             audit = answer?.audit
+            damage = answer?.damage
             self.error = error
         }
     }
 
-    /// All nodes that answered have the same content, and at least one answered.
+    /// All nodes that answered have the same content, none knows of damage, and at least one answered.
     let equal: Bool
+    /// `equal`, `differs`, or `incomplete` if a node gave no digest.
+    let result: String
     let index: UInt64
     let transactions: UInt64
     let nodes: [Node]
@@ -88,7 +92,10 @@ package struct VerificationResult: CommandResult {
         self.index = index
         self.nodes = nodes
         let answers = nodes.filter { $0.digest != nil }
-        equal = Set(answers.map { [$0.digest ?? "", "\($0.transactions ?? 0)"] }).count == 1
+        equal =
+            Set(answers.map { [$0.digest ?? "", "\($0.transactions ?? 0)"] }).count == 1
+            && answers.allSatisfy { $0.damage == nil }
+        result = !equal && !answers.isEmpty ? "differs" : answers.count < nodes.count ? "incomplete" : "equal"
         transactions = answers.first?.transactions ?? 0
     }
 
@@ -106,7 +113,7 @@ package struct VerificationResult: CommandResult {
         } else if missing == 0 {
             "Equal at index \(index): \(transactions) transactions on every node"
         } else {
-            "Equal at index \(index) where answered; \(missing) of \(nodes.count) nodes did not answer"
+            "INCOMPLETE at index \(index): \(missing) of \(nodes.count) nodes gave no digest, and are not compared"
         }
     }
 
@@ -116,7 +123,8 @@ package struct VerificationResult: CommandResult {
             nodes.map { [$0.node, $0.transactions, $0.digest.map(Self.short), $0.url] })
         let chain = nodes.compactMap(\.audit).prefix(1).map { "Audit log: \($0.records) records, head \($0.head)" }
         let end: [String] = auditFaults.isEmpty ? chain + [verdict] : [verdict] + auditFaults
-        return ([table] + nodes.compactMap(\.error) + end).joined(separator: "\n")
+        let findings = nodes.compactMap { node in node.damage.map { "Node \(node.node ?? 0): \($0)" } ?? node.error }
+        return ([table] + findings + end).joined(separator: "\n")
     }
 
     /// Enough of a digest for the eye; the JSON has all of it.

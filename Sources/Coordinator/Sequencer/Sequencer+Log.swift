@@ -76,10 +76,12 @@ extension Sequencer {
         let control = speculations.lazy.compactMap(\.undo).first?.control ?? state.control
         try control.rotation?.activate(in: sealer)
         published.withLock { $0 = control }
+        database.follow(control.timeline, at: folded)
         if control.clusterVersion.rawValue != version.load(ordering: .relaxed) {
             version.store(control.clusterVersion.rawValue, ordering: .releasing)
             consensus.upgradeLog(to: control.clusterVersion)
         }
+        publishedTime.store(state.timeMicroseconds, ordering: .relaxed)
         publishedTerm.store(foldedTerm.rawValue, ordering: .releasing)
         publishedIndex.store(folded.rawValue, ordering: .releasing)
     }

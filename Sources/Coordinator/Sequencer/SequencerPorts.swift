@@ -51,11 +51,16 @@ package protocol LedgerDatabase: Sendable {
     var state: LedgerStoreState { get }
     /// Spares it the decryption of a committed entry's payments.
     func offer(_ bodies: OpenedBodies, at index: LogIndex)
+    /// The committed state has this timeline at this entry.
+    func follow(_ timeline: Timeline?, at index: LogIndex)
 }
 
 extension LedgerDatabase {
     /// For a database that reads no bodies.
     package func offer(_ bodies: OpenedBodies, at index: LogIndex) {}
+
+    /// For a database that can't outlive its cluster.
+    package func follow(_ timeline: Timeline?, at index: LogIndex) {}
 }
 
 extension LedgerStore: LedgerDatabase {

@@ -11,7 +11,7 @@ public struct BackupProgress: Sendable, Equatable {
     public struct Success: Sendable, Equatable {
         public let chain: UInt64
         public let index: UInt64
-        /// When it ended.
+        /// When it ended: by the cluster's clock, or before version 0.4 by the log's time, which never falls.
         public let timeMicroseconds: Int64
     }
 
@@ -25,6 +25,8 @@ public struct BackupProgress: Sendable, Equatable {
     public private(set) var failures: [Job: String] = [:]
     /// Why old files were not deleted the last time. From version 0.3 on.
     public private(set) var pruneFailure: String?
+    /// When the first of the full backups ended that no second node has confirmed since. From version 0.4 on.
+    public internal(set) var unconfirmedSinceMicroseconds: Int64?
 
     public init() {}
 
@@ -43,6 +45,11 @@ public struct BackupProgress: Sendable, Equatable {
             guard index > successes[job]?.index ?? 0 else { return }
             successes[job] = Success(chain: chain, index: index, timeMicroseconds: timeMicroseconds)
             failures[job] = nil
+        case .completed(let job, let chain, let index, let time, let lacksWitness):
+            guard index > successes[job]?.index ?? 0 else { return }
+            make(.succeeded(job, chain: chain, index: index), timeMicroseconds: time)
+            guard job == .full else { return }
+            unconfirmedSinceMicroseconds = lacksWitness ? min(time, unconfirmedSinceMicroseconds ?? time) : nil
         case .failed(let job, let reason): failures[job] = reason
         case .pruned(let failure): pruneFailure = failure
         case .ended: self = BackupProgress()
@@ -83,6 +90,8 @@ public enum BackupNote: Sendable, Equatable {
     case assigned(node: UInt64)
     case wanted(index: UInt64)
     case succeeded(BackupProgress.Job, chain: UInt64, index: UInt64)
+    /// Replaces `succeeded` from version 0.4 on.
+    case completed(BackupProgress.Job, chain: UInt64, index: UInt64, clockMicroseconds: Int64, lacksWitness: Bool)
     /// The reason has at most `maximumReasonBytes`.
     case failed(BackupProgress.Job, reason: String)
     /// No member has a target any more. From version 0.3 on.
@@ -166,7 +175,7 @@ extension ChainPosition: ByteCodable {
 extension BackupNote {
     private enum Tag: UInt8, ByteCodable {
         case shipped = 1
-        case assigned, wanted, succeeded, failed, ended, pruned
+        case assigned, wanted, succeeded, failed, ended, pruned, completed
     }
 
     /// Comes before the tag, and goes on where those of `DeliveryChange` end.
@@ -183,6 +192,8 @@ extension BackupNote {
         case .assigned(let node): writer.put(Tag.assigned, node)
         case .wanted(let index): writer.put(Tag.wanted, index)
         case .succeeded(let job, let chain, let index): writer.put(Tag.succeeded, job, chain, index)
+        case .completed(let job, let chain, let index, let time, let lacksWitness):
+            writer.put(Tag.completed, job, chain, index, time, lacksWitness)
         case .failed(let job, let reason): writer.put(Tag.failed, job, reason)
         case .pruned(let failure): writer.put(Tag.pruned, failure ?? "")
         case .ended: writer.write(Tag.ended.rawValue)
@@ -201,6 +212,10 @@ extension BackupNote {
         case .wanted: self = .wanted(index: try reader.read())
         case .succeeded:
             self = .succeeded(try BackupProgress.Job(from: &reader), chain: try reader.read(), index: try reader.read())
+        case .completed:
+            self = .completed(
+                try reader.next(), chain: try reader.read(), index: try reader.read(),
+                clockMicroseconds: try reader.read(), lacksWitness: try reader.next())
         case .failed:
             let job = try BackupProgress.Job(from: &reader)
             self = .failed(job, reason: try reader.readString { $0.utf8.count <= Self.maximumReasonBytes })

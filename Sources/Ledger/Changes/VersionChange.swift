@@ -7,7 +7,14 @@ public struct VersionChange: Change {
 
     public let version: ClusterVersion
 
-    public init(to version: ClusterVersion) { self.version = version }
+    /// The id for a cluster that has no timeline yet. Nil for versions before 0.4.
+    private let timeline: TimelineID?
+
+    /// - Parameter timeline: must be random outside of tests.
+    public init(to version: ClusterVersion, timeline: TimelineID = TimelineID(rawValue: 1)) {
+        self.version = version
+        self.timeline = version >= .v0_4 ? timeline : nil
+    }
 
     public func resealed(by resealer: Resealer) -> Self { self }
 
@@ -15,6 +22,9 @@ public struct VersionChange: Change {
     public func apply(to state: inout ControlState, _ entry: ChangeEntry) -> ChangeEffect {
         guard version > state.clusterVersion else { return .unchanged }
         let isNew = state.clusterVersion == .v0_1 && state.transactionCount == 0
+        if let timeline, state.timeline == nil {
+            state.timeline = Timeline(id: timeline, isUpgraded: state.clusterVersion >= .v0_2)
+        }
         state.clusterVersion = version
         if state.activity == nil { state.activity = Activity(startMicroseconds: entry.timeMicroseconds) }
         _ = RegistryChange.upgrade(version, isNew: isNew).apply(to: &state, entry)
@@ -23,6 +33,13 @@ public struct VersionChange: Change {
 
     public func apply(to profiles: inout Profiles) { profiles.upgrade(to: version) }
 
-    public func encode(into writer: inout ByteWriter) { version.encode(into: &writer) }
-    public init(from reader: inout ByteReader) throws(MalformedBytes) { version = try ClusterVersion(from: &reader) }
+    public func encode(into writer: inout ByteWriter) {
+        version.encode(into: &writer)
+        timeline?.encode(into: &writer)
+    }
+
+    public init(from reader: inout ByteReader) throws(MalformedBytes) {
+        version = try ClusterVersion(from: &reader)
+        timeline = version >= .v0_4 ? try TimelineID(from: &reader) : nil
+    }
 }

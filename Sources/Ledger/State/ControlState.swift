@@ -14,6 +14,8 @@ public struct ControlState: Sendable, Equatable {
 
     /// What all nodes keep to.
     public internal(set) var clusterVersion = ClusterVersion.v0_1
+    /// Nil before version 0.4.
+    public internal(set) var timeline: Timeline?
     /// Payments taken since the log began.
     public internal(set) var transactionCount: UInt64 = 0
     /// Payments over time. Nil before version 0.2.
@@ -64,6 +66,7 @@ public struct ControlState: Sendable, Equatable {
             },
             Part(.v0_3, \.ruleHits),
             Part(.v0_3, \.analystsMayBlock),
+            Part(.v0_4, \.timeline), Part(.v0_4, \.backups.unconfirmedSinceMicroseconds),
         ]
     }
 

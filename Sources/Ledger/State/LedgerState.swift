@@ -136,16 +136,6 @@ public struct LedgerState: Sendable {
         applied = index
     }
 
-    /// Makes a restored state that of a new cluster, whose log goes on after `index`.
-    public mutating func beginNewCluster(after index: LogIndex) {
-        precondition(
-            index >= applied && control.clusterVersion >= .v0_2, "only a backup is restored, and never to before itself"
-        )
-        applied = index
-        // It has no backups of its own yet, and the old cluster may still run.
-        (control.backups, control.isPaused) = (BackupProgress(), true)
-    }
-
     /// Takes in a committed entry of any kind, as the log has it.
     public mutating func fold(_ kind: EntryKind, _ payload: [UInt8], at index: LogIndex, sealer: Sealer) throws {
         if kind == .command {

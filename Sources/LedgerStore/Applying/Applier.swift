@@ -15,7 +15,9 @@ struct ApplySignal: Sendable {
     var installation: InstallationRequest?
     /// `alert_search` has all old alerts, and is yet to be brought up to date.
     var hasFilledSearch = false
-    var wantsRebuild = false
+    var rebuild: Rebuild?
+    var rebuildFailure: PostgresError?
+    var followed: StoredTimeline.Followed
     /// See `ApplyHold`.
     var holds: [UInt64: (index: LogIndex, until: ContinuousClock.Instant)] = [:]
     var isClosing = false
@@ -76,6 +78,7 @@ final class Applier {
     ) {
         configuration = PostgresConfiguration(
             connectionString: options.connectionString, applicationName: "redoubt apply \(identity.nodeID)",
+            onDamage: options.onDamage,
             responseTimeoutMilliseconds: options.applyTimeoutMilliseconds, waitsWhileServerWorks: true,
             sessionSettings: [
                 // The cluster's log is the durable truth: what the server loses in a crash is applied again.
@@ -127,7 +130,8 @@ final class Applier {
                 attempts += 1
                 if attempts == 1 || Self.isLackOfSpace(error) { noteFailure(error, after: &failedAt) }
                 lost(error, attempts: attempts)
-                backOff(attempts)
+                // A bad page stays until a repair.
+                backOff(status.current.hasBadPage ? attempts + 4 : attempts)
             }
         }
         finish(.closed, .closed)
@@ -165,6 +169,7 @@ final class Applier {
             progress.state = .ready
             progress.isPartial = position.isPartial
             progress.installation = nil
+            progress.lockWait = session.lockWait?.reason
             // Perhaps by an earlier session, of which nobody has heard.
             progress.alerts = max(progress.alerts, position.index)
         }
@@ -225,7 +230,7 @@ final class Applier {
             let isBehind = flush.isBehind(applied)
             let pause = isBehind ? options.flushPollMilliseconds : Self.idleCheckMilliseconds
             let isDue = signal.wait(timeoutMilliseconds: pause) { signal in
-                signal.isClosing || signal.installation != nil || signal.hasFilledSearch || signal.wantsRebuild
+                signal.isClosing || signal.installation != nil || signal.hasFilledSearch || signal.rebuild != nil
                     || signal.applicable > applied
                     ? true : nil
             }
@@ -234,13 +239,15 @@ final class Applier {
                 let installed = try installIfAsked(&session)
                 becameReady(session)
                 if let installed { try installer.conclude(.success(installed)) }
+            } else if try !session.follow(signal.withLock { $0.followed }) {
+                _ = signal.wait(timeoutMilliseconds: 10) { $0.isClosing ? true : nil }
+            } else if let lockWait = session.lockWait, lockWait.retryAt < .now {
+                try session.changeTables()
+                status.withLock { $0.lockWait = session.lockWait?.reason }
             } else if signal.withLock({ exchange(&$0.hasFilledSearch, with: false) }) {
                 if try session.connection.finishAlertSearch() { logger.notice("alerts can be searched") }
-            } else if signal.withLock({ $0.wantsRebuild }) {
-                background.stop()
-                try session.rebuildDerivedTables()
-                signal.withLock { $0.wantsRebuild = false }
-                becameReady(session)
+            } else if let rebuild = signal.withLock({ $0.rebuild }) {
+                try perform(rebuild, &session)
             } else if isDue != nil {
                 if session.position.isPartial { return try startOver(session) }
                 if !hasBacklog { gather(after: applied) }
@@ -254,10 +261,30 @@ final class Applier {
         }
     }
 
+    private func perform(_ rebuild: Rebuild, _ session: inout ApplySession) throws {
+        defer { signal.withLock { $0.rebuild = nil } }
+        background.stop()
+        var isCured = !status.current.hasBadPage
+        do throws(PostgresError) {
+            if case .salvage(let mayLoseRows) = rebuild {
+                endLongReaders(reason: "the tables are being repaired")
+                try Salvage(connection: session.connection, mayLoseRows: mayLoseRows).run()
+                isCured = true
+            }
+            try session.rebuildDerivedTables()
+        } catch {
+            signal.withLock { $0.rebuildFailure = error }
+            throw error
+        }
+        if isCured { status.withLock { $0.fault = nil } }
+        becameReady(session)
+    }
+
     /// Puts the content of a snapshot in the place of the database's own, if somebody asked for that. Nil if none
     /// was installed; else the request is still to be answered.
     private func installIfAsked(_ session: inout ApplySession) throws -> LedgerSnapshot? {
         guard let snapshot = try installer.prepared() else { return nil }
+        _ = try session.follow(signal.withLock { $0.followed })
         status.update { $0.state = .installing(through: snapshot.header.appliedIndex) }
         endLongReaders(reason: "another snapshot is being installed")
         background.stop()
@@ -268,6 +295,8 @@ final class Applier {
         flush.replaced(at: position.index)
         digests.contentWasReplaced(through: position.index)
         session.partitions = try Partitions(session.connection)
+        try session.changeTables()
+        status.withLock { $0.fault = nil }
         return position.isPartial ? nil : snapshot
     }
 
@@ -374,7 +403,7 @@ final class Applier {
     private func narrow(
         _ batch: ApplyBatch, _ error: PostgresError, _ session: inout ApplySession
     ) throws {
-        if error.isTemporary { throw error }
+        if error.isTemporary || error.isDamage { throw error }
         guard batch.entries.count > 1 else {
             throw LedgerStoreError.applyFailed(index: batch.entries[0].index, reason: error.description)
         }
@@ -404,6 +433,8 @@ final class Applier {
         session.position = reached
         if let verifyID = batch.verifyID { digests.begin(at: reached.index, verifyID: verifyID) }
         if reached.schema > position.schema {
+            try session.changeTables()
+            status.withLock { $0.lockWait = session.lockWait?.reason }
             logger.notice(
                 "the database has a new schema",
                 metadata: ["version": "\(reached.schema)", "partitioned": "\(session.lacksPartitions == false)"])

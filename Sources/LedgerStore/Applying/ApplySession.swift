@@ -29,6 +29,10 @@ struct ApplySession {
     /// To be read again when anything but `prepare` has changed partitions or days.
     var partitions: Partitions
     private var presentPartition: PresentPartition
+    /// Nil before version 0.4.
+    var timeline: StoredTimeline?
+    /// Why a `TableChange` has failed, and when it is tried again.
+    private(set) var lockWait: (reason: String, retryAt: ContinuousClock.Instant)?
 
     var lacksPartitions: Bool? { position.schema >= LedgerSchema.linksVersion ? partitions.all == nil : nil }
 
@@ -49,7 +53,7 @@ struct ApplySession {
             throw LedgerStoreError.unsupportedServer(
                 version: connection.serverVersion, minimum: Self.minimumServerVersion)
         }
-        let hasLedger = try connection.query("SELECT to_regclass('ledger') IS NOT NULL").bool(0, 0)
+        let hasLedger = try connection.hasLedger()
         if let encoding = connection.encoding, !["UTF8", "SQL_ASCII"].contains(encoding) {
             let reason = "its encoding \(encoding) can't hold every name: create the database with ENCODING 'UTF8'"
             // What version 0.1 has stored there must open.
@@ -71,13 +75,24 @@ struct ApplySession {
             transactions: Int(try row.int8(0, 4)), schema: schema)
         partitions = try Partitions(connection)
         presentPartition = PresentPartition(logger: logger)
+        timeline = try StoredTimeline.read(connection)
+        try changeTables()
         // Before the node is ready, so that in an upgrade one node after the other reads a large partition.
         try presentPartition.shorten(&partitions, connection)
+    }
+
+    mutating func changeTables() throws(PostgresError) {
+        lockWait = try TableChange.attemptPending(connection).map { ($0, .now + .seconds(5)) }
     }
 
     /// Makes room for the payments of a batch. To be called between transactions: what it leaves does no harm if the
     /// batch fails.
     mutating func prepare(for batch: ApplyBatch) throws(PostgresError) {
+        if let lockWait, batch.entries.contains(where: { $0.labels.contains { $0.verdict == nil } }),
+            try TableChange.pending(connection).contains(where: { $0.table == .labels })
+        {
+            throw PostgresError(.server, lockWait.reason, sqlState: .lockNotAvailable)
+        }
         guard batch.transactions > 0, position.schema >= LedgerSchema.linksVersion else { return }
         var extent = PaymentExtent()
         for group in batch.entries.lazy.flatMap(\.groups) {

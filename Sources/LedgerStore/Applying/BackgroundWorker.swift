@@ -64,6 +64,7 @@ final class BackgroundWorker: Sendable {
     ) {
         let configuration = PostgresConfiguration(
             connectionString: options.connectionString, applicationName: "redoubt migrate \(identity.nodeID)",
+            onDamage: options.onDamage,
             sessionSettings: [
                 "synchronous_commit": "off", "tcp_user_timeout": "11s", "max_parallel_maintenance_workers": "0",
                 // Payments are read by their times, however few there are.

@@ -1,7 +1,7 @@
 import Postgres
 package import Raft
 
-/// What a restore does to a database beside applying entries. All calls block.
+/// What a restore or a recovery does to a database beside applying entries. All calls block.
 package struct RestoredDatabase: Sendable {
     /// The database holds something that a restore would destroy.
     package struct InUse: Error, CustomStringConvertible {
@@ -20,13 +20,22 @@ package struct RestoredDatabase: Sendable {
     /// - Parameter orOwn: the owner's content may be replaced.
     package func checkIsFree(orOwn: Bool) throws {
         let connection = try connect()
-        guard try connection.query("SELECT to_regclass('ledger') IS NOT NULL").bool(0, 0) else { return }
+        guard try connection.hasLedger() else { return }
         let row = try connection.query("SELECT cluster_id, node_id FROM ledger")
         guard row.rowCount == 1 else { throw InUse(content: "a table named ledger") }
         let found = LedgerStoreIdentity(clusterID: try row.text(0, 0), nodeID: NodeID(try row.bits(0, 1)))
         guard orOwn, found == owner else {
             throw InUse(content: "node \(found.nodeID.number) of cluster \(found.clusterID)")
         }
+    }
+
+    /// The last entry that the database has applied.
+    package func lastEntry() throws -> (index: LogIndex, term: Term) {
+        let connection = try connect()
+        guard try connection.hasLedger() else { return (.zero, .zero) }
+        let row = try connection.query("SELECT applied_index, applied_term FROM ledger")
+        guard row.rowCount == 1 else { return (.zero, .zero) }
+        return (try row.index(0, 0), Term(try row.bits(0, 1)))
     }
 
     /// The database must be at this entry.
@@ -48,6 +57,7 @@ package struct RestoredDatabase: Sendable {
     package func empty() throws {
         try checkIsFree(orOwn: true)
         let connection = try connect()
+        guard try connection.hasLedger() else { return }
         try connection.execute("SET lock_timeout = '2s'; SELECT pg_advisory_lock(\(ApplySession.advisoryLock))")
         let tables = LedgerTable.all(inSchema: try LedgerSchema.emptyDerivedTables(connection))
         try connection.execute("TRUNCATE \(tables.map(\.rawValue).joined(separator: ", "))")

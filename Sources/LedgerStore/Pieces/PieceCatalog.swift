@@ -28,7 +28,7 @@ enum PieceCatalog {
         }
     }
 
-    /// The script of the migration.
+    /// The script of the migration. The triggers follow as `TableChange`s.
     static let schema =
         """
         CREATE TABLE pieces (
@@ -66,7 +66,7 @@ enum PieceCatalog {
             RETURN NULL;
         END $$;
 
-        """ + LedgerTable.all(inSchema: LedgerSchema.piecesVersion).map { triggers(on: $0) }.joined()
+        """
 
     /// Takes the migration back.
     static let removal = """
@@ -78,10 +78,10 @@ enum PieceCatalog {
         guard let key = table.keyColumn, key != .key else { return "" }
         let call = "EXECUTE FUNCTION note_touches('\(key.rawValue)');"
         return """
-            CREATE TRIGGER pieces_updated AFTER UPDATE ON \(table.rawValue)
+            CREATE OR REPLACE TRIGGER pieces_updated AFTER UPDATE ON \(table.rawValue)
                 REFERENCING OLD TABLE old_rows NEW TABLE new_rows \(call)
-            CREATE TRIGGER pieces_deleted AFTER DELETE ON \(table.rawValue) REFERENCING OLD TABLE old_rows \(call)
-            CREATE TRIGGER pieces_truncated AFTER TRUNCATE ON \(table.rawValue) \(call)
+            CREATE OR REPLACE TRIGGER pieces_deleted AFTER DELETE ON \(table.rawValue) REFERENCING OLD TABLE old_rows \(call)
+            CREATE OR REPLACE TRIGGER pieces_truncated AFTER TRUNCATE ON \(table.rawValue) \(call)
 
             """
     }

@@ -17,8 +17,10 @@ struct PieceInstallation {
 
     /// Leaves the last transaction open, for the ledger's row. After an error of PostgreSQL the connection must be closed;
     /// others come between transactions.
-    func run() throws {
-        try begin()
+    ///
+    /// - Parameter keepingRows: false for a database with a bad page, whose tables all get new files.
+    func run(keepingRows: Bool) throws {
+        try begin(keepingRows: keepingRows)
         var partitions = try Partitions(connection)
         var done = 0
         func makeRoom(for rows: [UInt8], in table: LedgerTable) throws {
@@ -64,7 +66,7 @@ struct PieceInstallation {
         try end()
     }
 
-    private func begin() throws {
+    private func begin(keepingRows: Bool) throws {
         try connection.begin()
         // Waits for the readers of the old content.
         try connection.execute("SET LOCAL lock_timeout = '30s'; LOCK TABLE transactions")
@@ -75,6 +77,11 @@ struct PieceInstallation {
             try connection.partitionPayments(for: PaymentExtent())
         }
         _ = try LedgerSchema.raise(connection, from: found, to: header.schemaVersion)
+        for change in try TableChange.pending(connection) { try connection.execute(change.statement) }
+        if !keepingRows {
+            let tables = LedgerTable.all(inSchema: header.schemaVersion).map(\.rawValue).joined(separator: ", ")
+            try connection.execute("TRUNCATE pieces, piece_touches, payment_days, \(tables)")
+        }
         try connection.execute(
             """
             DELETE FROM background_steps; DELETE FROM payment_days;

@@ -21,10 +21,12 @@ struct PieceSurvey {
         edition = try row.uuid(0, 0)
         let stamps = try connection.query("SELECT stamp FROM piece_touches")
         touches = try stamps.mapRows { row throws(PostgresError) in try stamps.uuid(row, 0) }
+        // Without all triggers, a piece could change unnoticed.
+        let isWatched = try TableChange.pending(connection).isEmpty
         for table in LedgerTable.all(inSchema: try LedgerSchema.foundVersion(connection)) {
             let (remembered, untouched) = try connection.rememberedPieces(of: table)
-            let found = try Self.cut(table, knowing: readsAll ? [] : untouched, connection, pace)
-            let closed = Set(found.filter { horizon.closes($0.piece) })
+            let found = try Self.cut(table, knowing: readsAll || !isWatched ? [] : untouched, connection, pace)
+            let closed = Set(found.filter { isWatched && horizon.closes($0.piece) })
             pieces += found
             outdated += remembered.filter { !closed.contains($0) }
             added += closed.subtracting(remembered)

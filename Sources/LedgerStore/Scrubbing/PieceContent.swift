@@ -16,18 +16,30 @@ extension LedgerStore {
     /// The piece of usual size that begins with this key.
     package func piece(of table: LedgerTable, from first: UInt128, bytes: Int = Piece.usualBytes) async throws -> Piece
     {
-        try await scrubPool.run { try $0.piece(of: table, from: first, bytes: bytes) }
+        try await scrub { try $0.piece(of: table, from: first, bytes: bytes) }
     }
 
     /// Reads a piece at an entry that the hold has reached. The applier goes on as soon as the reading has begun.
     package func content(of piece: Piece, at hold: ApplyHold, keepsRows: Bool = false) async throws -> PieceContent {
-        try await scrubPool.run { connection in
+        try await scrub { connection in
             try connection.beginReading(piece.table.rawValue)
             try connection.checkIndex(of: hold)
             hold.release()
             let content = try connection.content(of: piece, keepsRows: keepsRows)
             try connection.rollBack()
             return content
+        }
+    }
+
+    /// A plain reading of rows has no other cause for an internal error than damage.
+    private func scrub<Value: Sendable>(_ read: @escaping @Sendable (PostgresConnection) throws -> Value) async throws
+        -> Value
+    {
+        do {
+            return try await scrubPool.run(read)
+        } catch let error as PostgresError where error.mayBeDamage {
+            record(.badPage(error.message))
+            throw error
         }
     }
 
@@ -65,13 +77,25 @@ extension LedgerStore {
 
     /// Counts the payments again, and has the tables for searches filled again as after a snapshot. No entry is applied
     /// while the payments are counted.
-    package func rebuildDerivedTables() async throws {
-        signal.update { $0.wantsRebuild = true }
-        while signal.withLock({ $0.wantsRebuild }) {
+    package func rebuildDerivedTables() async throws { try await perform(.derivedTables) }
+
+    /// The same after a `Salvage`, which ends all bad pages.
+    package func salvage(mayLoseRows: Bool) async throws { try await perform(.salvage(mayLoseRows: mayLoseRows)) }
+
+    private func perform(_ rebuild: Rebuild) async throws {
+        signal.update { $0.rebuild = rebuild }
+        while signal.withLock({ $0.rebuild != nil }) {
             if let error = progress.finalError { throw error }
             try await Task.sleep(for: .milliseconds(20))
         }
+        if let error = signal.withLock({ $0.rebuildFailure.take() }) { throw error }
     }
+}
+
+/// The parts of a repair that the apply thread does.
+enum Rebuild: Sendable {
+    case derivedTables
+    case salvage(mayLoseRows: Bool)
 }
 
 extension PostgresConnection {

@@ -79,6 +79,7 @@ final class SnapshotExporter: Sendable {
     private let identity: LedgerStoreIdentity
     private let lockTimeoutMilliseconds: Int
     private let pace: Pace
+    private let onFault: @Sendable (StoreFault) -> Void
     private let logger: Logger
     private let state = Mutex(State())
     private let queue = DispatchQueue(label: "redoubt.snapshot")
@@ -88,8 +89,10 @@ final class SnapshotExporter: Sendable {
         self.logger = logger
         lockTimeoutMilliseconds = options.exportLockTimeoutMilliseconds
         pace = options.pace
+        onFault = options.onFault
         configuration = PostgresConfiguration(
             connectionString: options.connectionString, applicationName: "redoubt snapshot \(identity.nodeID)",
+            onDamage: options.onDamage,
             responseTimeoutMilliseconds: options.applyTimeoutMilliseconds, waitsWhileServerWorks: true,
             sessionSettings: [
                 "default_transaction_read_only": "on", "lock_timeout": "\(lockTimeoutMilliseconds)",
@@ -276,6 +279,7 @@ final class SnapshotExporter: Sendable {
         }
         // What is wrong here must not spread.
         guard counts[.transactions] == recorded else {
+            onFault(.miscount)
             throw LedgerSnapshotError.rowsMiscounted(counted: counts[.transactions]!, recorded: recorded)
         }
         var rowCounts = ByteWriter(reservingCapacity: 8 * tables.count)

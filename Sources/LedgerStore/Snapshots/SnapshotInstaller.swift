@@ -149,6 +149,7 @@ final class SnapshotInstaller {
             try conclude(isDone ? .success(snapshot) : .failure(damage))
             return nil
         }
+        let hadBadPage = status.current.hasBadPage
         do {
             let schema: Int =
                 if let pieces = snapshot.pieces {
@@ -166,6 +167,10 @@ final class SnapshotInstaller {
                 index: snapshot.appliedIndex, lastEntryMicroseconds: snapshot.header.lastEntryMicroseconds,
                 transactions: snapshot.transactions, schema: schema)
         } catch let error as PostgresError where error.isTemporary {
+            throw error
+        } catch let error as PostgresError where error.mayBeDamage && !hadBadPage {
+            // The next attempt reads none of the old rows.
+            options.onDamage(error)
             throw error
         } catch  where snapshot.pieces != nil {
             // The old content is gone. Only a node that takes the pieces from the leader can do without it.
@@ -254,7 +259,7 @@ final class SnapshotInstaller {
             let text = "PostgreSQL has \(estimate.text(at: bytes))"
             status.withLock { $0.installation = text }
         }
-        try installation.run()
+        try installation.run(keepingRows: !status.current.hasBadPage)
         try writeLedgerRow(snapshot, connection)
         let schema = try LedgerSchema.foundVersion(connection)
         _ = try LedgerSchema.raise(connection, from: schema, to: schema)

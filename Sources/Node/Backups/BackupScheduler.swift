@@ -2,7 +2,6 @@ import API
 import Backup
 import Basics
 import Coordinator
-import Gateway
 import Ledger
 import LedgerStore
 import Logging
@@ -24,14 +23,17 @@ final class BackupScheduler: Service, NodePart {
     private static let stopTime = Duration.seconds(3)
 
     let core: NodeCore
-    private let settings: BackupSettings
+    let settings: BackupSettings
     private let configurationPath: String
-    private let archive: Archive
-    private let shipper: LogShipper
+    let archive: Archive
+    let shipper: LogShipper
     private let members: MembershipManager
     private let scrubber: Scrubber
     /// The last witness that had another digest.
     private let dissenter = Mutex<NodeID?>(nil)
+
+    /// A test may have been killed before it could empty the scratch database.
+    private let mayHaveLeftovers = Atomic(true)
 
     /// Nil without a target. Works while the target is away.
     init?(_ core: NodeCore, configurationPath path: String, members: MembershipManager, scrubber: Scrubber) throws {
@@ -39,7 +41,9 @@ final class BackupScheduler: Service, NodePart {
         self.core = core
         self.settings = settings
         configurationPath = path
-        archive = try settings.archive(of: core.configuration.clusterID)
+        var archive = try settings.archive(of: core.configuration.clusterID)
+        archive.ownTimeline = { core.coordinator.known(\.timeline) }
+        self.archive = archive
         shipper = LogShipper(core, archive, settings)
         self.members = members
         self.scrubber = scrubber
@@ -59,6 +63,7 @@ final class BackupScheduler: Service, NodePart {
                 group.addTask { while await Self.pause() { await self.shipper.recordDigests() } }
                 group.addTask { await self.assignNode() }
                 group.addTask { await self.keepUp() }
+                group.addTask { await self.removeLeftovers() }
                 group.addTask { await self.perform(.full, firstRetry: .seconds(5)) { try await self.makeFull() } }
                 group.addTask { await self.perform(.test, firstRetry: .seconds(60)) { try await self.testRestore() } }
             }
@@ -130,10 +135,12 @@ final class BackupScheduler: Service, NodePart {
     private func perform(
         _ job: BackupProgress.Job, firstRetry: Duration, _ work: @escaping @Sendable () async throws -> Void
     ) async {
+        var ownSuccess: Int64?
         func isDue(_ progress: BackupProgress) -> Bool {
             // A test costs as much as the snapshot, and its receiver would take the job over.
             if job == .test, scrubber.exchange.sendsSnapshot { return false }
-            return isAssigned && settings.isDue(job, progress, nowMicroseconds: coordinator.clock.now)
+            return isAssigned
+                && settings.isDue(job, progress, nowMicroseconds: coordinator.clock.now, ownSuccess: ownSuccess)
         }
         var retry = firstRetry
         while await Self.pause() {
@@ -143,6 +150,7 @@ final class BackupScheduler: Service, NodePart {
             else { continue }
             do {
                 try await Self.run(while: { self.isAssigned }, work)
+                ownSuccess = coordinator.clock.now
                 retry = firstRetry
             } catch {
                 guard isAssigned else { continue }
@@ -185,13 +193,18 @@ final class BackupScheduler: Service, NodePart {
             confirmedBy = witness.number
         }
         try coordinator.checkTables()
+        // Afterwards this node's state has at least the entries of the snapshot.
+        _ = try await coordinator.backups.current()
+        let privacy = coordinator.known(\.privacy)
+        try await onOwnThread("backup-full") { [self] in try archive.healErasures(of: privacy, keys: sealer.ring) }
         isExported = true
         let full = try await onOwnThread("backup-full") { [self, confirmedBy] in
             try writer.finish(
                 snapshot, digest: digest, confirmedBy: confirmedBy, log: log, sealingKeyID: sealingKeyID,
-                capacities: configuration.capacities)
+                capacities: configuration.capacities, privacy: privacy)
         }
-        try await coordinator.backups.note(.succeeded(.full, chain: log.chain, index: full.index))
+        let lacksWitness = confirmedBy == nil && replica.overview.current.membership.voters.count > 1
+        try await noteSuccess(of: .full, chain: log.chain, index: full.index, lacksWitness: lacksWitness)
         logger.info(
             "full backup written",
             metadata: ["index": "\(full.index)", "bytes": "\(full.bytes)", "confirmed": "\(confirmedBy != nil)"])
@@ -217,13 +230,43 @@ final class BackupScheduler: Service, NodePart {
 
     private func testRestore() async throws {
         guard let scratch = settings.scratchPostgres else { return }
-        let index = try await RestoreTest(
-            configurationPath: configurationPath, scratch: scratch,
-            snapshotPath: configuration.dataDirectory + "/snapshots/ledger-test.snapshot", coordinator: coordinator
-        ).run()
-        try await coordinator.backups.note(
-            .succeeded(.test, chain: coordinator.backups.progress.log?.chain ?? 0, index: index.rawValue))
+        let index: LogIndex
+        do {
+            index = try await RestoreTest(
+                configurationPath: configurationPath, scratch: scratch,
+                snapshotPath: configuration.dataDirectory + "/snapshots/ledger-test.snapshot", coordinator: coordinator
+            ).run()
+        } catch {
+            mayHaveLeftovers.store(true, ordering: .relaxed)
+            throw error
+        }
+        try await noteSuccess(of: .test, chain: coordinator.backups.progress.log?.chain ?? 0, index: index.rawValue)
         logger.info("a restore has proved the backup", metadata: ["index": "\(index)"])
+    }
+
+    /// Empties the scratch database after a start and after a failed test, because no erasure reaches it.
+    private func removeLeftovers() async {
+        guard let scratch = settings.scratchPostgres else { return }
+        while await sleepUntilNext(.seconds(1)) {
+            guard mayHaveLeftovers.exchange(false, ordering: .relaxed) else { continue }
+            do {
+                try await onOwnThread("backup-test") { try Restore.scratchDatabase(scratch).empty() }
+            } catch {
+                logger.info("the scratch database is not emptied yet", metadata: ["reason": "\(error)"])
+                mayHaveLeftovers.store(true, ordering: .relaxed)
+                try? await Task.sleep(for: .seconds(60))
+            }
+        }
+    }
+
+    private func noteSuccess(
+        of job: BackupProgress.Job, chain: UInt64, index: UInt64, lacksWitness: Bool = false
+    ) async throws {
+        let now = coordinator.clock.now
+        try await coordinator.backups.note(
+            coordinator.clusterVersion < .v0_4
+                ? .succeeded(job, chain: chain, index: index)
+                : .completed(job, chain: chain, index: index, clockMicroseconds: now, lacksWitness: lacksWitness))
     }
 
     // MARK: Both
@@ -258,66 +301,5 @@ final class BackupScheduler: Service, NodePart {
             try await Task.sleep(for: .milliseconds(50))
         }
         try await task.value
-    }
-
-    // MARK: Operators
-
-    func status() async throws(BackendError) -> BackupStatus {
-        let progress = try await coordinator.backups.current().progress
-        func job(_ job: BackupProgress.Job) -> BackupStatus.Job {
-            let last = progress.successes[job]
-            return .init(index: last?.index, microseconds: last?.timeMicroseconds, failure: failure(of: job, progress))
-        }
-        return BackupStatus(
-            target: "\(archive.target)", node: progress.node == 0 ? nil : progress.node,
-            log: .init(
-                index: progress.log?.last, microseconds: progress.log?.timeMicroseconds,
-                failure: progress.failures[.log]),
-            full: job(.full), test: job(.test), pruneFailure: progress.pruneFailure)
-    }
-
-    private func failure(of job: BackupProgress.Job, _ progress: BackupProgress) -> String? {
-        job == .test && settings.scratchPostgres == nil ? nil : progress.failures[job]
-    }
-
-    func requestFull() async throws(BackendError) -> BackupReceipt {
-        let index = try await coordinator.backups.current().index
-        try await coordinator.backups.note(.wanted(index: index))
-        return BackupReceipt(index: index)
-    }
-
-    /// What has never succeeded is as old as this process.
-    func registerMetrics(in registry: PrometheusRegistry) {
-        let start = coordinator.clock.now
-        registry.describe("redoubt_backup_log_age_seconds", "Age of the oldest entry that the backup lacks, or 0.")
-        registry.describe("redoubt_backup_full_age_seconds", "Time since the last full backup.")
-        registry.describe("redoubt_backup_test_age_seconds", "Time since a restore last proved the backup.")
-        registry.describe("redoubt_backup_failing", "1 if the last attempt failed, else 0.")
-        registry.onCollect { [self, unowned registry] in
-            let (progress, now) = (coordinator.backups.progress, coordinator.clock.now)
-            registry.gauge("redoubt_backup_failing", [("kind", "prune")]).set(
-                Int64(progress.pruneFailure == nil ? 0 : 1))
-            for job in BackupProgress.Job.allCases {
-                var since = progress.successes[job]?.timeMicroseconds ?? start
-                if job == .log, let chain = progress.log?.chain {
-                    // Without a full backup nothing of a chain can be restored.
-                    let isOfUse = progress.successes[.full]?.chain == chain
-                    since = isOfUse ? shipper.waitingSinceMicroseconds ?? now : Int64(chain)
-                }
-                registry.gauge("redoubt_backup_\(job)_age_seconds").set(max(0, now - since) / 1_000_000)
-                registry.gauge("redoubt_backup_failing", [("kind", "\(job)")]).set(
-                    Int64(failure(of: job, progress) == nil ? 0 : 1))
-            }
-        }
-    }
-}
-
-extension NodeBackend {
-    func backupStatus() async throws(BackendError) -> BackupStatus { try await backupService().status() }
-    func requestBackup() async throws(BackendError) -> BackupReceipt { try await backupService().requestFull() }
-
-    private func backupService() throws(BackendError) -> BackupScheduler {
-        guard let scheduler else { throw .notFound(what: "backup target in this node's configuration") }
-        return scheduler
     }
 }

@@ -50,14 +50,24 @@ package struct BackupSettings: Sendable {
     }
 
     /// For full backups and tests. A new chain is of no use before its first full backup.
-    package func isDue(_ job: BackupProgress.Job, _ progress: BackupProgress, nowMicroseconds now: Int64) -> Bool {
+    ///
+    /// A success that is dated in the future has no age, so the job is due. Before version 0.4 the next success has that
+    /// date too, and only the node that did the job knows better.
+    ///
+    /// - Parameter ownSuccess: when this process last did the job, by the cluster's clock.
+    package func isDue(
+        _ job: BackupProgress.Job, _ progress: BackupProgress, nowMicroseconds now: Int64, ownSuccess: Int64? = nil
+    ) -> Bool {
         guard let log = progress.log else { return false }
         guard let full = progress.successes[.full], full.chain == log.chain else { return job == .full }
+        let times = [progress.successes[job]?.timeMicroseconds, ownSuccess].compactMap(\.self)
+        let last = times.first { $0 <= now + 2 * ClusterClock.toleranceMicroseconds }
         if job == .full {
-            return full.index < progress.wantedIndex || now - full.timeMicroseconds >= Int64(fullMinutes) * 60_000_000
+            guard let last else { return true }
+            return full.index < progress.wantedIndex || now - last >= Int64(fullMinutes) * 60_000_000
         }
         func night(_ time: Int64) -> Int64 { (time / 3_600_000_000 - Int64(testHour)) / 24 }
-        return scratchPostgres != nil && progress.successes[.test].map { night($0.timeMicroseconds) } != night(now)
+        return scratchPostgres != nil && last.map(night) != night(now)
     }
 }
 

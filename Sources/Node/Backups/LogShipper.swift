@@ -19,7 +19,7 @@ final class LogShipper: NodePart {
         var seen: LogIndex
         var bytes = 0
         /// When the oldest one was accepted. Notes of shipments don't count, or an idle cluster would never rest.
-        var sinceMicroseconds: Int64?
+        var since: ContinuousClock.Instant?
         var isUrgent = false
     }
 
@@ -28,7 +28,7 @@ final class LogShipper: NodePart {
 
     let core: NodeCore
     private let archive: Archive
-    private let waitMicroseconds: Int64
+    private let wait: Duration
     private let backlog = Mutex<Backlog?>(nil)
     /// Shipped verifications whose digests are yet to be recorded.
     private let verifications = Mutex<[(index: LogIndex, chain: UInt64)]>([])
@@ -36,36 +36,42 @@ final class LogShipper: NodePart {
     init(_ core: NodeCore, _ archive: Archive, _ settings: BackupSettings) {
         self.core = core
         self.archive = archive
-        waitMicroseconds = Int64(settings.logSeconds) * 1_000_000
+        wait = .seconds(settings.logSeconds)
     }
 
-    /// When the oldest entry was accepted that the backup lacks; nil if it lacks none. Every node knows.
-    var waitingSinceMicroseconds: Int64? { backlog.withLock { $0?.sinceMicroseconds } }
+    /// The age of the oldest entry that the backup lacks; nil if it lacks none. Every node knows.
+    var backlogAge: Duration? { backlog.withLock { $0?.since }.map { .now - $0 } }
 
     /// Looks at new entries, and returns whether a shipment is due. To be called a few times a second, from one task.
     func look(isLeading: Bool) -> Bool {
         guard let position = coordinator.backups.progress.log else { return isLeading }
+        if isForked(position) { return isLeading }
         let (now, committed) = (coordinator.clock.now, coordinator.foldedIndex)
+        // An entry's time may lie in the future, and the clock may jump while the entry waits.
+        func instant(of time: Int64?) -> ContinuousClock.Instant { .now - .microseconds(max(0, now - (time ?? now))) }
         var backlog =
             backlog.withLock { $0?.position == position ? $0 : nil }
             ?? Backlog(position: position, seen: LogIndex(position.last))
-        while backlog.seen < committed, !backlog.isUrgent, isLeading || backlog.sinceMicroseconds == nil {
+        while backlog.seen < committed, !backlog.isUrgent, isLeading || backlog.since == nil {
             let entries = (try? replica.entries(from: backlog.seen.next, through: committed, maxBytes: 1 << 20)) ?? []
             for entry in entries {
                 backlog.seen = entry.index
                 backlog.bytes += entry.payload.count
-                if backlog.sinceMicroseconds == nil, !entry.isNoteOfShipment {
+                if backlog.since == nil, !entry.isNoteOfShipment {
                     // A verification has the time of the entry before it.
-                    backlog.sinceMicroseconds = entry.isVerification ? now : min(now, entry.timeMicroseconds ?? now)
+                    backlog.since = instant(of: entry.isVerification ? nil : entry.timeMicroseconds)
                 }
                 if entry.isVerification || entry.kind == .noop { backlog.isUrgent = true }
             }
             if entries.isEmpty || backlog.bytes >= BackupFile.usualBytes { backlog.isUrgent = true }
         }
-        if backlog.isUrgent { backlog.sinceMicroseconds = backlog.sinceMicroseconds ?? position.timeMicroseconds }
+        if backlog.isUrgent { backlog.since = backlog.since ?? instant(of: position.timeMicroseconds) }
         self.backlog.withLock { $0 = backlog }
-        return isLeading && (backlog.isUrgent || now - (backlog.sinceMicroseconds ?? now) >= waitMicroseconds)
+        return isLeading && (backlog.isUrgent || backlogAge ?? .zero >= wait)
     }
+
+    /// A shipment is noted after its entries. Only a cluster that version 0.3 or 0.2 has recovered can be behind its note.
+    private func isForked(_ position: ChainPosition) -> Bool { position.last > replica.lastIndex.rawValue }
 
     /// Ships one file, or begins a new chain where the old one can't go on.
     func ship() async throws {
@@ -93,7 +99,7 @@ final class LogShipper: NodePart {
     /// For a node that stops, when there may be no leader left. The next one finds the files.
     func shipRest() async throws {
         _ = look(isLeading: false)
-        guard waitingSinceMicroseconds != nil, let noted = coordinator.backups.progress.log else { return }
+        guard backlogAge != nil, let noted = coordinator.backups.progress.log else { return }
         try await onOwnThread("backup-log") { [self, last = coordinator.foldedIndex.rawValue] in
             var position = noted
             while position.last < last { position = try write(after: position) }
@@ -102,16 +108,19 @@ final class LogShipper: NodePart {
 
     /// Only a chain that has a file counts, so a target that is away begins none.
     private func beginChain(replacing old: ChainPosition?) throws -> ChainPosition {
-        let (index, now) = (coordinator.foldedIndex.previous, coordinator.clock.now)
+        try archive.checkIsOwn()
+        let now = try archive.timeForNewChain(nowMicroseconds: coordinator.clock.now)
+        let index = coordinator.foldedIndex.previous
         return try write(after: archive.newChain(after: index, replacing: old, nowMicroseconds: now))
     }
 
     private func write(after position: ChainPosition) throws -> ChainPosition {
         let (first, last) = (LogIndex(position.last).next, coordinator.foldedIndex)
+        guard !isForked(position) else { throw BackupError.damage("the backup has entries that this cluster lacks") }
         guard first <= last else { return position }
         let entries = try replica.entries(from: first, through: last, maxBytes: BackupFile.usualBytes)
         guard !entries.isEmpty else { throw BackupError("the log has no entry \(first) yet") }
-        let end = try archive.ship(entries, after: position)
+        let end = try archive.ship(entries, after: position, nowMicroseconds: coordinator.clock.now)
         let shipped = entries.filter(\.isVerification).map { (index: $0.index, chain: end.chain) }
         verifications.withLock { $0 = ($0 + shipped).suffix(Self.verificationsKept) }
         return end

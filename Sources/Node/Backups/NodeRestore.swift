@@ -28,9 +28,7 @@ package enum NodeRestore {
         let directory = try DataDirectory(configuration.dataDirectory)
         let lock = try directory.lock()
         defer { close(lock) }
-        let database = RestoredDatabase(
-            connectionString: configuration.postgres,
-            owner: LedgerStoreIdentity(clusterID: configuration.clusterID, nodeID: configuration.nodeID))
+        let database = configuration.ownDatabase
         try checkAreFree(directory, database)
 
         progress("Reading the backup of cluster \(archive.clusterID)")
@@ -46,9 +44,7 @@ package enum NodeRestore {
         try directory.beginRestore()
         var (report, state, term) = try Restore.run(plan, into: database, keys: keys, progress: progress)
         let last = state.applied
-        // No cluster writes an entry each microsecond. So the clock is beyond every position that the old cluster has given
-        // out, and any other that was restored from it.
-        state.beginNewCluster(after: max(LogIndex(UInt64(wallClockMicroseconds())), last.advanced(by: 1 << 32)))
+        state.beginNewCluster(after: last.baseOfNewTimeline)
         try database.skip(from: last, to: state.applied)
         try write(state, term: term, configuration, to: directory)
         PieceFolder(ofSnapshot: snapshotPath).remove()

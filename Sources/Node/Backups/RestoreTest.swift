@@ -44,11 +44,15 @@ struct RestoreTest {
     private func restore(to index: LogIndex) async throws -> RestoreReport {
         defer { for end in ["", FileWriter.temporarySuffix] { unlink(snapshotPath + end) } }
         defer { PieceFolder(ofSnapshot: snapshotPath).remove() }
-        let arguments = [
+        var arguments = [
             "/proc/self/exe", "backup", "verify", "--level", "restore", "--config", configurationPath, "--to",
             "\(index)",
             "--snapshot", snapshotPath, "--json", "--wait-quietly",
         ]
+        // Right after the upgrade to 0.4, no full backup names the timeline yet.
+        if let timeline = coordinator.known(\.timeline), !timeline.ancestors.isEmpty {
+            arguments += ["--timeline", "\(timeline.id)"]
+        }
         let process = Mutex<pid_t?>(nil)
         let (status, output) = try await withTaskCancellationHandler {
             try await BoundedCommand.result(arguments) { started in

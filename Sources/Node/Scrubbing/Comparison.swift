@@ -17,10 +17,34 @@ package struct Comparison: Codable, Equatable, Sendable {
     /// The digest of more than half of all voters, if there is one.
     package let majority: String?
 
-    package init(_ piece: Piece, digests: [NodeID: String], voters: [NodeID]) {
+    /// Why members have no digest. Nodes of version 0.3 send neither this nor `copies`.
+    package let reasons: [UInt64: String]?
+    /// The members whose tables are an uncompared copy, each with its source.
+    package let copies: [UInt64: UInt64]?
+
+    /// A copy has whatever damage its source had. So its digest does not count against a member that is neither its source
+    /// nor a copy itself.
+    package init(
+        _ piece: Piece, digests: [NodeID: String], voters: [NodeID], reasons: [UInt64: String] = [:],
+        copies: [UInt64: UInt64] = [:]
+    ) {
         self.piece = piece
         self.digests = Dictionary(digests.map { ($0.number, $1) }) { first, _ in first }
-        majority = digests.values.first { digest in voters.count { digests[$0] == digest } > voters.count / 2 }
+        self.reasons = reasons
+        self.copies = copies
+        let votes = voters.compactMap { voter -> String? in
+            guard let source = copies[voter.number] else { return digests[voter] }
+            let peers = digests.filter { $0.key.number != source && copies[$0.key.number] == nil }
+            let isContradicted = !peers.isEmpty && !peers.values.contains { $0 == digests[voter] }
+            return isContradicted ? nil : digests[voter]
+        }
+        majority = votes.first { digest in votes.count { $0 == digest } > voters.count / 2 }
+    }
+
+    /// Why a node was not compared with another one.
+    package func reason(for node: UInt64) -> String {
+        let named = (reasons ?? [:]).filter { digests[node] != nil || $0.key == node }.sorted { $0.key < $1.key }
+        return named.first.map { "node \($0.key): \($0.value)" } ?? "no second member was reached"
     }
 
     package var isUnanimous: Bool { Set(digests.values).count <= 1 }

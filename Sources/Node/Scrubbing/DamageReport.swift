@@ -8,48 +8,67 @@ internal import Raft
 internal import Replica
 internal import Synchronization
 
-/// What the comparisons have shown about this node's tables. A node that differs stays out of service, also across
-/// restarts, until it is repaired or gets a snapshot.
+/// What the comparisons and the store have shown about this node's tables. A damaged node stays out of service, also
+/// across restarts, until it is repaired or gets a snapshot.
 final class DamageReport: NodePart {
-    /// If no other node leads for so long, this one may. Otherwise payments would stop, and a repair could not begin.
-    private static let leaderlessPatience = Duration.seconds(10)
     /// The outcome of a comparison from before a repair may arrive so late.
     private static let lateness = Duration.seconds(12)
 
     private struct Content {
-        var piece: Piece?
         var dispute: Comparison?
         var clearedAt: ContinuousClock.Instant?
-        var ledAt = ContinuousClock.now
     }
 
     let core: NodeCore
     private let content = Mutex(Content())
 
+    private let known = Mutex(Damage())
+
     init(_ core: NodeCore) {
         self.core = core
-        show(directory.damagedPiece)
+        let stored = directory.damage
+        if let fault = stored.fault { store.record(fault) }
+        known.withLock { show(stored, insteadOf: &$0) }
     }
 
-    /// Nil ends the finding.
-    private func show(_ piece: Piece?) {
-        coordinator.damage = piece.map {
-            "this node's PostgreSQL differs from the majority in \($0): run `redoubt cluster repair \(node.number)`"
-        }
-        let before = content.withLock { exchange(&$0.piece, with: piece) }
-        for (piece, value) in [(before, 0), (piece, 1)] {
+    var damage: Damage { known.withLock { $0 } }
+    var dispute: Comparison? { content.withLock { $0.dispute } }
+
+    var problem: ClusterStatus.Problem? {
+        problem(of: damage) ?? dispute.map { .init(kind: "content", detail: $0.dispute, takesOutOfService: false) }
+    }
+
+    /// A node without a second voter goes on despite a bad page: it gives no wrong rows, and nobody could take over.
+    private func problem(of damage: Damage) -> ClusterStatus.Problem? {
+        guard let words = damage.words else { return nil }
+        let isAlone = replica.overview.current.membership.voters == [node]
+        let command = "redoubt cluster repair \(node.number)" + (isAlone ? " --from \(node.number)" : "")
+        return .init(
+            kind: "content", detail: "this node's PostgreSQL \(words): run `\(command)`",
+            takesOutOfService: !isAlone || damage.piece != nil || damage.lacksRows)
+    }
+
+    private func show(_ new: Damage, insteadOf old: inout Damage) {
+        coordinator.damage = problem(of: new).flatMap { $0.takesOutOfService ? $0.detail : nil }
+        for (piece, value) in [(old.piece, 0), (new.piece, 1)] where old.piece != new.piece {
             guard let piece else { continue }
             let labels = [("from", piece.ends.from), ("table", piece.table.rawValue), ("to", piece.ends.to)]
             Gauge(label: "redoubt_differing_piece", dimensions: labels).record(value)
         }
+        old = new
     }
 
-    var isDamaged: Bool { coordinator.damage != nil }
-    var dispute: Comparison? { content.withLock { $0.dispute } }
-
-    var problem: ClusterStatus.Problem? {
-        coordinator.damage.map { .init(kind: "content", detail: $0) }
-            ?? dispute.map { .init(kind: "content", detail: $0.dispute, takesOutOfService: false) }
+    /// Returns whether anything has changed.
+    @discardableResult
+    private func update(_ change: (inout Damage) -> Void) throws -> Bool {
+        try known.withLock { known in
+            var new = known
+            change(&new)
+            let hasChanged = new != known
+            show(new, insteadOf: &known)
+            if hasChanged { try directory.setDamage(new) }
+            return hasChanged
+        }
     }
 
     func note(_ comparison: Comparison) {
@@ -78,28 +97,39 @@ final class DamageReport: NodePart {
     /// Takes the node out of service. The first piece is the one that it names.
     func mark(_ piece: Piece) throws {
         logger.error("this node's PostgreSQL differs from the others", metadata: ["piece": "\(piece)"])
-        guard !isDamaged else { return }
-        show(piece)
+        guard try update({ $0.piece = $0.piece ?? piece }) else { return }
         history.record(.content, term: replica.overview.status.term, index: nil, "differs in \(piece)")
-        try directory.setDamagedPiece(piece)
+    }
+
+    /// To be called before the rows of bad pages are left out.
+    func expectMissingRows() throws {
+        try adoptFault()
+        try update { $0.lacksRows = true }
+    }
+
+    /// A snapshot that is being installed ends the fault by itself.
+    private func adoptFault() throws {
+        let fault = store.isInstalling ? nil : store.progress.fault
+        guard try update({ $0.fault = fault ?? $0.fault }), let fault else { return }
+        logger.error("this node's PostgreSQL is damaged", metadata: ["reason": "\(fault)"])
+        history.record(.content, term: replica.overview.status.term, index: nil, "PostgreSQL \(fault)")
     }
 
     func clear(because reason: String) throws {
-        guard isDamaged else { return }
-        try directory.setDamagedPiece(nil)
-        content.withLock { ($0.dispute, $0.clearedAt) = (nil, .now) }
-        show(nil)
+        guard damage != Damage() else { return }
+        content.withLock { $0 = Content(clearedAt: .now) }
+        try update { $0 = Damage() }
         history.record(.content, term: replica.overview.status.term, index: nil, reason)
         logger.notice("this node's PostgreSQL is in service again", metadata: ["reason": "\(reason)"])
     }
 
     /// To be called before the node can lead, and then once a second.
     func tick() async {
-        let hasLeader = replica.overview.status.leader != nil
-        let isNeeded = content.withLock { content in
-            if hasLeader { content.ledAt = .now }
-            return .now - content.ledAt > Self.leaderlessPatience
+        do {
+            try adoptFault()
+        } catch {
+            logger.error("a restart would forget that this node is damaged", metadata: ["error": "\(error)"])
         }
-        await replica.setMayLead(!isDamaged || isNeeded, because: .content)
+        await replica.setMayLead(coordinator.damage == nil, because: .content)
     }
 }

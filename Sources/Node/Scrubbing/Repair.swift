@@ -4,12 +4,13 @@ internal import Coordinator
 internal import Foundation
 internal import LedgerStore
 internal import Logging
+internal import Postgres
 internal import Raft
 internal import Replica
 internal import Synchronization
 
 /// Goes through this node's tables, and replaces each piece that differs by the rows of the majority. The node keeps its
-/// log and its vote.
+/// log and its vote. Bad pages go first (`Salvage`), which leaves pieces that lack rows.
 final class Repair: NodePart {
     /// A wrong row can keep a right one out until its own piece is replaced.
     private static let passes = 3
@@ -32,14 +33,18 @@ final class Repair: NodePart {
 
     /// Begins a repair, unless one is under way.
     ///
-    /// - Parameter number: the member whose rows count instead of the majority's.
+    /// - Parameter number: the member whose rows count instead of the majority's. This node's own number accepts its
+    ///   rows as they are.
     func begin(from number: UInt64?) async throws(BackendError) -> RepairStatus {
         let membership = replica.overview.current.membership
         let source = number.flatMap(membership.member(number:))
-        guard membership.members.count > 1, number == nil || source != nil && source != node else {
+        if let number, source == nil {
+            throw .conflict(code: .memberUnknown, detail: "there is no other member with the number \(number)")
+        }
+        guard source != nil || membership.members.count > 1 else {
             throw .conflict(
                 code: .memberUnknown,
-                detail: "there is no other member" + (number.map { " with the number \($0)" } ?? ""))
+                detail: "there is no other member; --from \(node.number) accepts this node's rows as they are")
         }
         try await coordinator.require(.v0_3, for: "repairs")
         return progress.withLock { progress in
@@ -52,18 +57,12 @@ final class Repair: NodePart {
 
     private func run(from source: NodeID?) async {
         do {
-            for table in LedgerTable.allCases {
-                progress.withLock { $0?.table = table.rawValue }
-                var passes = 1
-                while try await !repair(table, from: source) {
-                    passes += 1
-                    guard passes <= Self.passes else {
-                        throw Scrubber.Failure(
-                            "the table \(table.rawValue) does not take the right rows: replace this node")
-                    }
-                }
+            let knewOfBadPage = store.progress.hasBadPage
+            do {
+                try await repairAll(from: source)
+            } catch  where !knewOfBadPage && store.progress.hasBadPage {
+                try await repairAll(from: source)
             }
-            if scrubber.damageReport.isDamaged { try await store.rebuildDerivedTables() }
             try scrubber.damageReport.clear(because: "repaired; replaced pieces: \(status?.replacedPieces ?? 0)")
             progress.withLock { $0?.end(failure: nil) }
         } catch {
@@ -72,35 +71,88 @@ final class Repair: NodePart {
         }
     }
 
+    private func repairAll(from source: NodeID?) async throws {
+        if store.progress.hasBadPage { try await salvage(for: source) }
+        for table in LedgerTable.allCases {
+            progress.withLock { $0?.table = table.rawValue }
+            var passes = 1
+            while try await !repair(table, from: source) {
+                passes += 1
+                guard passes <= Self.passes else {
+                    throw Scrubber.Failure(
+                        "the table \(table.rawValue) does not take the right rows: replace this node")
+                }
+            }
+        }
+        // No comparison covers the count of payments and the tables for searches.
+        try await store.rebuildDerivedTables()
+        if let fault = store.progress.fault { throw Scrubber.Failure("this node's PostgreSQL \(fault)") }
+    }
+
+    /// Gives up the rows of bad pages only if another member can send them.
+    private func salvage(for source: NodeID?) async throws {
+        if source != node {
+            let answers = await exchange.ask(source.map { [$0] } ?? exchange.others) { _ in
+                .piece(.streamOffsets, first: 0, bytes: Piece.usualBytes)
+            }
+            guard answers.values.contains(where: { $0.piece != nil }) else {
+                throw Scrubber.Failure("no node with the right rows can be reached")
+            }
+            try scrubber.damageReport.expectMissingRows()
+        }
+        do {
+            try await store.salvage(mayLoseRows: source != node)
+        } catch let error as PostgresError where error.mayBeDamage {
+            let advice = source == node ? "name a node that has its rows, or restore a backup" : "replace this node"
+            throw Scrubber.Failure("a page can't be read (\(error.message)): \(advice)")
+        }
+        // No entry was applied meanwhile.
+        while store.state == .ready, store.progress.lag > Readiness.lagMaximum {
+            try await Task.sleep(for: .milliseconds(100))
+        }
+    }
+
     /// One pass. False if a piece still differs.
     private func repair(_ table: LedgerTable, from source: NodeID?) async throws -> Bool {
-        var (first, isEqual, deadline): (UInt128?, Bool, ContinuousClock.Instant) = (0, true, .now + Self.patience)
-        while let key = first {
+        var rest: Piece? = Piece(table: table)
+        var isEqual = true
+        var deadline = ContinuousClock.now + Self.patience
+        while let range = rest {
             do {
-                // This node may lack rows, and would then make a piece too large.
-                let piece = try await scrubber.piece(of: table, from: key, at: source.map { [$0] } ?? exchange.others)
-                let comparison = try await scrubber.compare(piece, isScheduled: false)
-                let right = try rightDigest(comparison, source)
-                guard let own = comparison.digests[node.number] else {
-                    throw Scrubber.Failure("this node's PostgreSQL can't read \(piece)")
-                }
-                if own != right,
-                    let donor = source ?? exchange.others.first(where: { comparison.digests[$0.number] == right })
-                {
-                    try scrubber.damageReport.mark(piece)
-                    if try await !replace(piece, from: donor, isNamed: source != nil) { isEqual = false }
-                    progress.withLock { $0?.replacedPieces += 1 }
-                    // That ends a dispute at the other nodes.
-                    _ = try await scrubber.compare(piece, isScheduled: false)
-                } else if own != right {
-                    throw Scrubber.Failure("no node with the right rows can be reached")
-                }
+                let piece = try await exchange.firstPiece(of: range)
+                if try await !repair(piece, from: source) { isEqual = false }
                 progress.withLock { $0?.comparedPieces += 1 }
-                (first, deadline) = (piece.next, .now + Self.patience)
-            } catch  where .now < deadline {
+                rest = range.rest(after: piece)
+                deadline = .now + Self.patience
+            } catch  where .now < deadline && !store.progress.hasBadPage {
                 try await Task.sleep(for: .milliseconds(500))
             }
         }
+        return isEqual
+    }
+
+    /// False if the piece still differs.
+    private func repair(_ piece: Piece, from source: NodeID?) async throws -> Bool {
+        let answers = try await exchange.digests(of: piece)
+        let comparison = try await scrubber.compare(piece, answers: answers)
+        guard let own = answers[node]?.digest else {
+            throw Scrubber.Failure(
+                "this node's PostgreSQL can't read \(piece) (\(comparison.reason(for: node.number)))")
+        }
+        if source == node {
+            guard comparison.standing(of: node.number) == .differs else { return true }
+            throw Scrubber.Failure("a majority has other rows in \(piece): repair those nodes from this one first")
+        }
+        let right = try rightDigest(comparison, source)
+        if own == right { return true }
+        guard let donor = source ?? exchange.others.first(where: { comparison.digests[$0.number] == right }) else {
+            throw Scrubber.Failure("no node with the right rows can be reached")
+        }
+        try scrubber.damageReport.mark(piece)
+        let isEqual = try await replace(piece, from: donor, isNamed: source != nil)
+        progress.withLock { $0?.replacedPieces += 1 }
+        // That ends a dispute at the other nodes.
+        _ = try await scrubber.compare(piece)
         return isEqual
     }
 
@@ -112,6 +164,10 @@ final class Repair: NodePart {
             return digest
         }
         if let majority = comparison.majority { return majority }
+        // This node is known to be wrong, so there is nothing to decide.
+        if scrubber.damageReport.damage.lacksRows, comparison.isUnanimous, let only = comparison.digests.values.first {
+            return only
+        }
         throw Scrubber.Failure(
             comparison.isUnanimous
                 ? "no majority of the voters has answered" : comparison.dispute + ": name the right node with --from")
@@ -127,17 +183,15 @@ final class Repair: NodePart {
                 .content(piece, index: index.rawValue, wantsRows: $0 == donor)
             }
             if answers.values.contains(.missed) { continue }
-            guard case .digest(let digest, _, let rows?) = answers[donor] else {
+            guard case .digest(let digest, _, let rows?, _) = answers[donor] else {
                 throw Scrubber.Failure(
                     "node \(donor.number) has not sent \(piece): \(answers[donor]?.reason ?? "it is away")")
             }
-            let voters = replica.overview.current.membership.voters
-            guard
-                isNamed
-                    || Comparison(piece, digests: answers.compactMapValues(\.digest), voters: voters).majority == digest
-            else {
+            let comparison = scrubber.comparison(of: piece, answers)
+            guard isNamed || (try? rightDigest(comparison, nil)) == digest else {
                 throw Scrubber.Failure("no majority confirms the rows of node \(donor.number)")
             }
+            if !isNamed, comparison.majority == nil { try core.installation.setUncomparedSource(donor.number) }
             try await hold.reach(within: ScrubExchange.reachTime)
             return try await store.replace(piece, by: Array(rows), digest: digest, at: hold)
         }

@@ -22,7 +22,8 @@ package enum ScrubQuestion: Codable, Equatable, Sendable {
 
 package enum ScrubAnswer: Codable, Equatable, Sendable {
     case piece(Piece)
-    case digest(String, byteCount: Int = 0, rows: Data? = nil)
+    /// `copyOf` is the member's `SnapshotInstallation.uncomparedSource`.
+    case digest(String, byteCount: Int = 0, rows: Data? = nil, copyOf: UInt64? = nil)
     case remembered([PieceSummary], next: UInt128?)
     /// The receiver of a snapshot also says how far it is.
     case latency(LatencyWatch.Counts, installation: String?)
@@ -31,7 +32,9 @@ package enum ScrubAnswer: Codable, Equatable, Sendable {
     case missed
     case unable(reason: String)
 
-    var digest: String? { if case .digest(let digest, _, _) = self { digest } else { nil } }
+    var digest: String? { if case .digest(let digest, _, _, _) = self { digest } else { nil } }
+    var copyOf: UInt64? { if case .digest(_, _, _, let source) = self { source } else { nil } }
+    var piece: Piece? { if case .piece(let piece) = self { piece } else { nil } }
     var reason: String? { if case .unable(let reason) = self { reason } else { nil } }
 }
 
@@ -45,10 +48,12 @@ final class ScrubExchange: NodePart {
 
     let core: NodeCore
     let installations = Mutex<[NodeID: String]>([:])
+    private let damageReport: DamageReport
     private let witness: Witness
     private let waiters = Mutex<[UInt64: AsyncStream<ScrubAnswer>.Continuation]>([:])
 
-    init(_ core: NodeCore) {
+    init(_ core: NodeCore, damageReport: DamageReport) {
+        self.damageReport = damageReport
         self.core = core
         witness = Witness(coordinator: core.coordinator)
     }
@@ -116,11 +121,60 @@ final class ScrubExchange: NodePart {
             store.pace.speedup = speedup
             isMember = true
         }
-        Task { [isMember] in
-            // A new node knows no members before its snapshot. Silence would hold up each piece, and so that snapshot.
-            let answer = isMember ? await answer(question) : .unable(reason: "it does not know this node as a member")
+        // A new node knows no members before its snapshot. Silence would hold up each piece, and so that snapshot.
+        let refusal = isMember ? refusal(of: question, from: member) : "it does not know this node as a member"
+        Task {
+            let answer: ScrubAnswer = if let refusal { .unable(reason: refusal) } else { await answer(question) }
             replica.send(ClusterMessage.scrubAnswer(id: id, answer).frame(), to: member)
         }
+    }
+
+    /// Why this node's tables are no evidence for another member.
+    private func refusal(of question: ScrubQuestion, from member: NodeID) -> String? {
+        switch question {
+        case .content where damageReport.damage.lacksRows: "it is being repaired"
+        case .witness where core.installation.uncomparedSource == member.number: "it is a copy of this node"
+        default: nil
+        }
+    }
+
+    /// Each member's digest of a piece, at one entry.
+    func digests(of piece: Piece) async throws -> [NodeID: ScrubAnswer] {
+        var answers: [NodeID: ScrubAnswer] = [:]
+        for attempt in Self.attempts {
+            let index = try await upcomingIndex(attempt: attempt).rawValue
+            answers = await ask(comparable + [node]) { _ in .content(piece, index: index, wantsRows: false) }
+            guard answers.values.contains(.missed) else { break }
+        }
+        return answers
+    }
+
+    /// The first piece of a range, as the member with the most rows there cuts it. A member that has lost rows would
+    /// make a piece that the others can't read in time.
+    func firstPiece(of range: Piece, bytes: Int = Piece.usualBytes) async throws -> Piece {
+        let answers = await ask(comparable + [node]) { _ in
+            .piece(range.table, first: range.keys.lowerBound, bytes: bytes)
+        }
+        guard let end = answers.values.compactMap(\.piece?.keys.upperBound).min() else {
+            throw Scrubber.Failure("no member can read \(range); node \(node.number): \(answers[node]?.reason ?? "")")
+        }
+        return Piece(table: range.table, keys: (0...end).clamped(to: range.keys))
+    }
+
+    /// The pieces whose digests a member knows without reading them; nil if it does not say.
+    func remembered(by member: NodeID) async -> Set<PieceSummary>? {
+        var found: Set<PieceSummary> = []
+        for table in LedgerTable.allCases {
+            var first: UInt128? = 0
+            while let key = first {
+                guard case .remembered(let pieces, let next) = await ask(member, .remembered(table, first: key)) else {
+                    return nil
+                }
+                found.formUnion(pieces)
+                first = next
+            }
+        }
+        return found
     }
 
     private var latency: ScrubAnswer {
@@ -149,7 +203,9 @@ final class ScrubExchange: NodePart {
                 guard content.rows.count <= Self.rowBytesMaximum else {
                     return .unable(reason: "the rows have more than \(Self.rowBytesMaximum) bytes")
                 }
-                return .digest(content.digest, byteCount: content.byteCount, rows: wantsRows ? Data(content.rows) : nil)
+                return .digest(
+                    content.digest, byteCount: content.byteCount, rows: wantsRows ? Data(content.rows) : nil,
+                    copyOf: core.installation.uncomparedSource)
             case .witness(let index, let bytesPerSecond):
                 try await witness.begin(at: LogIndex(index), bytesPerSecond: bytesPerSecond)
                 return .working

@@ -10,64 +10,107 @@ internal import Replica
 internal import ServiceLifecycle
 internal import Synchronization
 
-/// Compares the members' tables piece by piece, again and again. The leader asks, and tells all members the outcome.
+/// Compares the members' tables piece by piece, again and again. The leader asks, and sends all members the outcome.
+///
+/// For each node a piece is equal, differs, or could not be compared. `DamageReport` keeps the second result and
+/// `ScrubGaps` the third, which the node itself tries again. A node without other members only reads its pieces, and so
+/// finds bad pages.
 final class Scrubber: Service, NodePart {
     struct Failure: Error, CustomStringConvertible {
         let description: String
+
         init(_ description: String) { self.description = description }
     }
+
+    private struct State {
+        var schedule: ScrubSchedule
+        var gaps = ScrubGaps()
+        var comparedAt = ContinuousClock.now
+    }
+
+    /// A busy moment or a restart leaves younger gaps, which close by themselves.
+    private static let gapAgeToShow = Duration.seconds(30)
 
     let core: NodeCore
     let exchange: ScrubExchange
     let damageReport: DamageReport
     private let limits: NodeConfiguration.Limits
-    private let state: Mutex<(schedule: ScrubSchedule, comparedAt: ContinuousClock.Instant)>
+    private let state: Mutex<State>
 
     init(_ core: NodeCore) {
         self.core = core
-        exchange = ScrubExchange(core)
         damageReport = DamageReport(core)
+        exchange = ScrubExchange(core, damageReport: damageReport)
         limits = core.configuration.limits
-        state = Mutex((ScrubSchedule(rest: .seconds(limits.scrubRestSeconds), now: .now), .now))
+        state = Mutex(State(schedule: ScrubSchedule(rest: .seconds(limits.scrubRestSeconds), now: .now)))
     }
 
     private var pace: ScrubPace { ScrubPace(bytesPerSecond: limits.scrubBytesPerSecond) }
 
-    /// False while a member may not know the questions, or there is nobody to ask.
-    private var isInUse: Bool {
-        coordinator.clusterVersion >= .v0_3 && replica.overview.current.membership.members.count > 1
-    }
+    /// False while a member may not know the questions.
+    private var isInUse: Bool { coordinator.clusterVersion >= .v0_3 }
+    private var isAlone: Bool { replica.overview.current.membership.members.count <= 1 }
 
     func run() async {
-        let pacing = Task { [exchange] in await exchange.paceSnapshots() }
-        defer { pacing.cancel() }
         await cancelWhenGracefulShutdown { [self] in
-            var term = replica.overview.status.term
-            var leads: Bool { replica.overview.status.leader == node && replica.overview.status.term == term }
-            while await sleepUntilNext(.seconds(1)) {
-                if term != replica.overview.status.term {
-                    term = replica.overview.status.term
-                    state.withLock { $0.schedule.leaderChanged(now: .now) }
-                }
-                while isInUse, leads, !Task.isCancelled,
-                    let (table, first) = state.withLock({ $0.schedule.next(now: .now) })
-                {
-                    do {
-                        let piece = try await piece(of: table, from: first, bytes: pace.pieceBytes, at: [node])
-                        guard try await compare(piece, isScheduled: true).digests.count > 1 else {
-                            throw Failure("no second member has answered")
-                        }
-                    } catch {
-                        logger.debug("a piece is not compared", metadata: ["table": "\(table)", "reason": "\(error)"])
-                        state.withLock { $0.schedule.postpone(table, now: .now) }
-                    }
+            await withTaskGroup(of: Void.self) { group in
+                group.addTask { await self.exchange.paceSnapshots() }
+                group.addTask { await self.followSchedule() }
+                group.addTask { await self.closeGaps() }
+                group.addTask { await CopyCheck(scrubber: self).run() }
+            }
+        }
+    }
+
+    private func followSchedule() async {
+        var term = replica.overview.status.term
+        var leads: Bool { replica.overview.status.leader == node && replica.overview.status.term == term }
+        while await sleepUntilNext(.seconds(1)) {
+            if term != replica.overview.status.term {
+                term = replica.overview.status.term
+                state.withLock { $0.schedule.leaderChanged(now: .now) }
+            }
+            while isInUse, leads, !Task.isCancelled,
+                let (table, first) = state.withLock({ $0.schedule.next(now: .now) })
+            {
+                if await !scrubFirstPiece(of: Piece(table: table, keys: first...UInt128.max), isScheduled: true) {
+                    state.withLock { $0.schedule.postpone(table, now: .now) }
                 }
             }
         }
     }
 
-    /// Compares all tables now, at the pace of background work. Throws if that leaves this node's tables in doubt. What
-    /// no second member answers for passes, or a cluster could not replace a node while another one's PostgreSQL is away.
+    private func closeGaps() async {
+        while await sleepUntilNext(.seconds(5)) {
+            for table in LedgerTable.allCases {
+                while !Task.isCancelled, store.state == .ready, let gap = state.withLock({ $0.gaps.byTable[table] }) {
+                    _ = await scrubFirstPiece(of: gap.piece, isScheduled: false)
+                    if state.withLock({ $0.gaps.byTable[table]?.piece }) == gap.piece { break }
+                }
+            }
+        }
+    }
+
+    /// At the pace of the schedule. Returns whether any member has got a result.
+    private func scrubFirstPiece(of range: Piece, isScheduled: Bool) async -> Bool {
+        do {
+            let began = ContinuousClock.now
+            let piece = try await exchange.firstPiece(of: range, bytes: pace.pieceBytes)
+            let answers = try await exchange.digests(of: piece)
+            let comparison = announce(piece, answers, isScheduled: isScheduled)
+            try await Task.sleep(for: pace.pause(after: answers.byteCount, took: .now - began))
+            return comparison.digests.keys.contains { hasResult($0, in: comparison) }
+        } catch {
+            state.withLock { $0.gaps.open(range, because: "\(error)", now: .now) }
+            return false
+        }
+    }
+
+    /// Compares all tables now, at the pace of background work. Throws if that leaves this node's tables in doubt.
+    ///
+    /// It ends at a piece that no second member answers for, or a cluster could not replace a node while another one's
+    /// PostgreSQL is away. That piece shows as a gap, and the receiver of the snapshot makes up for the rest: see
+    /// `CopyCheck`.
     ///
     /// A piece is not read if the other voters remember the same digest. Whatever copies it checks its rows against that.
     func compareAll() async throws {
@@ -75,30 +118,28 @@ final class Scrubber: Service, NodePart {
             if let problem = damageReport.problem { throw Failure(problem.detail) }
         }
         // It may be settled by now.
-        if let piece = damageReport.dispute?.piece { _ = try await compare(piece, isScheduled: false) }
+        if let piece = damageReport.dispute?.piece { _ = try await compare(piece) }
         try check()
-        guard isInUse else { return }
+        guard isInUse, !isAlone else { return }
         var confirmed = await rememberedByOthers()
         if let altered = coordinator.takeAlteredPiece() { confirmed = confirmed.filter { $0.piece != altered } }
         for summary in try await store.pieces() where !confirmed.contains(summary) {
-            var first: UInt128? = summary.piece.keys.lowerBound
-            while let key = first {
-                // The last piece of a table has grown meanwhile.
-                let isLast = summary.piece.next == nil
-                let piece =
-                    isLast ? try await self.piece(of: summary.piece.table, from: key, at: [node]) : summary.piece
-                var comparison = try await compare(piece, isScheduled: false)
-                for _ in 0..<3 where comparison.digests.count < 2 && exchange.others.count > 1 {
+            var rest: Piece? = summary.piece
+            while let range = rest {
+                let piece = try await exchange.firstPiece(of: range)
+                var comparison = try await compare(piece)
+                for _ in 0..<3 where comparison.standing(of: node.number) == nil && exchange.others.count > 1 {
                     try await Task.sleep(for: .seconds(1))
-                    comparison = try await compare(piece, isScheduled: false)
+                    comparison = try await compare(piece)
                 }
                 // This outcome is new, also right after a repair.
                 if comparison.standing(of: node.number) == .differs { try damageReport.mark(piece) }
-                guard comparison.digests.count > 1 else {
+                try check()
+                guard comparison.standing(of: node.number) != nil else {
+                    state.withLock { $0.gaps.open(piece, because: comparison.reason(for: node.number), now: .now) }
                     return logger.warning("no second member can compare its tables with this node's")
                 }
-                try check()
-                first = isLast ? piece.next : nil
+                rest = range.rest(after: piece)
             }
         }
     }
@@ -106,61 +147,53 @@ final class Scrubber: Service, NodePart {
     private func rememberedByOthers() async -> Set<PieceSummary> {
         var common: Set<PieceSummary>?
         for voter in exchange.comparable.filter(replica.overview.current.membership.isVoter) {
-            var found: Set<PieceSummary> = []
-            var (tables, first): (ArraySlice<LedgerTable>, UInt128) = (LedgerTable.allCases[...], 0)
-            while let table = tables.first,
-                case .remembered(let pieces, let next) = await exchange.ask(voter, .remembered(table, first: first))
-            {
-                found.formUnion(pieces)
-                first = next ?? 0
-                if next == nil { tables.removeFirst() }
-            }
-            if tables.isEmpty { common = found.intersection(common ?? found) }
+            if let found = await exchange.remembered(by: voter) { common = found.intersection(common ?? found) }
         }
         return common ?? []
     }
 
-    /// As the first of these members sees it that answers.
-    func piece(
-        of table: LedgerTable, from first: UInt128, bytes: Int = Piece.usualBytes, at members: [NodeID]
-    ) async throws -> Piece {
-        let question = ScrubQuestion.piece(table, first: first, bytes: bytes)
-        for member in members {
-            if case .piece(let piece) = await exchange.ask(member, question) { return piece }
-        }
-        throw Failure("no PostgreSQL that is needed is up to date")
-    }
-
-    /// Returns when the pace allows the next piece.
-    func compare(_ piece: Piece, isScheduled: Bool) async throws -> Comparison {
-        let began = ContinuousClock.now
-        var answers: [NodeID: ScrubAnswer] = [:]
-        for attempt in ScrubExchange.attempts {
-            let index = try await exchange.upcomingIndex(attempt: attempt).rawValue
-            answers = await exchange.ask(exchange.comparable + [node]) { _ in
-                .content(piece, index: index, wantsRows: false)
-            }
-            guard answers.values.contains(.missed) else { break }
-        }
-        let voters = replica.overview.current.membership.voters
-        let comparison = Comparison(piece, digests: answers.compactMapValues(\.digest), voters: voters)
-        guard comparison.digests.count > 1 else { return comparison }
-        let message = ClusterMessage.comparison(comparison, isScheduled: isScheduled).frame()
-        for member in exchange.others { replica.send(message, to: member) }
-        heard(comparison, isScheduled: isScheduled)
-        if case .digest(_, let bytes, _) = answers[node] {
-            let unscheduled = Duration.seconds(
-                Double(bytes) / Double(limits.backgroundBytesPerSecond) / store.pace.speedup)
-            try await Task.sleep(for: isScheduled ? pace.pause(after: bytes, took: .now - began) : unscheduled)
-        }
+    /// Returns when the pace of background work allows the next piece.
+    ///
+    /// - Parameter answers: the members' digests, if the caller has them already.
+    func compare(_ piece: Piece, answers known: [NodeID: ScrubAnswer]? = nil) async throws -> Comparison {
+        let answers = if let known { known } else { try await exchange.digests(of: piece) }
+        let comparison = announce(piece, answers, isScheduled: false)
+        let bytesPerSecond = Double(limits.backgroundBytesPerSecond) * store.pace.speedup
+        try await Task.sleep(for: .seconds(Double(answers.byteCount) / bytesPerSecond))
         return comparison
     }
 
+    func comparison(of piece: Piece, _ answers: [NodeID: ScrubAnswer]) -> Comparison {
+        var answers = answers.mapValues { $0 == .missed ? .unable(reason: "it has found no common entry") : $0 }
+        if damageReport.damage.lacksRows { answers[node] = .unable(reason: "it is being repaired") }
+        let byNumber = Dictionary(answers.map { ($0.number, $1) }) { first, _ in first }
+        return Comparison(
+            piece, digests: answers.compactMapValues(\.digest), voters: replica.overview.current.membership.voters,
+            reasons: byNumber.compactMapValues(\.reason), copies: byNumber.compactMapValues(\.copyOf))
+    }
+
+    private func announce(_ piece: Piece, _ answers: [NodeID: ScrubAnswer], isScheduled: Bool) -> Comparison {
+        let comparison = comparison(of: piece, answers)
+        let message = ClusterMessage.comparison(comparison, isScheduled: isScheduled).frame()
+        for member in exchange.others { replica.send(message, to: member) }
+        heard(comparison, isScheduled: isScheduled)
+        return comparison
+    }
+
+    private func hasResult(_ member: UInt64, in comparison: Comparison) -> Bool {
+        comparison.standing(of: member) != nil || isAlone && comparison.digests[member] != nil
+    }
+
     func heard(_ comparison: Comparison, isScheduled: Bool) {
-        let isOwn = comparison.standing(of: node.number) != nil
+        let isOwn = hasResult(node.number, in: comparison)
         state.withLock { state in
             if isScheduled { state.schedule.compared(comparison.piece, now: .now) }
-            if isOwn { state.comparedAt = .now }
+            if isOwn {
+                state.comparedAt = .now
+                state.gaps.close(comparison.piece)
+            } else if isScheduled {
+                state.gaps.open(comparison.piece, because: comparison.reason(for: node.number), now: .now)
+            }
         }
         if isOwn, isScheduled, comparison.piece.next == nil {
             Counter(label: "redoubt_scrub_passes_total", dimensions: [("table", comparison.piece.table.rawValue)])
@@ -169,18 +202,52 @@ final class Scrubber: Service, NodePart {
         damageReport.note(comparison)
     }
 
+    // MARK: Operators
+
+    var problems: [ClusterStatus.Problem] {
+        var unchecked: [String] = []
+        if let gap = state.withLock({ $0.gaps.oldest }), .now - gap.since > Self.gapAgeToShow {
+            unchecked.append("\(gap.piece) could not be compared for \(gap.since.ageSeconds) s (\(gap.reason))")
+        }
+        if let source = core.installation.uncomparedSource, replica.overview.current.membership.isVoter(node) {
+            unchecked.append(
+                "this node's tables are a copy of node \(source)'s, and are not compared with another's yet")
+        }
+        return [damageReport.problem].compactMap(\.self)
+            + unchecked.map { .init(kind: "unchecked", detail: $0, takesOutOfService: false) }
+    }
+
     func registerMetrics(in registry: PrometheusRegistry) {
         registry.describe("redoubt_scrub_age_seconds", "Time since a piece of this node's tables was compared, or 0.")
+        registry.describe(
+            "redoubt_scrub_gap_age_seconds", "Age of the oldest range of a table that could not be compared, or 0.")
         registry.describe("redoubt_scrub_passes_total", "Comparisons of a table that have come to its last piece.")
         registry.describe(
             "redoubt_differing_piece", "1 for the first piece in which this node differs from the majority.")
+        registry.describe("redoubt_database_damaged", "1 while this node's PostgreSQL has a bad page or a wrong count.")
         registry.onCollect { [self, unowned registry] in
-            let isInUse = isInUse
-            let age = state.withLock { state in
-                if !isInUse { state.comparedAt = .now }
-                return .now - state.comparedAt
+            let compares = isInUse && !isAlone
+            let seen = state.withLock { state in
+                if !compares { state.comparedAt = .now }
+                return state
             }
-            registry.gauge("redoubt_scrub_age_seconds").set(age.components.seconds)
+            registry.gauge("redoubt_scrub_age_seconds").set(seen.comparedAt.ageSeconds)
+            registry.gauge("redoubt_database_damaged").set(Int64(damageReport.damage.fault == nil ? 0 : 1))
+            for table in LedgerTable.allCases {
+                registry.gauge("redoubt_scrub_gap_age_seconds", [("table", table.rawValue)])
+                    .set(seen.gaps.byTable[table]?.since.ageSeconds ?? 0)
+            }
         }
+    }
+}
+
+extension ContinuousClock.Instant {
+    fileprivate var ageSeconds: Int64 { (.now - self).components.seconds }
+}
+
+extension [NodeID: ScrubAnswer] {
+    /// The most that a member has read.
+    fileprivate var byteCount: Int {
+        values.map { if case .digest(_, let bytes, _, _) = $0 { bytes } else { 0 } }.max() ?? 0
     }
 }

@@ -57,7 +57,8 @@ extension ScrubExchange {
         let voters = coordinator.clusterVersion < .v0_3 ? [] : others.filter(overview.membership.isVoter)
         // The leader has enough to do.
         func rank(_ voter: NodeID) -> Int { voter == dissenter ? 2 : voter == overview.status.leader ? 1 : 0 }
-        for voter in voters.sorted(by: { rank($0) < rank($1) }) {
+        let source = core.installation.uncomparedSource
+        for voter in voters.sorted(by: { rank($0) < rank($1) }) where voter.number != source {
             for attempt in Self.attempts {
                 let index = try await upcomingIndex(attempt: attempt)
                 guard let point = try? await coordinator.backupPoint(at: index) else { continue }

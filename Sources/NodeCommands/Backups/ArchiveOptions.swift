@@ -1,6 +1,7 @@
 import ArgumentParser
 import Backup
 import ClientCommands
+import Ledger
 import Node
 import Raft
 import Tables
@@ -29,7 +30,13 @@ struct ArchiveOptions: ParsableArguments {
     }
 
     /// Without `--cluster`: the node's own backups, or for a new node or with `--from` the only ones there. Blocks.
-    func archive(_ node: NodeConfiguration?, isNew: Bool = false) throws -> Archive {
+    func archive(_ node: NodeConfiguration?, isNew: Bool = false, timeline: TimelineID? = nil) throws -> Archive {
+        var archive = try find(node, isNew: isNew)
+        archive.chosenTimeline = timeline
+        return archive
+    }
+
+    private func find(_ node: NodeConfiguration?, isNew: Bool) throws -> Archive {
         guard let target = from ?? node?.backup?.target, let keyPath = key ?? node?.backup?.keyPath else {
             throw ValidationError("Pass --config with a section backup, or --from TARGET and --key FILE.")
         }
@@ -60,6 +67,10 @@ struct GoalOption: ParsableArguments {
             valueName: "time|index"))
     var to: String?
 
+    @Option(
+        name: .long, help: ArgumentHelp("Which history, if `redoubt backup list` shows several.", valueName: "id"))
+    var timeline: TimelineArgument?
+
     func validate() throws { _ = try goal() }
 
     func goal() throws -> RestoreGoal {
@@ -69,5 +80,14 @@ struct GoalOption: ParsableArguments {
             throw ValidationError("--to must be the index of an entry, or a time such as 2026-03-01T14:30:00Z.")
         }
         return .time(microseconds: time)
+    }
+}
+
+struct TimelineArgument: ExpressibleByArgument {
+    let id: TimelineID
+
+    init?(argument: String) {
+        guard let id = TimelineID(argument) else { return nil }
+        self.id = id
     }
 }

@@ -14,6 +14,7 @@ struct BackupCommand: AsyncParsableCommand {
         discussion: "Nodes back up by themselves once they have a target. `list` and `verify` need no running cluster.",
         subcommands: [
             BackupStatusCommand.self, BackupNowCommand.self, BackupListCommand.self, BackupVerifyCommand.self,
+            BackupForgetCommand.self,
         ],
         defaultSubcommand: BackupStatusCommand.self)
 }
@@ -60,7 +61,8 @@ struct BackupNowCommand: AdministrationCommand {
 
 struct BackupListCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "list", abstract: "List the full backups, and the moments that can be restored.")
+        commandName: "list", abstract: "List the full backups, and the moments that can be restored.",
+        discussion: "It reads few files. `redoubt backup verify` shows whether the others are there and whole.")
 
     @OptionGroup var source: ArchiveOptions
     @OptionGroup var format: OutputFormat
@@ -106,8 +108,8 @@ struct BackupVerifyCommand: AsyncParsableCommand {
     @OptionGroup var format: OutputFormat
 
     func validate() throws {
-        guard level == .restore || goal.to == nil && postgres == nil else {
-            throw ValidationError("--to and --postgres need --level restore.")
+        guard level == .restore || goal.to == nil && goal.timeline == nil && postgres == nil else {
+            throw ValidationError("--timeline, --to and --postgres need --level restore.")
         }
     }
 
@@ -115,7 +117,7 @@ struct BackupVerifyCommand: AsyncParsableCommand {
 
     private func verify() throws {
         let node = try source.node()
-        let archive = try source.archive(node)
+        let archive = try source.archive(node, timeline: goal.timeline?.id)
         guard level != .files else { return try format.print(try ArchiveCheck(archive, blocks: nil)) }
         guard let keyPath = sealingKey ?? node?.sealingKeyPath else {
             throw ValidationError("This level needs --sealing-key or --config.")
@@ -144,24 +146,31 @@ extension BackupStatus: CommandResult {
         let jobs = [("log", log), ("full backup", full), ("restore test", test)]
         let head = "Target: \(target)" + (node.map { "; node \($0) makes the full backups" } ?? "")
         let table = TextTable.text(["", "ENTRY", "TIME", "FAILURE"], jobs.map { [$0, $1.index, $1.time, $1.failure] })
-        return "\(head)\n\(table)" + (pruneFailure.map { "\nUpkeep has failed: \($0)" } ?? "")
+        let lines = [
+            head, timeline.map { "Timeline: \($0)" }, table,
+            unconfirmedSince.map { "No second node has confirmed a full backup since \($0)." },
+            pruneFailure.map { "Upkeep has failed: \($0)" },
+        ]
+        return lines.compactMap(\.self).joined(separator: "\n")
     }
 }
 
 extension ArchiveListing: CommandResult {
     package var text: String {
         let table = TextTable.text(
-            ["ENTRY", "TIME", "PAYMENTS", "MB", "PROVEN"],
+            ["ENTRY", "TIME", "PAYMENTS", "MB", "CONFIRMED", "TIMELINE"],
             fullBackups.map {
                 [
                     $0.index, $0.time, $0.transactions, (Double($0.bytes) / 1e6).rounded(places: 1),
-                    $0.confirmedBy.map { "by node \($0)" } ?? "no",
+                    $0.confirmedBy.map { "by node \($0)" } ?? "no", $0.timeline,
                 ]
             })
         let spans = restorable.map {
             "Restorable from \($0.from.time) (entry \($0.from.index)) to \($0.through.time) (entry \($0.through.index))"
+                + " in timeline \($0.timeline)"
         }
-        return (["Full backups of cluster \(cluster):", table] + spans + warnings.map { "Warning: \($0)" })
+        let limit = ["The files are not checked: `redoubt backup verify` does that."]
+        return (["Full backups of cluster \(cluster):", table] + spans + limit + warnings.map { "Warning: \($0)" })
             .joined(separator: "\n")
     }
 }

@@ -11,7 +11,7 @@ struct RestoreCommand: AsyncParsableCommand {
         abstract: "Make the first node of a new cluster from a backup.",
         discussion: """
             --config names the new node: a new cluster_id, an empty data directory, an empty database, and the old \
-            cluster's sealing key. The backup is only read, and the old cluster may still run. After an interruption, \
+            cluster's sealing key. No file of the backup changes, and the old cluster may still run. After an interruption, \
             run the command again.
 
             Exit code: 0 when the node is restored and its digest proven, 1 otherwise.
@@ -24,9 +24,8 @@ struct RestoreCommand: AsyncParsableCommand {
     func run() async throws {
         guard let node = try source.node() else { throw ValidationError("Pass --config with the new node's file.") }
         let report = try await onOwnThread("restore") {
-            try NodeRestore.run(node, from: try source.archive(node, isNew: true), to: try goal.goal()) {
-                StandardError.line($0)
-            }
+            let archive = try source.archive(node, isNew: true, timeline: goal.timeline?.id)
+            return try NodeRestore.run(node, from: archive, to: try goal.goal()) { StandardError.line($0) }
         }
         try format.print(report)
         guard !format.json else { return }
@@ -52,7 +51,7 @@ extension RestoreReport: CommandResult {
                 "Digest: \(digest)",
                 proof,
                 confirmedBy.map { "Node \($0) has confirmed the full backup." }
-                    ?? "The full backup is not proven: no second node has confirmed its digest.",
+                    ?? "No second node has confirmed the full backup.",
             ] + (erasures == 0 ? [] : ["Later erasures, which were repeated: \(erasures)."])).joined(separator: "\n")
     }
 }

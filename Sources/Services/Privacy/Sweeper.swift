@@ -56,7 +56,7 @@ package struct Sweeper {
         let (privacy, purges) = coordinator.known { ($0.privacy, $0.purges) }
         // A restored cluster may be there to look at the past.
         guard let policy = privacy.retention, coordinator.backups.isPaused == false,
-            coordinator.clock.standing == .agreed
+            coordinator.clock.standing == .agreed, coordinator.futureLogTime == nil
         else {
             pass = nil
             return nil

@@ -6,7 +6,7 @@ import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
 from clusters import NODES, Cluster, ClusterTest
-from programs import REPOSITORY, only_full
+from programs import PROGRAM, REPOSITORY, only_full
 from waiting import eventually
 
 CHANGE = "UPDATE transactions SET score = 0.125 WHERE id = (SELECT id FROM transactions ORDER BY id LIMIT 1)"
@@ -51,6 +51,46 @@ class Damage(ClusterTest):
             self.assertEqual((repair["state"], repair["replaced_pieces"]), ("done", 1))
             eventually("the node", lambda: is_ready(cluster, node))
         self.assertNotEqual(cluster.ask("GET", f"/transactions/{self.payment}", node=node)["score"], 0.125)
+
+    def test_a_survivor_that_differs_is_accepted_as_it_is_and_one_that_is_ahead_is_refused(self) -> None:
+        cluster = self.up(1)
+        cluster.query(CHANGE, 1)
+        eventually("the finding", lambda: problems(cluster, 1))
+        self.assertIn("Node 1: this node's PostgreSQL differs", cluster.refusal("verify"))
+        cluster.kill_all()
+        recover = ("recover", "--accept-data-loss", "--cluster-id", cluster.name, "--config")
+        cluster.query("UPDATE ledger SET applied_index = applied_index + 50", 2)
+        self.assertIn("its tables have entry", cluster.refusal(*recover, cluster.home / "node-2/node.yaml"))
+
+        cluster.shell("stop_postgres 1")
+        cluster.run(PROGRAM, *recover, cluster.home / "node-1/node.yaml")
+        cluster.script("start", 1)
+        eventually("the start", lambda: self.answers(cluster, 1))
+        cluster.leader()
+        self.assertIn("repair 1 --from 1", problems(cluster, 1)[0])
+        cluster.redoubt("cluster", "repair", 1, "--from", 1)
+        eventually("the node", lambda: is_ready(cluster, 1))
+        self.assertEqual(cluster.request("GET", f"/transactions/{cluster.pay(1)[0]}")[0], 200)
+        self.assertGreater(cluster.ask("GET", "/cluster")["commit_index"], 1 << 32)
+
+    @only_full
+    def test_a_copy_that_nobody_has_compared_does_not_outvote_the_right_node(self) -> None:
+        cluster = self.up(1)
+        source = cluster.leader()
+        right, copy = (node for node in NODES if node != source)
+        cluster.redoubt("users", "erase", "nobody", "--wait", 120)
+        cluster.script("stop", copy)
+        cluster.shell(f"stop_postgres {right}")
+        cluster.query(CHANGE, source)
+        eventually("a gap", lambda: "could not be compared" in " ".join(problems(cluster, source)))
+        self.assertGreater(cluster.metric('redoubt_scrub_gap_age_seconds{table="transactions"}', source), 0)
+        cluster.script("replace", copy)
+        cluster.script("start", right)
+        eventually("the dispute", lambda: "no majority shows" in " ".join(problems(cluster, right)))
+        self.assertIn(f"a copy of node {source}", " ".join(problems(cluster, copy)))
+        for node in (source, copy):
+            cluster.redoubt("cluster", "repair", node, "--from", right)
+        eventually("the end of all problems", lambda: not any(problems(cluster, node) for node in NODES))
 
     def test_a_node_that_has_just_started_takes_a_repair(self) -> None:
         """Until there is a leader it knows only the version of its checkpoint, and it has none."""

@@ -1,6 +1,8 @@
 import Basics
+import Coordinator
 import Glibc
 import Identity
+import LedgerStore
 import PeerTransport
 public import Raft
 import RaftLog
@@ -11,7 +13,7 @@ import Replica
 /// It appends a membership entry with only this node to the log, in a new term. Raft does not allow this: changes that
 /// only the lost members had acknowledged are gone, everything in this log becomes valid, and a former member that
 /// starts with its old disk would lead a second cluster of the same name. So the operator must confirm it, and the
-/// other members must be wiped before they join again.
+/// other members must be wiped before they join again. `RecoveredTimeline` does the rest at the node's next start.
 public struct QuorumRecovery: Sendable {
     /// The state of the node's log and the entry to append.
     public struct Plan: Sendable, Equatable {
@@ -50,6 +52,7 @@ public struct QuorumRecovery: Sendable {
     private let contact: [UInt8]
     /// Where the node stores its members; nil for nowhere.
     private var directory: DataDirectory?
+    private var database: RestoredDatabase?
     private let answeringMembers: @Sendable () -> [NodeID]
 
     /// - Parameters:
@@ -85,6 +88,7 @@ public struct QuorumRecovery: Sendable {
             Set(others.filter { PeerProbe.answers(host: $0.1.host, port: $0.1.port) }.map { $0.0 }).sorted()
         }
         self.directory = directory
+        database = configuration.ownDatabase
     }
 
     /// Reads the log. Like every start of the node it trims an incomplete write, and changes nothing else.
@@ -104,7 +108,8 @@ public struct QuorumRecovery: Sendable {
         let (plan, entry, hardState) = try withLog { log, recovered in
             let plan = try makePlan(log, recovered)
             guard plan.voters != [node] else { throw QuorumRecoveryError.isOnlyVoter(node) }
-            // In maintenance the only voter would never lead.
+            if let directory { try RecoveredTimeline(plan).announce(in: directory) }
+            // In maintenance the only node would not be ready.
             try directory?.setMaintenance(false)
             let entry = LogEntry(index: plan.index, term: plan.term, kind: .membership, payload: membership.encode())
             let hardState = HardState(term: plan.term, vote: node)
@@ -126,7 +131,32 @@ public struct QuorumRecovery: Sendable {
         return plan
     }
 
+    /// The log must be able to bring the tables to its last entry. If PostgreSQL is away and nothing suggests that they are
+    /// ahead, the node checks this when it starts.
+    private func checkTables(against log: RecoveredLog) throws(QuorumRecoveryError) {
+        guard let directory, let database else { return }
+        let installation = SnapshotInstallation(dataDirectory: directory.path)
+        guard installation.unfinished == nil else {
+            throw .tables(
+                "it was installing a snapshot. Start it, stop it when it logs \"database ready\", and try again")
+        }
+        let applied: LogIndex
+        do {
+            applied = try database.lastEntry().index
+        } catch {
+            guard installation.isDatabaseAhead else { return }
+            throw .tables("its tables may be ahead of its log. Start its PostgreSQL, and try again (\(error))")
+        }
+        guard applied <= log.lastIndex else { throw .tablesAhead(applied: applied, log: log.lastIndex) }
+        guard applied >= log.baseIndex else {
+            throw .tables(
+                "its tables end with entry \(applied), and its log begins after \(log.baseIndex). Recover another node, "
+                    + "or restore a backup")
+        }
+    }
+
     private func makePlan(_ log: RaftLog, _ recovered: RecoveredLog) throws -> Plan {
+        try checkTables(against: recovered)
         var voters: [NodeID]?
         if let place = recovered.outlines.lastIndex(where: { $0.kind == .membership }) {
             let index = recovered.baseIndex.advanced(by: place + 1)
@@ -183,6 +213,13 @@ public enum QuorumRecoveryError: Error, Equatable, Sendable, CustomStringConvert
     case log(String)
     /// The new entry was not found when the log was read again.
     case notKept(String)
+    /// The node's PostgreSQL does not fit its log, for this reason.
+    case tables(String)
+
+    static func tablesAhead(applied: LogIndex, log: LogIndex) -> QuorumRecoveryError {
+        .tables(
+            "its tables have entry \(applied), and its log ends with \(log). Recover another node, or restore a backup")
+    }
 
     public var description: String {
         switch self {
@@ -199,6 +236,7 @@ public enum QuorumRecoveryError: Error, Equatable, Sendable, CustomStringConvert
             "Nothing was changed: \(members.map { "\($0)" }.joined(separator: ", ")) can be reached. If a majority of the "
                 + "members can be started, start them. If not, stop and wipe every other member first."
         case .isOnlyVoter(let node): "Nothing was changed: \(node) is the only voter already. Start it."
+        case .tables(let reason): "This node can't be recovered: \(reason)."
         case .log(let reason): "The log can't be used: \(reason)"
         case .notKept(let directory):
             "\(directory) does not hold what was written to it: its disk can't be trusted. Do not start the node."

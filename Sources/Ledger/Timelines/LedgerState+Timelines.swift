@@ -1,0 +1,27 @@
+import Basics
+public import Raft
+
+/// The beginnings of timelines that no entry makes. The node is stopped, and the only voter.
+extension LedgerState {
+    /// Makes a restored state that of a new cluster, whose log goes on after `index`.
+    public mutating func beginNewCluster(after index: LogIndex, timeline id: TimelineID = .random()) {
+        precondition(control.clusterVersion >= .v0_2, "only a backup is restored")
+        if control.timeline != nil { control.timeline = Timeline(id: id) }
+        // The old cluster may still run.
+        control.isPaused = true
+        skip(to: index)
+    }
+
+    /// Makes a survivor's state that of the recovered cluster, whose log goes on after `index`.
+    public mutating func beginRecovery(after index: LogIndex, timeline id: TimelineID) {
+        control.timeline = control.timeline?.branch(id, after: applied.rawValue)
+        skip(to: index)
+    }
+
+    private mutating func skip(to index: LogIndex) {
+        precondition(index >= applied, "a timeline begins after the entries that it keeps")
+        applied = index
+        // The backup needs a new chain: the old one may have entries that this state lacks.
+        control.backups = BackupProgress()
+    }
+}

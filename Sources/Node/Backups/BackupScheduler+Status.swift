@@ -1,0 +1,77 @@
+import API
+import Backup
+import Basics
+import Coordinator
+import Gateway
+import Ledger
+import Services
+
+/// What operators see of the backups.
+extension BackupScheduler {
+    func status() async throws(BackendError) -> BackupStatus {
+        let progress = try await coordinator.backups.current().progress
+        func job(_ job: BackupProgress.Job) -> BackupStatus.Job {
+            let last = progress.successes[job]
+            return .init(index: last?.index, microseconds: last?.timeMicroseconds, failure: failure(of: job, progress))
+        }
+        var status = BackupStatus(
+            target: "\(archive.target)", node: progress.node == 0 ? nil : progress.node,
+            log: .init(
+                index: progress.log?.last, microseconds: progress.log?.timeMicroseconds,
+                failure: progress.failures[.log]),
+            full: job(.full), test: job(.test), pruneFailure: progress.pruneFailure)
+        status.timeline = archive.ownTimeline()?.id.description
+        status.unconfirmedSince = progress.unconfirmedSinceMicroseconds.map(RFC3339.text)
+        return status
+    }
+
+    private func failure(of job: BackupProgress.Job, _ progress: BackupProgress) -> String? {
+        job == .test && settings.scratchPostgres == nil ? nil : progress.failures[job]
+    }
+
+    func requestFull() async throws(BackendError) -> BackupReceipt {
+        let index = try await coordinator.backups.current().index
+        try await coordinator.backups.note(.wanted(index: index))
+        return BackupReceipt(index: index)
+    }
+
+    /// What has never succeeded is as old as this process. A time in the future counts as that far in the past, so that
+    /// it can't pass for fresh.
+    func registerMetrics(in registry: PrometheusRegistry) {
+        let start = coordinator.clock.now
+        registry.describe("redoubt_backup_log_age_seconds", "Age of the oldest entry that the backup lacks, or 0.")
+        registry.describe("redoubt_backup_full_age_seconds", "Time since the last full backup.")
+        registry.describe("redoubt_backup_test_age_seconds", "Time since a restore last proved the backup.")
+        registry.describe("redoubt_backup_failing", "1 if the last attempt failed, else 0.")
+        registry.describe(
+            "redoubt_backup_unconfirmed_seconds", "Time for which no second node has confirmed the full backups, or 0.")
+        registry.onCollect { [self, unowned registry] in
+            let (progress, now) = (coordinator.backups.progress, coordinator.clock.now)
+            registry.gauge("redoubt_backup_failing", [("kind", "prune")]).set(
+                Int64(progress.pruneFailure == nil ? 0 : 1))
+            registry.gauge("redoubt_backup_unconfirmed_seconds").set(
+                abs(now - (progress.unconfirmedSinceMicroseconds ?? now)) / 1_000_000)
+            for job in BackupProgress.Job.allCases {
+                var since = progress.successes[job]?.timeMicroseconds ?? start
+                if job == .log, let chain = progress.log?.chain {
+                    // Without a full backup nothing of a chain can be restored.
+                    let isOfUse = progress.successes[.full]?.chain == chain
+                    since = isOfUse ? now - (shipper.backlogAge ?? .zero).components.seconds * 1_000_000 : Int64(chain)
+                }
+                registry.gauge("redoubt_backup_\(job)_age_seconds").set(abs(now - since) / 1_000_000)
+                registry.gauge("redoubt_backup_failing", [("kind", "\(job)")]).set(
+                    Int64(failure(of: job, progress) == nil ? 0 : 1))
+            }
+        }
+    }
+}
+
+extension NodeBackend {
+    func backupStatus() async throws(BackendError) -> BackupStatus { try await backupService().status() }
+    func requestBackup() async throws(BackendError) -> BackupReceipt { try await backupService().requestFull() }
+
+    private func backupService() throws(BackendError) -> BackupScheduler {
+        guard let scheduler else { throw .notFound(what: "backup target in this node's configuration") }
+        return scheduler
+    }
+}

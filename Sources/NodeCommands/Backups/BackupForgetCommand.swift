@@ -1,0 +1,32 @@
+import ArgumentParser
+import Backup
+import Basics
+import ClientCommands
+
+struct BackupForgetCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "forget", abstract: "Delete the backups of one timeline.",
+        discussion: """
+            For the backups of an earlier cluster with the same id, or of a recovery that you gave up. Without \
+            --accept-data-loss it only says what it would delete.
+            Exit code: 0 when they are deleted, 1 otherwise.
+            """)
+
+    @OptionGroup var source: ArchiveOptions
+
+    @Option(name: .long, help: ArgumentHelp("As `redoubt backup list` shows it.", valueName: "id"))
+    var timeline: TimelineArgument
+
+    @Flag(name: .long, help: "Delete them.")
+    var acceptDataLoss = false
+
+    func run() async throws {
+        try await onOwnThread("forget") {
+            let removal = try TimelineRemoval(try source.archive(try source.node()), timeline: timeline.id)
+            print("Timeline \(removal.timeline). Full backups to delete, with their log: \(removal.fullBackups).")
+            guard acceptDataLoss else { throw CommandFailure("Nothing was changed: say --accept-data-loss.") }
+            try removal.run()
+            print("Deleted. The cluster that backs up there next deletes the pieces that it does not need.")
+        }
+    }
+}
