@@ -39,7 +39,7 @@ private struct TestBackup: Sendable {
             if index % 3 == 2 { position = try archive.ship(try entries(through: log.last), after: position) }
             guard [4, 9, 14].contains(index) else { continue }
             let writer = FullBackupWriter(
-                archive, nowMicroseconds: TestCommands.start + Int64(index), partBytes: 20_000)
+                archive, nowMicroseconds: TestCommands.start + Int64(index) * 1_000_000, partBytes: 20_000)
             let state = history.state.encode()
             let made = try await store.exportBackup(atLeast: log.last, pace: .unlimited) {
                 try writer.append($0)
