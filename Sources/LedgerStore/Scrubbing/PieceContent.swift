@@ -31,14 +31,17 @@ extension LedgerStore {
         }
     }
 
-    /// A plain reading of rows has no other cause for an internal error than damage.
+    /// An internal error that a plain reading of rows gets twice has no other cause than damage.
     private func scrub<Value: Sendable>(_ read: @escaping @Sendable (PostgresConnection) throws -> Value) async throws
         -> Value
     {
         do {
             return try await scrubPool.run(read)
         } catch let error as PostgresError where error.mayBeDamage {
-            record(.badPage(error.message))
+            status.withLock { progress in
+                if progress.lastInternalError == error.message { progress.record(.badPage(error.message)) }
+                progress.lastInternalError = error.message
+            }
             throw error
         }
     }
@@ -46,7 +49,11 @@ extension LedgerStore {
     /// Replaces a piece by the rows that another node had at the entry of the hold. `rebuildDerivedTables` must follow.
     ///
     /// Returns whether the piece has this digest now. It lacks a row if a wrong row of another piece has its unique key.
-    package func replace(_ piece: Piece, by rows: [UInt8], digest: String, at hold: ApplyHold) async throws -> Bool {
+    ///
+    /// - Parameter onlyAdds: the rows that the database has stay as they are.
+    package func replace(
+        _ piece: Piece, by rows: [UInt8], digest: String, at hold: ApplyHold, onlyAdds: Bool = false
+    ) async throws -> Bool {
         try await scrubPool.run { connection in
             let (table, columns) = (piece.table.rawValue, piece.table.columnList)
             try connection.begin()
@@ -63,11 +70,9 @@ extension LedgerStore {
             var partitions = try Partitions(connection)
             try partitions.add(for: extent, connection)
             try partitions.noteDays(of: extent, connection)
+            if !onlyAdds { try connection.execute("DELETE FROM \(table) WHERE \(piece.condition)") }
             try connection.execute(
-                """
-                DELETE FROM \(table) WHERE \(piece.condition);
-                INSERT INTO \(table) (\(columns)) SELECT \(columns) FROM repaired ON CONFLICT DO NOTHING
-                """)
+                "INSERT INTO \(table) (\(columns)) SELECT \(columns) FROM repaired ON CONFLICT DO NOTHING")
             try connection.touch(piece)
             let isEqual = try connection.content(of: piece, keepsRows: false).digest == digest
             try connection.commit()

@@ -20,6 +20,8 @@ final class Repair: NodePart {
     let core: NodeCore
     private let scrubber: Scrubber
     private let progress = Mutex<RepairStatus?>(nil)
+    /// The first piece of the repair under way that may still lack rows.
+    private let doubtful = Mutex<Piece?>(nil)
 
     init(_ core: NodeCore, scrubber: Scrubber) {
         self.core = core
@@ -72,6 +74,7 @@ final class Repair: NodePart {
     }
 
     private func repairAll(from source: NodeID?) async throws {
+        doubtful.withLock { $0 = nil }
         if store.progress.hasBadPage { try await salvage(for: source) }
         for table in LedgerTable.allCases {
             progress.withLock { $0?.table = table.rawValue }
@@ -84,7 +87,13 @@ final class Repair: NodePart {
                 }
             }
         }
-        // No comparison covers the count of payments and the tables for searches.
+        if let piece = doubtful.withLock({ $0 }) {
+            throw Scrubber.Failure(
+                "this node has added the rows of the others to its own, but no majority confirms \(piece): name the "
+                    + "right node with --from, which may be this one")
+        }
+        // No comparison covers the count of payments and the tables for searches. The applier stands still for them.
+        if replica.overview.status.leader == node { _ = await replica.transferLeadership(to: nil) }
         try await store.rebuildDerivedTables()
         if let fault = store.progress.fault { throw Scrubber.Failure("this node's PostgreSQL \(fault)") }
     }
@@ -140,8 +149,14 @@ final class Repair: NodePart {
                 "this node's PostgreSQL can't read \(piece) (\(comparison.reason(for: node.number)))")
         }
         if source == node {
-            guard comparison.standing(of: node.number) == .differs else { return true }
+            guard let majority = comparison.majority, majority != own else { return true }
             throw Scrubber.Failure("a majority has other rows in \(piece): repair those nodes from this one first")
+        }
+        // Without this node's vote, nothing would contradict a copy.
+        let hasMajority = comparison.majority != nil && comparison.copies?.isEmpty != false
+        if source == nil, answers[node]?.lacksRows == true, !hasMajority {
+            try await complete(piece, answers, comparison)
+            return true
         }
         let right = try rightDigest(comparison, source)
         if own == right { return true }
@@ -149,11 +164,27 @@ final class Repair: NodePart {
             throw Scrubber.Failure("no node with the right rows can be reached")
         }
         try scrubber.damageReport.mark(piece)
-        let isEqual = try await replace(piece, from: donor, isNamed: source != nil)
+        let isEqual = try await replace(piece, from: donor, trust: source == nil ? .majority : .named)
         progress.withLock { $0?.replacedPieces += 1 }
         // That ends a dispute at the other nodes.
         _ = try await scrubber.compare(piece)
         return isEqual
+    }
+
+    /// After a salvage and without a majority: takes the rows that this node lacks, and gives up none of its own.
+    private func complete(_ piece: Piece, _ answers: [NodeID: ScrubAnswer], _ comparison: Comparison) async throws {
+        let answering = exchange.others.filter { answers[$0]?.digest != nil }
+        guard !answering.isEmpty else {
+            throw Scrubber.Failure("no other node can read \(piece): bring one back, or repair it too")
+        }
+        var isEqual = true
+        for donor in answering where answers[donor]?.digest != answers[node]?.digest {
+            try core.installation.setUncomparedSource(donor.number)
+            let fits = try await replace(piece, from: donor, trust: .additions)
+            if !fits, answers[donor]?.lacksRows == false { isEqual = false }
+            progress.withLock { $0?.replacedPieces += 1 }
+        }
+        if !isEqual || comparison.digests.isEmpty || !comparison.isUnanimous { doubtful.withLock { $0 = $0 ?? piece } }
     }
 
     private func rightDigest(_ comparison: Comparison, _ source: NodeID?) throws -> String {
@@ -164,17 +195,20 @@ final class Repair: NodePart {
             return digest
         }
         if let majority = comparison.majority { return majority }
-        // This node is known to be wrong, so there is nothing to decide.
-        if scrubber.damageReport.damage.lacksRows, comparison.isUnanimous, let only = comparison.digests.values.first {
-            return only
-        }
         throw Scrubber.Failure(
             comparison.isUnanimous
                 ? "no majority of the voters has answered" : comparison.dispute + ": name the right node with --from")
     }
 
+    /// Why another node's rows are taken.
+    private enum Trust {
+        case majority, named
+        /// Only where this node has none.
+        case additions
+    }
+
     /// The applier stands still from the entry of the rows until they are in place.
-    private func replace(_ piece: Piece, from donor: NodeID, isNamed: Bool) async throws -> Bool {
+    private func replace(_ piece: Piece, from donor: NodeID, trust: Trust) async throws -> Bool {
         for attempt in ScrubExchange.attempts {
             let index = try await exchange.upcomingIndex(attempt: attempt)
             guard let hold = try? ApplyHold(store, at: index, for: .seconds(60)) else { continue }
@@ -183,17 +217,16 @@ final class Repair: NodePart {
                 .content(piece, index: index.rawValue, wantsRows: $0 == donor)
             }
             if answers.values.contains(.missed) { continue }
-            guard case .digest(let digest, _, let rows?, _) = answers[donor] else {
+            guard case .digest(let digest, _, let rows?, _, _) = answers[donor] else {
                 throw Scrubber.Failure(
                     "node \(donor.number) has not sent \(piece): \(answers[donor]?.reason ?? "it is away")")
             }
-            let comparison = scrubber.comparison(of: piece, answers)
-            guard isNamed || (try? rightDigest(comparison, nil)) == digest else {
+            guard trust != .majority || scrubber.comparison(of: piece, answers).majority == digest else {
                 throw Scrubber.Failure("no majority confirms the rows of node \(donor.number)")
             }
-            if !isNamed, comparison.majority == nil { try core.installation.setUncomparedSource(donor.number) }
             try await hold.reach(within: ScrubExchange.reachTime)
-            return try await store.replace(piece, by: Array(rows), digest: digest, at: hold)
+            return try await store.replace(
+                piece, by: Array(rows), digest: digest, at: hold, onlyAdds: trust == .additions)
         }
         throw Scrubber.Failure("the nodes have found no common entry")
     }

@@ -22,8 +22,8 @@ package enum ScrubQuestion: Codable, Equatable, Sendable {
 
 package enum ScrubAnswer: Codable, Equatable, Sendable {
     case piece(Piece)
-    /// `copyOf` is the member's `SnapshotInstallation.uncomparedSource`.
-    case digest(String, byteCount: Int = 0, rows: Data? = nil, copyOf: UInt64? = nil)
+    /// `copyOf` is the member's `SnapshotInstallation.uncomparedSource`, and `lacksRows` is that of its `Damage`.
+    case digest(String, byteCount: Int = 0, rows: Data? = nil, copyOf: UInt64? = nil, lacksRows: Bool? = nil)
     case remembered([PieceSummary], next: UInt128?)
     /// The receiver of a snapshot also says how far it is.
     case latency(LatencyWatch.Counts, installation: String?)
@@ -32,8 +32,9 @@ package enum ScrubAnswer: Codable, Equatable, Sendable {
     case missed
     case unable(reason: String)
 
-    var digest: String? { if case .digest(let digest, _, _, _) = self { digest } else { nil } }
-    var copyOf: UInt64? { if case .digest(_, _, _, let source) = self { source } else { nil } }
+    var digest: String? { if case .digest(let digest, _, _, _, _) = self { digest } else { nil } }
+    var copyOf: UInt64? { if case .digest(_, _, _, let source, _) = self { source } else { nil } }
+    var lacksRows: Bool { if case .digest(_, _, _, _, true?) = self { true } else { false } }
     var piece: Piece? { if case .piece(let piece) = self { piece } else { nil } }
     var reason: String? { if case .unable(let reason) = self { reason } else { nil } }
 }
@@ -131,11 +132,8 @@ final class ScrubExchange: NodePart {
 
     /// Why this node's tables are no evidence for another member.
     private func refusal(of question: ScrubQuestion, from member: NodeID) -> String? {
-        switch question {
-        case .content where damageReport.damage.lacksRows: "it is being repaired"
-        case .witness where core.installation.uncomparedSource == member.number: "it is a copy of this node"
-        default: nil
-        }
+        guard case .witness = question, core.installation.uncomparedSource == member.number else { return nil }
+        return "it is a copy of this node"
     }
 
     /// Each member's digest of a piece, at one entry.
@@ -205,7 +203,7 @@ final class ScrubExchange: NodePart {
                 }
                 return .digest(
                     content.digest, byteCount: content.byteCount, rows: wantsRows ? Data(content.rows) : nil,
-                    copyOf: core.installation.uncomparedSource)
+                    copyOf: core.installation.uncomparedSource, lacksRows: damageReport.damage.lacksRows)
             case .witness(let index, let bytesPerSecond):
                 try await witness.begin(at: LogIndex(index), bytesPerSecond: bytesPerSecond)
                 return .working

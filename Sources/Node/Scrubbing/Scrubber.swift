@@ -101,7 +101,9 @@ final class Scrubber: Service, NodePart {
             try await Task.sleep(for: pace.pause(after: answers.byteCount, took: .now - began))
             return comparison.digests.keys.contains { hasResult($0, in: comparison) }
         } catch {
-            state.withLock { $0.gaps.open(range, because: "\(error)", now: .now) }
+            // The comparison stands still here, and has passed nothing.
+            let start = Piece(table: range.table, keys: range.keys.lowerBound...range.keys.lowerBound)
+            state.withLock { $0.gaps.open(start, because: "\(error)", now: .now) }
             return false
         }
     }
@@ -164,8 +166,10 @@ final class Scrubber: Service, NodePart {
     }
 
     func comparison(of piece: Piece, _ answers: [NodeID: ScrubAnswer]) -> Comparison {
-        var answers = answers.mapValues { $0 == .missed ? .unable(reason: "it has found no common entry") : $0 }
-        if damageReport.damage.lacksRows { answers[node] = .unable(reason: "it is being repaired") }
+        let answers = answers.mapValues { answer -> ScrubAnswer in
+            if answer.lacksRows { return .unable(reason: "it is being repaired") }
+            return answer == .missed ? .unable(reason: "it has found no common entry") : answer
+        }
         let byNumber = Dictionary(answers.map { ($0.number, $1) }) { first, _ in first }
         return Comparison(
             piece, digests: answers.compactMapValues(\.digest), voters: replica.overview.current.membership.voters,
@@ -248,6 +252,6 @@ extension ContinuousClock.Instant {
 extension [NodeID: ScrubAnswer] {
     /// The most that a member has read.
     fileprivate var byteCount: Int {
-        values.map { if case .digest(_, let bytes, _, _) = $0 { bytes } else { 0 } }.max() ?? 0
+        values.map { if case .digest(_, let bytes, _, _, _) = $0 { bytes } else { 0 } }.max() ?? 0
     }
 }

@@ -4,6 +4,7 @@ import os
 import signal
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 from clusters import NODES, Cluster, ClusterTest
 from programs import PROGRAM, REPOSITORY, only_full
@@ -72,6 +73,27 @@ class Damage(ClusterTest):
         eventually("the node", lambda: is_ready(cluster, 1))
         self.assertEqual(cluster.request("GET", f"/transactions/{cluster.pay(1)[0]}")[0], 200)
         self.assertGreater(cluster.ask("GET", "/cluster")["commit_index"], 1 << 32)
+
+    @only_full
+    def test_two_nodes_with_bad_pages_complete_each_other(self) -> None:
+        cluster = self.up(1)
+        cluster.script("stop", 3)
+        for node in (1, 2):
+            path = cluster.query("SELECT pg_relation_filepath(tableoid) FROM transactions LIMIT 1", node).decode()
+            cluster.script("stop", node)
+            with Path(cluster.shell(f"postgres_data {node}").strip(), path.strip()).open("r+b") as file:
+                file.seek(8_192 * node + 4_000)
+                file.write(b"spoiled")
+        for node in (1, 2):
+            cluster.script("start", node)
+        for node in (1, 2):
+            eventually("the start", lambda node=node: self.answers(cluster, node))
+            eventually("the finding", lambda node=node: "bad page" in " ".join(problems(cluster, node)))
+        self.assertIn("repair it too", cluster.refusal("cluster", "repair", 1))
+        self.assertIn("has added the rows", cluster.refusal("cluster", "repair", 2))
+        cluster.redoubt("cluster", "repair", 2, "--from", 2)
+        cluster.redoubt("cluster", "repair", 1)
+        self.assertEqual([cluster.stored(1), cluster.stored(2)], [3_000, 3_000])
 
     @only_full
     def test_a_copy_that_nobody_has_compared_does_not_outvote_the_right_node(self) -> None:
