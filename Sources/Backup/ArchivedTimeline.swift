@@ -8,7 +8,7 @@ import Ledger
 ///
 /// Versions 0.2 and 0.3 name no timeline. Indexes only rise within one, so a chain that gives out indexes again begins
 /// another. Its id is the number of that chain.
-package struct ArchivedTimeline: Sendable, CustomStringConvertible {
+struct ArchivedTimeline: Sendable, CustomStringConvertible {
     /// Oldest first; at least one.
     fileprivate(set) var fulls: [FullBackup]
 
@@ -19,7 +19,7 @@ package struct ArchivedTimeline: Sendable, CustomStringConvertible {
     /// Whether the other timeline is this one or an ancestor.
     func includes(_ other: ArchivedTimeline) -> Bool { named?.includes(other.id) ?? (other.id == id) }
 
-    package var description: String {
+    var description: String {
         let newest = fulls[fulls.count - 1]
         return "\(id) (\(newest.transactions) payments at \(RFC3339.text(newest.timeMicroseconds)))"
     }
@@ -93,7 +93,8 @@ extension Archive {
             do {
                 id = try needs(ofFull: name).timeline
             } catch let lack as BackupError where lack.isDamage {
-                // Nothing is left of this backup that could be restored.
+                if error.isWithheld { isOwn["an unknown one (the target withholds its files)"] = false }
+                // Other damage leaves nothing of this backup that could be restored.
                 if error.isDamage { continue }
             }
             let words = "\(id?.description ?? "one without an id") (not readable with this key)"

@@ -31,12 +31,15 @@ package struct BackupError: Error, Equatable, CustomStringConvertible {
     package let description: String
     /// A file is missing, or not as it was written. Another attempt changes nothing.
     package var isDamage = false
+    /// The damage is that the target withholds the file, which its owner may be able to end.
+    package var isWithheld = false
 
     package init(_ description: String) { self.description = description }
 
-    package static func damage(_ description: String) -> BackupError {
+    package static func damage(_ description: String, isWithheld: Bool = false) -> BackupError {
         var error = BackupError(description)
         error.isDamage = true
+        error.isWithheld = isWithheld
         return error
     }
 }

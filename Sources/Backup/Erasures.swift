@@ -14,12 +14,14 @@ extension Archive {
     package func healErasures(of privacy: PrivacyState, keys: KeyRing) throws {
         guard privacy.erasureCount > 0, let oldest = try fullBackups().readable.first else { return }
         let damaged = try notedDamage()
-        let present = Set(try names(in: .erasures).filter { !damaged.contains($0) }.map { Self.numbers(of: $0).first })
-        for erasure in privacy.erasures where !present.contains(erasure.number) {
+        let present = Set(try names(in: .erasures))
+        for erasure in privacy.erasures {
             guard erasure.number > oldest.erasures ?? 0, erasure.number <= privacy.erasuresBackedUp else { continue }
-            // A damaged file keeps its name.
-            let name = Self.name(erasure.number, .random(in: .min ... .max))
-            try with(keys.erasureKey).create(.erasures, name, erasure.encoded)
+            // A damaged file keeps its name, so the copy takes the next one.
+            var copy = erasure.request
+            while damaged.contains(Self.name(erasure.number, copy)) { copy &+= 1 }
+            let name = Self.name(erasure.number, copy)
+            if !present.contains(name) { try with(keys.erasureKey).create(.erasures, name, erasure.encoded) }
         }
     }
 

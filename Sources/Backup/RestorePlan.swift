@@ -108,9 +108,11 @@ package struct RestorePlan: Sendable {
     }
 
     /// The log files after a position, with those of later chains that are not foreign.
-    func logNames(after position: ChainPosition, onDamage: (BackupError) -> Void) throws -> [String] {
+    func logNames(after position: ChainPosition, before: String? = nil, onDamage: (BackupError) -> Void) throws
+        -> [String]
+    {
         let skipped = Set(foreign.flatMap(\.fulls).map(\.log.chain))
-        return try archive.logNames(after: position.lastName, onDamage: onDamage).filter {
+        return try archive.logNames(after: position.lastName, before: before, onDamage: onDamage).filter {
             !skipped.contains(Archive.numbers(of: $0).first)
         }
     }
@@ -169,8 +171,10 @@ package struct RestorePlan: Sendable {
         var writes = laterFulls.filter { $0.log.last > last.rawValue }.map {
             (time: $0.beganMicroseconds, last: $0.index)
         }
+        // For a clock that was ahead for more than a day, the full backups must do.
+        let end = laterFulls.first { $0.timeMicroseconds > claimed + 86_400_000_000 }?.log.nextName
         // Damage after the restored entry must not prevent the restore.
-        for name in try logNames(after: position, onDamage: { _ in }) {
+        for name in try logNames(after: position, before: end, onDamage: { _ in }) {
             guard let file = try? archive.logFile(named: name), let written = file.writtenMicroseconds else { continue }
             if written < claimed { writes.append((written, file.end.last)) }
         }

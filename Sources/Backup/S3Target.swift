@@ -79,7 +79,7 @@ package struct S3Target: BackupTarget {
         if response.isSuccess { return Array(buffer: response.body) }
         // The file is in an archive class, or its own key is gone. Other files may be readable.
         if ["InvalidObjectState", "KMS.DisabledException", "KMS.NotFoundException"].contains(response.s3Code) {
-            throw BackupError.damage("\(refusal(response, to: "read", name))")
+            throw BackupError.damage("\(refusal(response, to: "read", name))", isWithheld: true)
         }
         guard response.status == 404, response.s3Code == "NoSuchKey" else {
             throw refusal(response, to: "read", name)

@@ -71,11 +71,15 @@ import struct Security.SealingKey
         let cluster = try BackedUpCluster()
         for _ in 0..<2 { try await cluster.backUp(paying: 1) }
         let folder = FolderTarget(path: cluster.folder.path)
-        let target = LockedFolder(folder: folder, archived: "test/full/\(try folder.names(in: "test/full")[0])")
-        let listing = try ArchiveListing(
-            Archive(target: target, clusterID: "test", key: SealingKey(bytes: Array(1...32))))
-        #expect(
-            listing.fullBackups.map(\.transactions) == [2] && listing.warnings == ["\(target.archived) is archived"])
+        let names = try folder.names(in: "test/full")
+        func archive(without names: [String]) -> Archive {
+            let target = LockedFolder(
+                folder: folder, archived: Set(names.flatMap { ["test/full/\($0)", "test/needs/\($0)"] }))
+            return Archive(target: target, clusterID: "test", key: SealingKey(bytes: Array(1...32)))
+        }
+        let listing = try ArchiveListing(archive(without: [names[0]]))
+        #expect(listing.fullBackups.map(\.transactions) == [2] && listing.warnings.count == 1)
+        #expect(throws: BackupError.self) { try archive(without: names).checkIsOwn() }
     }
 
     @Test func `a time is refused where the clock was ahead`() async throws {

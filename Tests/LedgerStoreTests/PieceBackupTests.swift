@@ -13,14 +13,14 @@ import struct Security.SealingKey
 struct LockedFolder: BackupTarget {
     let folder: FolderTarget
     var locked = ""
-    /// It can't be read, as in an archive class.
-    var archived = ""
+    /// They can't be read, as in an archive class.
+    var archived: Set<String> = []
     var termsOfFile: @Sendable (String) -> [FileTerm] = { _ in [] }
 
     var description: String { folder.description }
     func create(_ name: String, _ bytes: [UInt8]) throws { try folder.create(name, bytes) }
     func read(_ name: String) throws -> [UInt8]? {
-        guard name != archived else { throw BackupError.damage("\(name) is archived") }
+        guard !archived.contains(name) else { throw BackupError.damage("\(name) is archived", isWithheld: true) }
         return try folder.read(name)
     }
     func exists(_ name: String) throws -> Bool { try folder.exists(name) }

@@ -13,6 +13,7 @@ import Testing
     func `a second founding hides no backup and prunes none`(version: ClusterVersion) async throws {
         let old = try BackedUpCluster(version: version)
         try await old.backUp(paying: 5)
+        if version == .v0_4 { try old.erase(1) }
         try old.archive.checkIsOwn()
         #expect(throws: BackupError.self) { try BackedUpCluster(beside: old, timeline: 2).archive.checkIsOwn() }
 
@@ -27,6 +28,7 @@ import Testing
         try TimelineRemoval(new.archive, timeline: id).run()
         try new.archive.prune(BackupRetention(), nowMicroseconds: 2 * new.now)
         #expect(try new.plan().full.transactions == 3 && new.files("full").count == 2 && new.faults().isEmpty)
+        #expect(try new.files("erasures").isEmpty)
     }
 
     @Test func `an upgraded cluster keeps its backups, across a gap too`() async throws {

@@ -222,8 +222,8 @@ import Testing
         state.beginRecovery(after: LogIndex(1 << 50), timeline: TimelineID(rawValue: 8))
         #expect(
             try LedgerState(decoding: state.encode()[...], configuration: state.configuration).control == state.control)
-        #expect(state.timeline?.root.rawValue == 1 && state.backups == BackupProgress())
-        #expect(text(commands.flatMap { $0.encode() } + state.encode()) == "7d23f2cb8908ff93")
+        #expect(state.timeline?.root.rawValue == 1 && state.backups.log == nil && state.backups.expectsEarlierBackups)
+        #expect(text(commands.flatMap { $0.encode() } + state.timeline.encoded) == "b780ae49ba44ecce")
     }
 
     @Test("Own data, counters and origins, in a body, in entries and in the state")

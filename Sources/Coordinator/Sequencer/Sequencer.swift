@@ -56,7 +56,7 @@ package final class Sequencer: @unchecked Sendable {
         var imported: ImportLookUp?
         /// The key that its sealed values were last put under.
         var sealingKey: KeyID?
-        /// Its entry was too large together with other proposals.
+        /// An entry with this proposal and others was too large.
         var goesAlone = false
         var reply: Reply
     }

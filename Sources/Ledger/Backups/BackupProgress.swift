@@ -30,6 +30,16 @@ public struct BackupProgress: Sendable, Equatable {
 
     public init() {}
 
+    /// The progress of a recovered cluster. It needs a new chain, because the old one may have entries that it lacks.
+    var afterRecovery: BackupProgress {
+        var progress = BackupProgress()
+        progress.successes[.log] = successes[.full] ?? successes[.log]
+        return progress
+    }
+
+    /// The cluster had backups before its recovery, and no operator has asked for one since.
+    public var expectsEarlierBackups: Bool { successes[.log] != nil && wantedIndex == 0 }
+
     /// A note that comes late moves nothing back.
     public mutating func make(_ note: BackupNote, timeMicroseconds: Int64) {
         switch note {

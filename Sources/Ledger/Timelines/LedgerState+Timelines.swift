@@ -7,6 +7,7 @@ extension LedgerState {
     public mutating func beginNewCluster(after index: LogIndex, timeline id: TimelineID = .random()) {
         precondition(control.clusterVersion >= .v0_2, "only a backup is restored")
         if control.timeline != nil { control.timeline = Timeline(id: id) }
+        control.backups = BackupProgress()
         // The old cluster may still run.
         control.isPaused = true
         skip(to: index)
@@ -15,13 +16,12 @@ extension LedgerState {
     /// Makes a survivor's state that of the recovered cluster, whose log goes on after `index`.
     public mutating func beginRecovery(after index: LogIndex, timeline id: TimelineID) {
         control.timeline = control.timeline?.branch(id, after: applied.rawValue)
+        control.backups = control.backups.afterRecovery
         skip(to: index)
     }
 
     private mutating func skip(to index: LogIndex) {
         precondition(index >= applied, "a timeline begins after the entries that it keeps")
         applied = index
-        // The backup needs a new chain: the old one may have entries that this state lacks.
-        control.backups = BackupProgress()
     }
 }

@@ -78,7 +78,14 @@ final class LogShipper: NodePart {
         // A leader that has just started may still be folding old positions.
         let progress = try await coordinator.backups.current().progress
         let position = try await onOwnThread("backup-log") { [self] in
-            guard let old = progress.log else { return try beginChain(replacing: nil) }
+            guard let old = progress.log else {
+                if progress.expectsEarlierBackups, try !Archive.exists(of: archive.clusterID, in: archive.target) {
+                    throw BackupError(
+                        "\(archive.target) lacks the backups from before the recovery: is it mounted? If it is a new "
+                            + "target, run `redoubt backup now`")
+                }
+                return try beginChain(replacing: nil)
+            }
             let reason: String
             do {
                 return try write(after: old)

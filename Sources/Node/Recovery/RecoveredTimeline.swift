@@ -113,6 +113,8 @@ struct RecoveredTimeline: Codable {
                 } catch LedgerStoreError.notAppliedInTime(_, let applied) {
                     logger.warning(
                         "the recovery waits for PostgreSQL", metadata: ["applied": "\(applied)", "last": "\(last)"])
+                    // No repair can be asked for yet. This cures an index, and ends the node for a page with rows.
+                    if store.progress.hasBadPage { try await store.salvage(mayLoseRows: false) }
                 }
             }
         }

@@ -23,7 +23,7 @@ struct BackupForgetCommand: AsyncParsableCommand {
     func run() async throws {
         try await onOwnThread("forget") {
             let removal = try TimelineRemoval(try source.archive(try source.node()), timeline: timeline.id)
-            print("Timeline \(removal.timeline). Full backups to delete, with their log: \(removal.fullBackups).")
+            print("Timeline \(removal.description). Full backups to delete, with their log: \(removal.fullBackups).")
             guard acceptDataLoss else { throw CommandFailure("Nothing was changed: say --accept-data-loss.") }
             try removal.run()
             print("Deleted. The cluster that backs up there next deletes the pieces that it does not need.")
