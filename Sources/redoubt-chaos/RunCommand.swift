@@ -89,7 +89,7 @@ struct RunCommand: AsyncParsableCommand {
         if !json { say("\(scenario.name), seed \(seed)") }
         do {
             let (verdict, history) = try await run.perform()
-            try Timeline.write(verdict, history, to: directory)
+            try RunChart.write(verdict, history, to: directory)
             if json {
                 say(String(decoding: try JSONEncoder().encode(verdict), as: UTF8.self))
             } else {

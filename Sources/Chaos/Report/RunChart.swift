@@ -1,7 +1,7 @@
 import Foundation
 
 /// A run as a picture: faults as bands, leaders, every call at its node, and the latencies of payments.
-package struct Timeline {
+package struct RunChart {
     private static let left = 130.0
     private static let width = 1_040.0
     private static let outcomes: [CallRecord.Outcome: String] = [
@@ -20,7 +20,7 @@ package struct Timeline {
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
         try encoder.encode(verdict).write(to: URL(fileURLWithPath: directory + "/verdict.json"))
-        try Timeline(verdict: verdict, history: history).page().write(to: directory + "/report.html")
+        try RunChart(verdict: verdict, history: history).page().write(to: directory + "/report.html")
     }
 
     private func page() -> SVGPage {
