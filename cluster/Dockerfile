@@ -25,9 +25,11 @@ COPY cluster cluster
 COPY console console
 # The manifest names the tests; without them it is not valid.
 COPY Tests Tests
+# hadolint ignore=SC1091
 RUN --mount=type=cache,target=/source/.build \
     swift build --configuration release --product redoubt \
-    && install -D --strip .build/release/redoubt /product/redoubt
+    && source cluster/lib.sh && source cluster/install.sh \
+    && strip_program .build/release/redoubt /product/redoubt
 
 # The Swift runtime is inside the program. What it loads besides comes with packages, whose names are found out, not kept.
 COPY cluster/container/packages-of cluster/container/

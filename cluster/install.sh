@@ -96,6 +96,13 @@ build_program() {
     echo "$sources $(stat -c '%s %y' "$REPOSITORY/.build/release/redoubt")" >"$BUILT"
 }
 
+# strip_program FROM TO: for packages and images. It keeps what a node needs to log the reason and the place of a crash.
+strip_program() {
+    mkdir -p "${2%/*}"
+    objcopy --strip-all --remove-section=.comment --compress-debug-sections=zlib \
+        --keep-section=.debug_{abbrev,addr,info,line,line_str,ranges,rnglists,str,str_offsets} "$1" "$2"
+}
+
 # Installs what is missing, and builds redoubt if its sources have changed.
 prepare_program() {
     say "Checking what this machine has"
