@@ -56,6 +56,8 @@ public struct LedgerStoreProgress: Equatable, Sendable {
 
     /// What this store has found wrong with its database, until a repair or a snapshot.
     package internal(set) var fault: StoreFault?
+    /// The `Timeline.root` that the database had when the store connected.
+    package internal(set) var rootTimeline: String?
     /// The last internal error of PostgreSQL that the reading of a piece has met.
     var lastInternalError: String?
     /// Which session keeps a `TableChange` waiting, in words.

@@ -169,6 +169,7 @@ final class Applier {
             progress.state = .ready
             progress.isPartial = position.isPartial
             progress.installation = nil
+            progress.rootTimeline = session.timeline?.root
             progress.lockWait = session.lockWait?.reason
             // Perhaps by an earlier session, of which nobody has heard.
             progress.alerts = max(progress.alerts, position.index)

@@ -205,7 +205,7 @@ actor BootClaimDriver {
     private func handle(_ event: PeerEvent) {
         switch event {
         case .connected(let node, .control):
-            if hasMoved { _ = transport?.send(configuration.application.frame(), to: node, over: .control) }
+            if hasMoved { _ = transport?.send(configuration.application().frame(), to: node, over: .control) }
             peerConnected(node)
         case .lost(let node, .control) where transport?.isConnected(to: node, over: .control) != true: peerLost(node)
         case .frame(let bytes, let node, _):
@@ -213,7 +213,7 @@ actor BootClaimDriver {
             case .boot(let message): received(message, from: node)
             case .cluster(let content):
                 // This node may need the answer of a member that has moved.
-                guard case .application(let text, _, _) = try? ClusterMessage.decode(content),
+                guard case .application(let text, _, _, _) = try? ClusterMessage.decode(content),
                     let address = PeerAddress(text)
                 else { return }
                 transport?.suggest(address, for: node)

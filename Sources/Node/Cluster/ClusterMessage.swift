@@ -13,7 +13,8 @@ package enum ClusterMessage: Codable, Equatable, Sendable {
     /// Sent by a node with an empty disk that asks to join, and by a member that is not where the membership says: the
     /// addresses where it is reached, and the `ClusterVersion` that it knows. Version 0.1 sends no version and reads none,
     /// here and below, and ignores what members send.
-    case application(address: String, url: String, version: UInt8?)
+    /// `timeline` is the root of the timeline that its database holds.
+    case application(address: String, url: String, version: UInt8?, timeline: String? = nil)
     /// Why the node is not admitted yet. With an index: the node is not in the committed membership of that entry.
     case answer(reason: String, membershipIndex: UInt64? = nil)
     /// Sent regularly by each member to the leader: whether the member could take over the leadership, and the addresses
@@ -44,9 +45,10 @@ package enum ClusterMessage: Codable, Equatable, Sendable {
 
 extension NodeConfiguration {
     /// Says where this node is.
-    var application: ClusterMessage {
+    func application(timeline: String? = nil) -> ClusterMessage {
         .application(
-            address: "\(ownContact.address)", url: ownContact.url, version: ClusterVersion.latest.rawValue)
+            address: "\(ownContact.address)", url: ownContact.url, version: ClusterVersion.latest.rawValue,
+            timeline: timeline)
     }
 }
 
@@ -114,8 +116,10 @@ final class ClusterEvents: ClusterDelegate, NodePart {
             return logger.error("dropped a malformed message", metadata: ["peer": "\(node)", "error": "\(error)"])
         }
         switch message {
-        case .application(let address, let url, let version):
-            Task { await membershipManager.applied(node, address: address, url: url, version: version) }
+        case .application(let address, let url, let version, let timeline):
+            Task {
+                await membershipManager.applied(node, address: address, url: url, version: version, timeline: timeline)
+            }
         case .answer(_, let index?): membershipManager.noteRemoval(by: LogIndex(index))
         case .answer(let reason, nil):
             logger.notice("not admitted yet", metadata: ["peer": "\(node)", "reason": "\(reason)"])

@@ -55,7 +55,7 @@ actor MembershipManager: NodePart {
     /// Called when a node asks to be admitted, or a member has moved.
     ///
     /// - Parameter version: the `ClusterVersion` that it knows; nil: 0.1.
-    func applied(_ applicant: NodeID, address: String, url: String, version: UInt8?) async {
+    func applied(_ applicant: NodeID, address: String, url: String, version: UInt8?, timeline: String?) async {
         guard let address = PeerAddress(address) else { return }
         let contact = MemberContact(address: address, url: url)
         guard contact.isBounded else { return }
@@ -70,6 +70,11 @@ actor MembershipManager: NodePart {
                 "the cluster was upgraded to version \(needed): start this node with that version or a later one"
             replica.send(ClusterMessage.answer(reason: reason).frame(), to: applicant)
             return
+        }
+        // It would get its vote, and end as soon as it sees the cluster's timeline.
+        if let timeline, timeline != coordinator.known(\.timeline)?.root.description {
+            let reason = "its database is of an earlier cluster with the same id: give this node an empty one"
+            return replica.send(ClusterMessage.answer(reason: reason).frame(), to: applicant)
         }
         if applicants.heard(applicant, contact: contact, now: .now) {
             logger.info("a node asks to be admitted", metadata: ["peer": "\(applicant)", "address": "\(address)"])
@@ -135,9 +140,12 @@ actor MembershipManager: NodePart {
     func announce(isReady: Bool) async {
         let overview = overview
         let asks = !overview.membership.contains(node) && (node.life != 0 || configuration.joins)
+        let database = store.progress
+        // The first attempt to connect shows whose database it is.
+        if asks, database.state == .connecting(attempts: 0, reason: nil) { return }
         if asks || overview.membership.hasMoved(node, to: configuration.ownContact) {
             // Sent to all reachable nodes. Only a leader admits one, and every member dials one that has moved.
-            await replica.broadcast(configuration.application.frame())
+            await replica.broadcast(configuration.application(timeline: database.rootTimeline).frame())
         }
         guard let leader = overview.status.leader else {
             // Other members answer a node that was removed.

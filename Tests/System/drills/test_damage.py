@@ -1,6 +1,7 @@
 """Rows that somebody changes in one PostgreSQL, and keys that get lost."""
 
 import os
+import shutil
 import signal
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
@@ -73,6 +74,17 @@ class Damage(ClusterTest):
         eventually("the node", lambda: is_ready(cluster, 1))
         self.assertEqual(cluster.request("GET", f"/transactions/{cluster.pay(1)[0]}")[0], 200)
         self.assertGreater(cluster.ask("GET", "/cluster")["commit_index"], 1 << 32)
+
+    @only_full
+    def test_a_node_with_the_database_of_an_earlier_cluster_is_not_admitted(self) -> None:
+        cluster = self.up(1)
+        cluster.shell("stop_node 3")
+        cluster.query("UPDATE timeline SET id = 'earlier', root = 'earlier'", 3)
+        shutil.rmtree(cluster.home / "node-3/data")
+        cluster.shell("start_node 3")
+        eventually("the refusal", lambda: "its database is of an earlier cluster" in cluster.log(3))
+        self.assertEqual(cluster.stored(3), 3_000)
+        cluster.script("replace", 3)
 
     @only_full
     def test_two_nodes_with_bad_pages_complete_each_other(self) -> None:
