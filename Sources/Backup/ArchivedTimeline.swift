@@ -21,7 +21,8 @@ struct ArchivedTimeline: Sendable, CustomStringConvertible {
 
     var description: String {
         let newest = fulls[fulls.count - 1]
-        return "\(id) (\(newest.transactions) payments at \(RFC3339.text(newest.timeMicroseconds)))"
+        return "\(id) (\(newest.transactions) payments in the full backup of "
+            + "\(RFC3339.text(newest.timeMicroseconds)), and any number in the log after it)"
     }
 }
 
@@ -36,7 +37,7 @@ extension [ArchivedTimeline] {
         guard tips.count > 1 else { return nil }
         return
             "the backups belong to different timelines, because the cluster was founded or recovered more than once: "
-            + "\(tips.words). Choose with --timeline, or delete one with `redoubt backup forget`"
+            + "\(tips.words). Restore one with --timeline, or delete one with `redoubt backup forget`"
     }
 
     /// - Parameter id: nil for the only timeline without a descendant.

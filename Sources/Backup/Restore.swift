@@ -61,9 +61,11 @@ package final class Restore {
         progress("Comparing the digest at entry \(plan.recorded.index)")
         var digest = try restore.digest()
         guard digest == plan.recorded.digest else {
+            let index = plan.recorded.index
+            let advice = ". `redoubt backup verify` shows if the backup has forked; try a --to before \(index)"
             throw BackupError.damage(
-                "the digest at entry \(plan.recorded.index) is \(digest), and the old cluster had \(plan.recorded.digest)"
-            )
+                "the digest at entry \(index) is \(digest), and the old cluster had \(plan.recorded.digest)"
+                    + (plan.full.timeline == nil ? advice : ""))
         }
         if plan.last > plan.recorded.index {
             try restore.replay(through: plan.last, progress)

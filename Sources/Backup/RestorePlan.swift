@@ -159,7 +159,8 @@ package struct RestorePlan: Sendable {
         guard let fork else { return }
         guard case .entry = goal else {
             throw BackupError(
-                "\(fork). Use --to \(last) to stop before the fork, or name a later entry of `redoubt backup list`")
+                "\(fork). The two histories are equal before the entry that `recover` has printed, which is at most "
+                    + "\(last): name the entry before that one with --to")
         }
         warnings.append(fork)
     }

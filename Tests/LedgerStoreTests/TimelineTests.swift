@@ -83,7 +83,7 @@ import Testing
         await #expect(throws: BackupError.self) { try await survivor.backUp() }
         try survivor.pay(6)
         try survivor.ship()
-        #expect(survivor.refusal().contains(/forked.*--to 7 to stop/))
+        #expect(survivor.refusal().contains(/forked.*at most 7:/))
         #expect(try survivor.faults().joined().contains("forked"))
         #expect(try survivor.plan(.entry(lost.last)).warnings.isEmpty)
         #expect(try survivor.plan(.entry(survivor.last)).warnings.joined().contains("forked"))

@@ -55,6 +55,6 @@ extension RepairStatus: CommandResult {
     package var isFailure: Bool { failure != nil }
 
     package var text: String {
-        (failure.map { "The repair has failed: \($0). " } ?? "The node's tables are equal to the others'. ") + counts
+        (failure.map { "The repair has failed: \($0). " } ?? "The repair is done. ") + counts
     }
 }

@@ -107,7 +107,7 @@ package struct VerificationResult: CommandResult {
 
     private var verdict: String {
         if missing == nodes.count {
-            "Nothing was compared at index \(index): no node gave a digest. Large databases need a longer --timeout."
+            "Nothing was compared at index \(index): no node gave a digest. If none was in time, raise --timeout."
         } else if !equal {
             "NOT EQUAL at index \(index). `redoubt cluster repair N` finds and replaces the rows in which node N differs."
         } else if missing == 0 {

@@ -100,6 +100,9 @@ final class Repair: NodePart {
 
     /// Gives up the rows of bad pages only if another member can send them.
     private func salvage(for source: NodeID?) async throws {
+        guard (try? await store.waitUntilReady(deadline: .now + Self.patience)) != nil else {
+            throw Scrubber.Failure("this node can't open its database. If its PostgreSQL runs, replace this node")
+        }
         if source != node {
             let answers = await exchange.ask(source.map { [$0] } ?? exchange.others) { _ in
                 .piece(.streamOffsets, first: 0, bytes: Piece.usualBytes)

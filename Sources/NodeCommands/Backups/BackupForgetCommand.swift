@@ -2,6 +2,7 @@ import ArgumentParser
 import Backup
 import Basics
 import ClientCommands
+import Ledger
 
 struct BackupForgetCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -22,8 +23,18 @@ struct BackupForgetCommand: AsyncParsableCommand {
 
     func run() async throws {
         try await onOwnThread("forget") {
-            let removal = try TimelineRemoval(try source.archive(try source.node()), timeline: timeline.id)
+            let archive = try source.archive(try source.node())
+            let removal = try TimelineRemoval(archive, timeline: timeline.id)
             print("Timeline \(removal.description). Full backups to delete, with their log: \(removal.fullBackups).")
+            let spans = (try? ArchiveListing(archive))?.restorable ?? []
+            if let end = spans.last(where: { $0.timeline == "\(timeline.id)" })?.through {
+                print("Its log reaches entry \(end.index) of \(end.time).")
+            }
+            print(
+                """
+                A restore of an earlier timeline will not repeat this one's erasures and legal holds.
+                If `redoubt backup status` shows this timeline, that cluster has no backup until `redoubt backup now`.
+                """)
             guard acceptDataLoss else { throw CommandFailure("Nothing was changed: say --accept-data-loss.") }
             try removal.run()
             print("Deleted. The cluster that backs up there next deletes the pieces that it does not need.")
