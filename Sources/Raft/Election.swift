@@ -137,7 +137,8 @@ extension Raft {
         precondition(leader == nil || leader == sender, "two leaders in one term")
         if role != .follower || leader == nil { becomeFollower(leader: sender) }
         timer.leaderHeard()
-        leaderlessTicks = 0
+        // A leader without a vote steps down at once. Elected again and again, it would put off the last resort for ever.
+        if membership.isVoter(sender) { leaderlessTicks = 0 }
         isLogNeeded = false
     }
 

@@ -45,7 +45,7 @@ public struct Raft: Sendable {
     var role = Status.Role.follower
     var leader: NodeID?
     var timer: ElectionTimer
-    /// Ticks since this node last led or heard a leader.
+    /// Ticks since this node last led, or heard a leader that is a voter.
     var leaderlessTicks = 0
     /// True if a candidate that considers this node a voter was refused for its older log, and no leader was heard
     /// since.

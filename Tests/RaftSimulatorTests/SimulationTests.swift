@@ -24,6 +24,11 @@ struct SimulationTests {
         #expect(Batch(seeds: seed...seed, jobs: 1).run().failures.map(\.what) == [])
     }
 
+    @Test("elect their only voter though it is unfit, while a learner keeps winning and stepping down")
+    func electUnfitVoter() {
+        #expect(Batch(seeds: 12_029_030...12_029_030, jobs: 1).run().failures.map(\.what) == [])
+    }
+
     @Test("are the same to the byte for the same seed", arguments: [UInt64(3), 66, 70, 98, 143])
     func replay(seed: UInt64) throws {
         let plan = PlanGenerator.plan(seed: seed)
