@@ -397,7 +397,7 @@ extension Proposal {
         return switch self {
         case .numbered(_, let proposal): proposal.excess
         case .groups(let groups) where groups.contains { $0.stream != nil }:
-            InvalidField(field: "records", reason: "\(tooLarge); lower kafka.batch_records to 1000")
+            InvalidField(field: "records", reason: tooLarge)
         case .groups, .import:
             InvalidField(field: "transactions", reason: "\(tooLarge); send at most 500 in one request")
         default:

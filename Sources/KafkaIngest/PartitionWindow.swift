@@ -138,6 +138,7 @@ package struct PartitionWindow {
         case .tooManyPartitions(let limit):
             return stop(.tooManyPartitions, "the ledger keeps the offsets of \(limit) partitions already")
         case .invalid(let reason):
+            if let halves = batch.halves { return replace(index, by: halves) }
             return stop(.refused, "offsets \(batch.firstOffset) to \(batch.lastOffset): \(reason)")
         case .unavailable(_, let retryAfterMilliseconds):
             return backOff(atLeast: retryAfterMilliseconds)
@@ -165,6 +166,14 @@ package struct PartitionWindow {
         // The ledger refuses the very offset that it asks for: retry ever less often.
         if next == batch.expectedOffset { return backOff(atLeast: 0) }
         return seek(to: next)
+    }
+
+    /// The size of a batch's entry shows only at the leader, which adds the reasons of the decisions.
+    private mutating func replace(_ index: Int, by parts: [StreamBatch]) -> [Action] {
+        entries.replaceSubrange(index...index, with: zip(nextTicket..., parts).map { Entry(ticket: $0, batch: $1) })
+        nextTicket += UInt64(parts.count)
+        pace = .probe
+        return handOver()
     }
 
     private mutating func finish(_ index: Int) -> [Action] {

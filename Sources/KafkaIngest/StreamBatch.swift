@@ -55,6 +55,27 @@ public struct StreamBatch: Sendable, Equatable {
     /// Payments and dead letters.
     public var recordCount: Int { records.count + deadLetters.count }
 
+    /// Two batches that follow each other and have these records; nil if there are fewer than two.
+    var halves: [StreamBatch]? {
+        guard recordCount > 1 else { return nil }
+        let middle = (offsets + deadLetters.map(\.offset)).sorted()[recordCount / 2]
+        var first = keeping { $0 < middle }
+        first.lastOffset = middle - 1
+        first.lastRecord = nil
+        var second = keeping { $0 >= middle }
+        second.expectedOffset = middle
+        second.firstOffset = middle
+        return [first, second]
+    }
+
+    private func keeping(where isKept: (_ offset: Int64) -> Bool) -> StreamBatch {
+        var part = self
+        part.records = zip(records, offsets).compactMap { record, offset in isKept(offset) ? record : nil }
+        part.offsets = offsets.filter(isKept)
+        part.deadLetters = deadLetters.filter { isKept($0.offset) }
+        return part
+    }
+
     /// Bytes of the payments and dead letters, without overhead.
     public var byteCount: Int {
         records.reduce(0) { $0 + $1.body.count } + deadLetters.reduce(0) { $0 + $1.content.count }
@@ -96,7 +117,7 @@ public enum BatchOutcome: Sendable, Equatable {
     /// No leader, no quorum, a full queue, or no answer in time. The ledger may have taken the batch. Submit it again,
     /// after `retryAfterMilliseconds` at the earliest.
     case unavailable(reason: String, retryAfterMilliseconds: Int)
-    /// The ledger will never take this batch.
+    /// The ledger will never take this batch as a whole.
     case invalid(reason: String)
 }
 

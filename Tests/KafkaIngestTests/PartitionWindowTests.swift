@@ -1,6 +1,7 @@
 import API
 import Kafka
 import KafkaIngest
+import Ledger
 import TestSupport
 import Testing
 
@@ -53,6 +54,22 @@ import Testing
         #expect(pauses == [20, 40, 80, 160, 320, 640, 1_280, 2_000, 2_000, 2_000])
         _ = window.answered(2, taken)
         #expect(window.committed == 20)
+    }
+
+    @Test func `halves a batch that is too large for an entry, down to one record`() {
+        func filled(_ offsets: Range<Int64>) -> StreamBatch {
+            var batch = batch(offsets)
+            batch.deadLetters = offsets.map { DeadLetter(offset: $0, reason: "not_json", detail: "", content: [1]) }
+            return batch
+        }
+        let tooLarge = BatchOutcome.invalid(reason: "too large")
+        var window = flowing()
+        _ = window.append(filled(10..<14))
+        #expect(window.answered(2, tooLarge) == [.submit(ticket: 3, filled(10..<12))])
+        #expect(window.answered(3, taken) == [.submit(ticket: 4, filled(12..<14))])
+        #expect(window.committed == 12 && window.heldRecords == 2)
+        #expect(window.answered(4, tooLarge) == [.submit(ticket: 5, filled(12..<13))])
+        #expect(window.answered(5, tooLarge) == [.stop(.refused, "offsets 12 to 12: too large")])
     }
 
     @Test func `does not come back before the ledger wants it`() {
