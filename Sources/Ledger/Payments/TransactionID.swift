@@ -7,9 +7,18 @@ import Synchronization
 /// The upper 48 bits are milliseconds since 1970, the lower 80 are random; so ids sort by time.
 /// Source: the ULID specification, github.com/ulid/spec.
 public struct TransactionID: Hashable, Comparable, Sendable, CustomStringConvertible {
-    public let rawValue: UInt128
+    // Two words, because Swift 6.3 loses the stack pointer when an async function gets a 128-bit integer on the stack, as
+    // it does in unoptimised builds for x86-64.
+    @usableFromInline let low: UInt64
+    @usableFromInline let high: UInt64
 
-    public init(rawValue: UInt128) { self.rawValue = rawValue }
+    @inlinable public var rawValue: UInt128 { UInt128(high) << 64 | UInt128(low) }
+
+    @inlinable
+    public init(rawValue: UInt128) {
+        low = UInt64(truncatingIfNeeded: rawValue)
+        high = UInt64(truncatingIfNeeded: rawValue >> 64)
+    }
 
     public static let prefix = "txn_"
     /// Length of the written form.
@@ -32,7 +41,7 @@ public struct TransactionID: Hashable, Comparable, Sendable, CustomStringConvert
             guard digit < 32, position > 4 || digit < 8 else { return nil }
             value = value << 5 | UInt128(digit)
         }
-        rawValue = value
+        self.init(rawValue: value)
     }
 
     /// Milliseconds since 1970 UTC, by the clock of the node that gave the id.
@@ -80,7 +89,7 @@ public struct TransactionID: Hashable, Comparable, Sendable, CustomStringConvert
 extension TransactionID: ByteCodable {
     public static var minimumByteCount: Int { 16 }
     public func encode(into writer: inout ByteWriter) { writer.write(rawValue) }
-    public init(from reader: inout ByteReader) throws(MalformedBytes) { rawValue = try reader.read() }
+    public init(from reader: inout ByteReader) throws(MalformedBytes) { self.init(rawValue: try reader.read()) }
 }
 
 /// Gives out ids that rise for as long as the generator lives, whatever the clock does. Safe from any thread.

@@ -199,10 +199,8 @@ public struct CaseService: LedgerService {
         _ id: TransactionID, limit: Int, _ consistency: ReadConsistency
     ) async throws(BackendError) -> StoredCaseDetail {
         try await coordinator.require(.v0_3, for: "cases")
-        // In an array, because Swift 6.3 loses the stack pointer if this closure gets 128 bits on the stack, as it does
-        // in a debug build for x86-64.
-        let found = try await coordinator.query(consistency) { [ids = [id]] in
-            try await $0.caseDetail(ids[0], limit: limit, atLeast: $1, deadline: $2)
+        let found = try await coordinator.query(consistency) {
+            try await $0.caseDetail(id, limit: limit, atLeast: $1, deadline: $2)
         }
         guard let found else { throw .notFound(what: "case with the alert \(id)") }
         return found
