@@ -101,6 +101,8 @@ public struct RepairStatus: Codable, Equatable, Sendable {
     public var table: String?
     public var comparedPieces = 0
     public var replacedPieces = 0
+    /// How many fewer payments the node has than it has stored, after a repair from a named node.
+    public var missingPayments: Int?
     public private(set) var failure: String?
 
     public init() {}

@@ -4272,6 +4272,9 @@ components:
         table: { type: string, description: "The table that it is at, or has failed at." }
         compared_pieces: { type: integer }
         replaced_pieces: { type: integer }
+        missing_payments:
+          type: integer
+          description: After a repair from a named node, how many fewer payments there are than this node has stored.
         failure: { type: string }
     Cluster:
       type: object

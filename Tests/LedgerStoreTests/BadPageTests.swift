@@ -23,10 +23,11 @@ import Testing
         try await store.applyAll(log)
     }
 
-    /// Overwrites the header of the second page of the payments, or of their primary key, and opens the store.
-    private func spoil(index: Bool = false) async throws -> LedgerStore {
-        let table = "(SELECT tableoid FROM transactions LIMIT 1)"
-        let relation = index ? "(SELECT indexrelid FROM pg_index WHERE indisprimary AND indrelid = \(table))" : table
+    private static let partition = "(SELECT tableoid FROM transactions LIMIT 1)"
+    private static let primaryKey = "(SELECT indexrelid FROM pg_index WHERE indisprimary AND indrelid = \(partition))"
+
+    /// Overwrites the header of a page, and opens the store.
+    private func spoil(_ relation: String = partition, page: UInt64 = 1) async throws -> LedgerStore {
         let connection = try connect(database)
         let path = try connection.query(
             "SELECT current_setting('data_directory') || '/' || pg_relation_filepath(\(relation))"
@@ -34,7 +35,7 @@ import Testing
         try connection.execute("CHECKPOINT")
         server.stop()
         let file = try FileHandle(forWritingTo: URL(fileURLWithPath: path))
-        try file.seek(toOffset: 8_192)
+        try file.seek(toOffset: 8_192 * page)
         try file.write(contentsOf: Data(repeating: 0xEE, count: 24))
         try file.close()
         try server.start()
@@ -58,17 +59,38 @@ import Testing
         #expect(store.progress.hasBadPage)
         try await store.salvage(mayLoseRows: true)
         _ = try await read(store)
-        #expect(store.progress.fault == nil && onPage > 0 && store.progress.transactions == 300 - Int(onPage))
+        #expect(store.progress.fault == nil && onPage > 0)
+        #expect(try await store.rebuildDerivedTables() == Int(onPage))
+        #expect(store.progress.transactions == 300 - Int(onPage))
+    }
+
+    @Test func `a repair leaves no bad page in an index that nothing has read`() async throws {
+        let store = try await spoil(Self.primaryKey)
+        defer { store.close() }
+        try await store.rebuildDerivedTables()
+        let connection = try connect(database)
+        try connection.execute("SET enable_seqscan = off; SET enable_sort = off")
+        #expect(try connection.query("SELECT id FROM transactions ORDER BY id").rowCount == 300)
+    }
+
+    @Test func `a repair finds and cures a bad page in the catalog of pieces`() async throws {
+        let store = try await spoil("'piece_edition'", page: 0)
+        defer { store.close() }
+        await #expect(throws: PostgresError.self) { try await store.rebuildDerivedTables() }
+        #expect(store.progress.hasBadPage)
+        try await store.salvage(mayLoseRows: false)
+        #expect(try await store.digestNow(log).transactions == 300)
     }
 
     @Test func `an entry that needs a bad page of an index waits for the repair`() async throws {
         try connect(database).execute("DELETE FROM transactions WHERE position = 0")
-        let store = try await spoil(index: true)
+        let store = try await spoil(Self.primaryKey)
         defer { store.close() }
         store.commitAdvanced(to: log.append(PiecedTables.payments(0..<1)))
         try await eventually { store.progress.hasBadPage }
         try await store.salvage(mayLoseRows: false)
         try await store.applyAll(log)
+        try await store.rebuildDerivedTables()
         #expect(store.progress.transactions == 300)
     }
 

@@ -55,6 +55,8 @@ extension RepairStatus: CommandResult {
     package var isFailure: Bool { failure != nil }
 
     package var text: String {
-        (failure.map { "The repair has failed: \($0). " } ?? "The repair is done. ") + counts
+        let result = failure.map { "The repair has failed: \($0). " } ?? "The repair is done. "
+        let loss = missingPayments.map { " Stored payments that are missing now: \($0). A backup may still have them." }
+        return result + counts + (loss ?? "")
     }
 }

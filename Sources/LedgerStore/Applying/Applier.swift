@@ -17,6 +17,8 @@ struct ApplySignal: Sendable {
     var hasFilledSearch = false
     var rebuild: Rebuild?
     var rebuildFailure: PostgresError?
+    /// The result of the last `Rebuild.derivedTables`.
+    var missingPayments = 0
     var followed: StoredTimeline.Followed
     /// See `ApplyHold`.
     var holds: [UInt64: (index: LogIndex, until: ContinuousClock.Instant)] = [:]
@@ -267,12 +269,19 @@ final class Applier {
         background.stop()
         var isCured = !status.current.hasBadPage
         do throws(PostgresError) {
-            if case .salvage(let mayLoseRows) = rebuild {
-                endLongReaders(reason: "the tables are being repaired")
+            endLongReaders(reason: "the tables are being repaired")
+            switch rebuild {
+            case .salvage(let mayLoseRows):
                 try Salvage(connection: session.connection, mayLoseRows: mayLoseRows).run()
+                // The count stays, so that the end of the repair shows how many payments have not come back.
+                try session.rebuildDerivedTables(recounts: false)
                 isCured = true
+            case .derivedTables:
+                try Salvage.rebuildIndexes(session.connection)
+                let expected = session.position.transactions
+                try session.rebuildDerivedTables(recounts: true)
+                signal.withLock { $0.missingPayments = max(0, expected - session.position.transactions) }
             }
-            try session.rebuildDerivedTables()
         } catch {
             signal.withLock { $0.rebuildFailure = error }
             throw error

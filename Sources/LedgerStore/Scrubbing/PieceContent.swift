@@ -80,11 +80,15 @@ extension LedgerStore {
         }
     }
 
-    /// Counts the payments again, and has the tables for searches filled again as after a snapshot. No entry is applied
-    /// while the payments are counted.
-    package func rebuildDerivedTables() async throws { try await perform(.derivedTables) }
+    /// Makes new indexes, counts the payments again, and has the tables for searches filled again as after a snapshot. No
+    /// entry is applied until the payments are counted. Returns how many fewer there are than the node has stored.
+    @discardableResult
+    package func rebuildDerivedTables() async throws -> Int {
+        try await perform(.derivedTables)
+        return signal.withLock { $0.missingPayments }
+    }
 
-    /// The same after a `Salvage`, which ends all bad pages.
+    /// Ends all bad pages: see `Salvage`.
     package func salvage(mayLoseRows: Bool) async throws { try await perform(.salvage(mayLoseRows: mayLoseRows)) }
 
     private func perform(_ rebuild: Rebuild) async throws {
@@ -121,8 +125,9 @@ extension PostgresConnection {
 }
 
 extension ApplySession {
-    mutating func rebuildDerivedTables() throws(PostgresError) {
+    mutating func rebuildDerivedTables(recounts: Bool) throws(PostgresError) {
         let connection = connection
+        let count = recounts ? "(SELECT coalesce(sum(payments), 0) FROM days)" : "transactions"
         position.transactions = try connection.transaction { () throws(PostgresError) in
             try connection.execute("SET LOCAL synchronous_commit = local; DELETE FROM payment_days")
             let counted = try connection.query(
@@ -132,7 +137,7 @@ extension ApplySession {
                         max(id::text COLLATE "C")::uuid AS last_id, count(*) AS payments
                     FROM transactions GROUP BY 1
                 ), noted AS (INSERT INTO payment_days SELECT day, first_id, last_id FROM days)
-                UPDATE ledger SET transactions = (SELECT coalesce(sum(payments), 0) FROM days) RETURNING transactions
+                UPDATE ledger SET transactions = \(count) RETURNING transactions
                 """)
             let schema = try LedgerSchema.emptyDerivedTables(connection)
             _ = try LedgerSchema.raise(connection, from: schema, to: schema)

@@ -18,11 +18,22 @@ struct Salvage {
         try connection.execute(
             """
             BEGIN; SET LOCAL lock_timeout = '30s';
-            TRUNCATE pieces, piece_touches; UPDATE piece_edition SET stamp = DEFAULT; COMMIT
+            TRUNCATE pieces, piece_touches, piece_edition; INSERT INTO piece_edition DEFAULT VALUES; COMMIT
             """)
+        for table in try Self.tables(connection) { try rewrite(table) }
+    }
+
+    /// Ends the bad pages of indexes, which no comparison reads, and throws at one of a table.
+    static func rebuildIndexes(_ connection: PostgresConnection) throws(PostgresError) {
+        for table in try tables(connection) + ["pieces", "piece_touches", "piece_edition"] {
+            try connection.execute("BEGIN; SET LOCAL lock_timeout = '30s'; REINDEX TABLE \(table); COMMIT")
+        }
+    }
+
+    private static func tables(_ connection: PostgresConnection) throws(PostgresError) -> [String] {
         let payments = try Partitions(connection).all?.map(\.name) ?? [LedgerTable.transactions.rawValue]
         let others = LedgerTable.allCases.filter { $0 != .transactions }.map(\.rawValue)
-        for table in payments + others + ["payment_days", "background_steps"] { try rewrite(table) }
+        return payments + others + ["payment_days", "background_steps"]
     }
 
     private func rewrite(_ table: String) throws(PostgresError) {

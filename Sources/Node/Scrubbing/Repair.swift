@@ -92,9 +92,14 @@ final class Repair: NodePart {
                 "this node has added the rows of the others to its own, but no majority confirms \(piece): name the "
                     + "right node with --from, which may be this one")
         }
-        // No comparison covers the count of payments and the tables for searches. The applier stands still for them.
+        // No comparison covers indexes, the count of payments and the tables for searches. The applier waits for them.
         if replica.overview.status.leader == node { _ = await replica.transferLeadership(to: nil) }
-        try await store.rebuildDerivedTables()
+        let missing = try await store.rebuildDerivedTables()
+        // Beside the rows of a majority, only the count can have been wrong.
+        if source != nil, missing > 0 {
+            logger.error("payments are missing after the repair", metadata: ["count": "\(missing)"])
+            progress.withLock { $0?.missingPayments = missing }
+        }
         if let fault = store.progress.fault { throw Scrubber.Failure("this node's PostgreSQL \(fault)") }
     }
 
