@@ -49,6 +49,7 @@ package struct ArchiveListing: Encodable, Sendable {
                 bytes: $0.bytes, writtenBytes: $0.writtenBytes ?? $0.bytes,
                 digest: $0.digest, confirmedBy: $0.confirmedBy, timeline: "\(timeline.id)")
         }
+        warnings += timeline.fulls.compactMap { ForkDetector.fork(before: $0, among: timeline.fulls) }.prefix(1)
         for chain in timeline.fulls.byChain {
             let (oldest, newest) = (chain[0], chain[chain.count - 1])
             var last = (newest.index, newest.timeMicroseconds)

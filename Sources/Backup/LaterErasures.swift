@@ -38,9 +38,21 @@ struct LaterErasures {
 
         let found = Set(erasures.map(\.number))
         let last = (plan.laterFulls.compactMap(\.erasures) + found).max() ?? 0
-        let lost = Set(stride(from: count + 1, through: last, by: 1)).union(damage.keys).subtracting(found).sorted()
-        // An entry does not say its erasure's number.
-        guard lost.count > onlyLogged.count else { return }
+        let gaps = Set(stride(from: count + 1, through: last, by: 1)).union(damage.keys).subtracting(found).sorted()
+        var unmatched = onlyLogged
+        // An entry does not say its erasure's number, but its time must lie between those of the gap's neighbours.
+        let lost = gaps.filter { number in
+            let earliest = erasures.filter { $0.number < number }.map(\.timeMicroseconds).max() ?? .min
+            let laterTimes =
+                erasures.filter { $0.number > number }.map(\.timeMicroseconds)
+                + plan.laterFulls.filter { $0.erasures ?? 0 >= number }.map(\.timeMicroseconds)
+            let latest = laterTimes.min() ?? .max
+            guard let match = unmatched.firstIndex(where: { earliest <= $0.time && $0.time <= latest }) else {
+                return true
+            }
+            unmatched.remove(at: match)
+            return false
+        }
         if let error = lost.lazy.compactMap({ damage[$0] }).first {
             throw BackupError.damage("\(error). To restore without it, delete the file and erase that customer again")
         }

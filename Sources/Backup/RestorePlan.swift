@@ -33,6 +33,7 @@ package struct RestorePlan: Sendable {
     package private(set) var last: LogIndex
     /// The last digest of the old cluster up to there.
     private(set) var recorded: (index: LogIndex, digest: String)
+    private var forks = ForkDetector()
     /// What is wrong with the backup, and does not prevent this restore.
     package private(set) var warnings: [String] = []
 
@@ -77,7 +78,8 @@ package struct RestorePlan: Sendable {
         (self.archive, self.full, self.snapshotPath) = (archive, full, snapshotPath)
         last = LogIndex(full.index)
         recorded = (last, full.digest)
-        try findLastEntry(goal)
+        let position = try findLastEntry(goal)
+        try warnOfLaterFork(after: position)
         // Nobody shall get less than the backup has without asking for it.
         if try last < least || goal == .latest && hasLaterChain() {
             let reasons = warnings + ["the backup has a gap after entry \(last), and no usable full backup after it"]
@@ -127,8 +129,9 @@ package struct RestorePlan: Sendable {
 
     // MARK: The last entry
 
-    private mutating func findLastEntry(_ goal: RestoreGoal) throws {
-        var forks = ForkDetector(term: try LedgerSnapshot.header(path: snapshotPath, clusterID: archive.clusterID).term)
+    /// Returns a position of the chain that is not after the last entry.
+    private mutating func findLastEntry(_ goal: RestoreGoal) throws -> ChainPosition {
+        forks.term = try LedgerSnapshot.header(path: snapshotPath, clusterID: archive.clusterID).term
         try pass(fork: ForkDetector.fork(before: full, among: timeline.fulls), for: goal)
         var (position, time) = (full.log, full.timeMicroseconds)
         let lastName = try archive.lastLogName(after: position) ?? ""
@@ -141,7 +144,8 @@ package struct RestorePlan: Sendable {
             }
             for entry in file.entries where entry.index > last {
                 guard goal.includes(entry.index, timeMicroseconds: entry.timeMicroseconds) else {
-                    return try checkClock(at: entry, after: position, for: goal)
+                    try checkClock(at: entry, after: position, for: goal)
+                    return position
                 }
                 try pass(fork: forks.fork(at: entry), for: goal)
                 (last, time) = (entry.index, entry.timeMicroseconds ?? time)
@@ -151,6 +155,36 @@ package struct RestorePlan: Sendable {
         guard [.latest, .entry(last), .time(microseconds: time)].contains(goal) else {
             throw BackupError(
                 "the backup does not reach so far, only to \(Self.words(last.rawValue, time)): use --to \(last)")
+        }
+        return position
+    }
+
+    /// A fork shows only where the lost members' entries end, so the last entry may be among them.
+    private mutating func warnOfLaterFork(after position: ChainPosition) throws {
+        guard full.timeline == nil else { return }
+        let end = laterFulls.first { $0.timeline != nil && $0.log.chain == position.chain }?.log.nextName
+        var seen = last
+        for name in try logNames(after: position, before: end ?? Archive.name(position.chain + 1), onDamage: { _ in }) {
+            guard let file = laterFile(named: name, mayHide: "a fork") else { continue }
+            for entry in file.entries where entry.index > seen {
+                if entry.index != seen.next { forks = ForkDetector() }
+                seen = entry.index
+                guard let fork = forks.fork(at: entry) else { continue }
+                return warnings.append(
+                    "\(fork). Unless \(last) is below the entry that `recover` has printed, this restore ends with "
+                        + "entries that only the lost members had")
+            }
+        }
+    }
+
+    /// Nil if the file can't be read, which after the restored entry must not prevent the restore.
+    private mutating func laterFile(named name: String, mayHide subject: String) -> LogFile? {
+        do {
+            return try archive.logFile(named: name)
+        } catch {
+            let doubt = "a later file that can't be read may hide \(subject)"
+            if !warnings.contains(where: { $0.hasPrefix(doubt) }) { warnings.append("\(doubt): \(error)") }
+            return nil
         }
     }
 
@@ -167,19 +201,18 @@ package struct RestorePlan: Sendable {
 
     /// The log's time never falls, so after a clock that was ahead, entries have later times than they really had. That
     /// shows if the first entry that is left out was already in the backup before its own time.
-    private func checkClock(at entry: LogEntry, after position: ChainPosition, for goal: RestoreGoal) throws {
+    private mutating func checkClock(at entry: LogEntry, after position: ChainPosition, for goal: RestoreGoal) throws {
         guard case .time(let moment) = goal, let claimed = entry.timeMicroseconds else { return }
         var writes = laterFulls.filter { $0.log.last > last.rawValue }.map {
             (time: $0.beganMicroseconds, last: $0.index)
         }
         // For a clock that was ahead for more than a day, the full backups must do.
         let end = laterFulls.first { $0.timeMicroseconds > claimed + 86_400_000_000 }?.log.nextName
-        // Damage after the restored entry must not prevent the restore.
         for name in try logNames(after: position, before: end, onDamage: { _ in }) {
-            guard let file = try? archive.logFile(named: name), let written = file.writtenMicroseconds else { continue }
-            if written < claimed { writes.append((written, file.end.last)) }
+            guard let file = laterFile(named: name, mayHide: "a jump of the clock") else { continue }
+            if let written = file.writtenMicroseconds, written < claimed { writes.append((written, file.end.last)) }
         }
-        guard writes.contains(where: { $0.time + 2 * ClusterClock.toleranceMicroseconds < claimed }) else { return }
+        guard writes.contains(where: { ClusterClock.isFuture(claimed, at: $0.time) }) else { return }
         let certain = writes.filter { $0.time <= moment }.map(\.last).max() ?? last.rawValue
         throw BackupError(
             "the cluster's clock has jumped, so the times from \(Self.words(entry.index.rawValue, claimed)) on do not "

@@ -44,18 +44,16 @@ package struct TimelineRemoval: Sendable {
                 try remove(in: folder, startingWith: Archive.name(chain))
             }
         }
-        try removeErasures()
+        for path in try erasurePaths() { try archive.target.remove(path) }
         for folder in [Archive.Folder.parts, .privacy, .full, .needs] {
             for name in fulls.keys { try remove(in: folder, startingWith: name) }
         }
     }
 
-    private func removeErasures() throws {
-        for name in try archive.names(in: .erasures) {
-            let path = archive.path(.erasures, name)
-            if let bytes = try archive.target.read(path), writers.contains(BackupFile.timeline(of: bytes)) {
-                try archive.target.remove(path)
-            }
+    /// The files of the erasures that go with the timeline.
+    package func erasurePaths() throws -> [String] {
+        try archive.names(in: .erasures).map { archive.path(.erasures, $0) }.filter { path in
+            try archive.target.read(path).map { writers.contains(BackupFile.timeline(of: $0)) } ?? false
         }
     }
 

@@ -8,6 +8,9 @@ package final class ClusterClock: Sendable {
     /// Clocks that are at most so far apart agree.
     package static let toleranceMicroseconds: Int64 = 3_000_000
 
+    /// Whether a time is later than any agreeing clock can show, while this one shows `now`.
+    package static func isFuture(_ time: Int64, at now: Int64) -> Bool { time > now + 2 * toleranceMicroseconds }
+
     package enum Standing: Equatable, Sendable {
         /// This node's clock agrees with the majority.
         case agreed

@@ -114,7 +114,7 @@ public final class Coordinator: Sendable {
     /// The log's time if it is ahead of the cluster's clock, because that clock was set back. Nothing expires meanwhile.
     package var futureLogTime: Int64? {
         let time = sequencer.publishedTime.load(ordering: .relaxed)
-        return time > clock.now + 2 * ClusterClock.toleranceMicroseconds ? time : nil
+        return ClusterClock.isFuture(time, at: clock.now) ? time : nil
     }
     /// The version that all nodes keep to, as far as this one has folded the log.
     public var clusterVersion: ClusterVersion { sequencer.clusterVersion }

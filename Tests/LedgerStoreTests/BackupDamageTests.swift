@@ -67,6 +67,21 @@ import struct Security.SealingKey
         #expect(warnings.joined().contains(/erasure 1 is missing.*erasure 2 is missing.*legal holds may be missing/))
     }
 
+    @Test func `an erasure that only the log has does not pass for an older one that is lost`() async throws {
+        let cluster = try BackedUpCluster()
+        try await cluster.backUp(paying: 5)
+        let goal = RestoreGoal.entry(cluster.last)
+        for customer in 1...3 {
+            try cluster.pay()
+            try cluster.erase(customer)
+            try cluster.ship()
+        }
+        let erasures = try cluster.files("erasures")
+        for file in [erasures[0], erasures[2], try cluster.files("log")[1]] { try FileSystem.remove(file) }
+        let report = try await cluster.restore(cluster.plan(goal)).report
+        #expect(report.erasures == 2 && report.warnings.joined().contains("erasure 1 is missing"))
+    }
+
     @Test func `one file that the target does not give hides no other backup`() async throws {
         let cluster = try BackedUpCluster()
         for _ in 0..<2 { try await cluster.backUp(paying: 1) }
@@ -93,6 +108,8 @@ import struct Security.SealingKey
         }
         #expect(try cluster.plan(.time(microseconds: before.time)).last == before.entry)
         #expect(cluster.refusal(.time(microseconds: cluster.now + 1)).contains(/clock has jumped.*--to 33,/))
+        try TestSnapshots.write([], to: try cluster.files("log")[3])
+        #expect(try cluster.plan(.time(microseconds: before.time)).warnings.joined().contains("a jump of the clock"))
         let chain = try #require(cluster.position).chain
         #expect(try cluster.archive.timeForNewChain(nowMicroseconds: 5) == chain + 1)
     }

@@ -85,7 +85,7 @@ import Testing
         try survivor.ship()
         #expect(survivor.refusal().contains(/forked.*at most 7:/))
         #expect(try survivor.faults().joined().contains("forked"))
-        #expect(try survivor.plan(.entry(lost.last)).warnings.isEmpty)
+        #expect(try survivor.plan(.entry(lost.last)).warnings.joined().contains(/forked.*only the lost members had/))
         #expect(try survivor.plan(.entry(survivor.last)).warnings.joined().contains("forked"))
     }
 

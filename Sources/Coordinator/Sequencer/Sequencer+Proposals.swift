@@ -51,7 +51,7 @@ extension Sequencer {
     private func mayExpire() -> Bool {
         let reading = clock.reading
         now = reading.now
-        return reading.standing == .agreed && state.timeMicroseconds <= now + 2 * ClusterClock.toleranceMicroseconds
+        return reading.standing == .agreed && !ClusterClock.isFuture(state.timeMicroseconds, at: now)
     }
 
     /// What the leader proposes by itself. Nobody waits for the answer.

@@ -46,7 +46,8 @@ extension BackupScheduler {
         registry.describe(
             "redoubt_backup_unconfirmed_seconds", "Time for which no second node has confirmed the full backups, or 0.")
         registry.onCollect { [self, unowned registry] in
-            let (progress, now) = (coordinator.backups.progress, coordinator.clock.now)
+            let progress = coordinator.backups.progress
+            let now = coordinator.clock.now
             registry.gauge("redoubt_backup_failing", [("kind", "prune")]).set(
                 Int64(progress.pruneFailure == nil ? 0 : 1))
             registry.gauge("redoubt_backup_unconfirmed_seconds").set(

@@ -61,7 +61,7 @@ package struct BackupSettings: Sendable {
         guard let log = progress.log else { return false }
         guard let full = progress.successes[.full], full.chain == log.chain else { return job == .full }
         let times = [progress.successes[job]?.timeMicroseconds, ownSuccess].compactMap(\.self)
-        let last = times.first { $0 <= now + 2 * ClusterClock.toleranceMicroseconds }
+        let last = times.first { !ClusterClock.isFuture($0, at: now) }
         if job == .full {
             guard let last else { return true }
             return full.index < progress.wantedIndex || now - last >= Int64(fullMinutes) * 60_000_000

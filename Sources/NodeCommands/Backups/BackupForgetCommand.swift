@@ -30,6 +30,7 @@ struct BackupForgetCommand: AsyncParsableCommand {
             if let end = spans.last(where: { $0.timeline == "\(timeline.id)" })?.through {
                 print("Its log reaches entry \(end.index) of \(end.time).")
             }
+            print("Erasures to delete with it: \(try removal.erasurePaths().count).")
             print(
                 """
                 A restore of an earlier timeline will not repeat this one's erasures and legal holds.
