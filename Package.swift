@@ -326,7 +326,7 @@ let package = Package(
             "Coordinator",
             [
                 "API", "Basics", "Raft", "RaftLog", "Replica", "EventLoop", "LedgerStore", "Ledger", "Detection",
-                "Security", "Services", "LedgerFixture", "Postgres", "PostgresFixture", logging,
+                "Security", "Services", "LedgerFixture", "ModelFixture", "Postgres", "PostgresFixture", logging,
             ]),
         .tests(
             "KafkaIngest",

@@ -106,6 +106,13 @@ import Testing
         }
     }
 
+    @Test mutating func `open a checkpoint with more holds than may be placed, as a restore leaves it`() throws {
+        try make(PrivacyChange.hold(userKeys: [ada], sealedUser: [], reason: "case 1"))
+        let holds = Array(repeating: leader.privacy.holds[0], count: PrivacyState.holdsKept + 1)
+        let bytes = leader.privacy.encoded.replacing(leader.privacy.holds.encoded, with: holds.encoded)
+        #expect(try PrivacyState(decoding: bytes).holds.count == holds.count)
+    }
+
     @Test mutating func `erase a profile and a listed name once, unless the user is held`() throws {
         let erasure = PrivacyChange.erase(request: 7, userKeys: [ada], payments: 2)
         try make(PrivacyChange.hold(userKeys: [ada], sealedUser: [], reason: "case 1"))

@@ -4,7 +4,9 @@ package import Detection
 /// Small models for tests: made of little, and different for each seed. What they say means nothing, but it depends on
 /// everything that a model looks at.
 package enum ModelFixture {
-    package static func model(seed: UInt64, review: Float = 0.3, block: Float = 0.8) -> DetectionModel {
+    package static func model(seed: UInt64, review: Float = 0.3, block: Float = 0.8, createdAt: Int64 = 0)
+        -> DetectionModel
+    {
         var random = SeededRandom(seed: seed)
         var rows = FeatureTable(columns: FusionColumns.names)
         var features = FeatureTable(columns: Feature.allCases.map(\.name))
@@ -22,7 +24,7 @@ package enum ModelFixture {
         options.seed = seed
         let fusion = BoostedTreesTrainer(options).train(BoostedTreesTrainer.Examples(table: rows, labels: labels))
         let header = ModelHeader(
-            name: "made of seed \(seed)", createdAtMicroseconds: 0, trainedFromMicroseconds: 0,
+            name: "made of seed \(seed)", createdAtMicroseconds: createdAt, trainedFromMicroseconds: 0,
             trainedToMicroseconds: 1, rows: labels.count, frauds: labels.count { $0 == 1 }, seeds: [seed], metrics: [:])
         return DetectionModel(
             header: header,

@@ -94,6 +94,40 @@ class Restores(ClusterTest):
         self.assertEqual(cluster.leader(), 1)
 
     @only_full
+    def test_a_recovery_outlives_kills_and_waits_for_a_target_that_is_not_mounted(self) -> None:
+        cluster = self.start()
+        cluster.pay(3_000)
+        cluster.digest()
+        cluster.kill_all()
+        config, data = cluster.home / "node-1/node.yaml", cluster.home / "node-1/data"
+        cluster.run(PROGRAM, "recover", "--config", config, "--accept-data-loss", "--cluster-id", cluster.name)
+        away = self.target.rename(self.folder / "away")
+        delay, kills = 0.0, 0
+        while (data / "recovered").exists():
+            with subprocess.Popen([PROGRAM, "node", "--config", config], stderr=subprocess.DEVNULL) as process:
+                time.sleep(delay)
+                process.kill()
+            self.assertEqual(process.returncode, -9)
+            delay, kills = 1.05 * delay + 0.002, kills + 1
+        self.assertGreater(kills, 3)
+        (cluster.home / "nodes").write_text("1\n")
+        cluster.script("up", "--no-sample")
+        eventually("the failure", lambda: "is it mounted" in str(cluster.redoubt("backup", "status")["log"]))
+        away.rename(self.target)
+        cluster.wait_for("full", 1 << 32)
+        self.assertEqual(cluster.stored(), 3_000)
+        self.assertEqual(cluster.redoubt("backup", "list")["full_backups"][-1]["transactions"], 3_000)
+
+    @only_full
+    def test_a_start_empties_what_a_killed_test_has_left_in_the_scratch_database(self) -> None:
+        cluster = self.start()
+        node = cluster.redoubt("backup", "status")["node"]
+        psql = ("psql", cluster.environment["REDOUBT_DATABASES"].split()[node - 1] + "_scratch", "-XAtqc")
+        cluster.run(*psql, "INSERT INTO counter_fills VALUES (1, 'left')")
+        cluster.script("restart", node)
+        eventually("the emptying", lambda: cluster.run(*psql, "SELECT count(*) FROM counter_fills") == "0\n")
+
+    @only_full
     def test_beside_the_old_cluster_webhooks_and_kafka_wait(self) -> None:
         deliveries = {"allow_plain_http": True, "allowed_ranges": ["127.0.0.0/8"]}
         old = self.start("--kafka", "mock", deliveries=deliveries)
