@@ -1,5 +1,5 @@
 # Three nodes, each with a PostgreSQL of its own; three Kafka brokers; Prometheus and Grafana. Names, ports and versions
-# stand in .env, which is a copy of .env.template; docs/containers.md explains the rest.
+# stand in .env, which is a copy of .env.template; docs/operate/containers.md explains the rest.
 #
 #   cp .env.template .env && docker compose up -d
 

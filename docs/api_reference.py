@@ -19,10 +19,10 @@ LIMITS = {
 }
 HEAD = """# API reference
 
-<!-- Generated: docs/api_reference.py > docs/api-reference.md -->
+<!-- Generated: docs/api_reference.py > docs/integrate/api-reference.md -->
 
-Every route with its parameters, body and answers, from [openapi.yaml](openapi.yaml). [api.md](api.md) explains tokens,
-retries, errors and limits. A field in **bold** is required in a request, and always present in an answer.
+Every route with its parameters, body and answers, from [openapi.yaml](../openapi.yaml). [api.md](api.md) explains
+tokens, retries, errors and limits. A field in **bold** is required in a request, and always present in an answer.
 """
 
 

@@ -9,8 +9,8 @@ import Testing
     init() throws {
         let root = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
             .deletingLastPathComponent()
-        page = try String(contentsOf: root.appending(path: "docs/rules.md"), encoding: .utf8)
-        counters = try String(contentsOf: root.appending(path: "docs/counters.md"), encoding: .utf8)
+        page = try String(contentsOf: root.appending(path: "docs/analyse/rules.md"), encoding: .utf8)
+        counters = try String(contentsOf: root.appending(path: "docs/analyse/counters.md"), encoding: .utf8)
     }
 
     /// The lines of all blocks between ``` and ``` that begin with that word.

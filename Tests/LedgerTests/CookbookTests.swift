@@ -3,10 +3,11 @@ import Foundation
 import Ledger
 import Testing
 
-/// Runs the rules as docs/cookbook.md has them. `Business.tell` explains the stories.
+/// Runs the rules as docs/analyse/cookbook.md has them. `Business.tell` explains the stories.
 @Suite struct CookbookTests {
     private static let root = URL(filePath: #filePath).appending(path: "../../..").standardized
-    private static let programs = try! String(contentsOf: root.appending(path: "docs/cookbook.md"), encoding: .utf8)
+    private static let page = root.appending(path: "docs/analyse/cookbook.md")
+    private static let programs = try! String(contentsOf: page, encoding: .utf8)
         .components(separatedBy: "```yaml\n").dropFirst()
         .map { try RuleProgram(yaml: $0.components(separatedBy: "```")[0], checksCodes: true) }
 

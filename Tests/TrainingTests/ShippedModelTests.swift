@@ -73,7 +73,7 @@ struct ShippedModelTests {
             }
         }
         let percent = counts.mapValues { 100 * Double($0.stopped) / Double($0.all) }
-        // docs/detection.md has these.
+        // docs/analyse/detection.md has these.
         for (kind, count) in counts.sorted(by: { $0.key < $1.key }) {
             print("stopped: \(kind) \(count.stopped) of \(count.all)")
         }

@@ -1,4 +1,5 @@
-# For a Prometheus inside Kubernetes that may list and watch the pods of the namespace. docs/kubernetes.md explains it.
+# For a Prometheus inside Kubernetes that may list and watch the pods of the namespace.
+# docs/operate/kubernetes.md explains it.
 global:
   scrape_interval: 10s
   evaluation_interval: 10s

@@ -1,4 +1,4 @@
-# Three nodes with a PostgreSQL each. docs/kubernetes.md explains them; the script `secrets` makes the Secret.
+# Three nodes with a PostgreSQL each. docs/operate/kubernetes.md explains them; the script `secrets` makes the Secret.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: redoubt

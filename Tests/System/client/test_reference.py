@@ -11,11 +11,11 @@ from programs import PROGRAM, REPOSITORY, run
 class Reference(unittest.TestCase):
     def test_it_is_what_openapi_yaml_generates(self):
         generated = run(sys.executable, REPOSITORY / "docs/api_reference.py")
-        stored = (REPOSITORY / "docs/api-reference.md").read_text()
-        self.assertTrue(generated == stored, "run docs/api_reference.py > docs/api-reference.md")
+        stored = (REPOSITORY / "docs/integrate/api-reference.md").read_text()
+        self.assertTrue(generated == stored, "run docs/api_reference.py > docs/integrate/api-reference.md")
 
     def test_commands_md_has_the_commands_of_the_program(self):
-        page = (REPOSITORY / "docs/commands.md").read_text()
+        page = (REPOSITORY / "docs/operate/commands.md").read_text()
         sections = dict(re.findall(r"^## redoubt (\S+)\n(.*?)(?=^## )", page, re.DOTALL | re.MULTILINE))
         program = json.loads(run(PROGRAM, "--experimental-dump-help"))["command"]
         commands = {one["commandName"]: one for one in program["subcommands"] if one["shouldDisplay"]}

@@ -1,4 +1,4 @@
-"""docker-compose.yml, used as docs/containers.md says."""
+"""docker-compose.yml, used as docs/operate/containers.md says."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from programs import REPOSITORY, only_full
 from project import Project, read_services
 from waiting import eventually
 
-PAGE = (REPOSITORY / "docs/containers.md").read_text()
+PAGE = (REPOSITORY / "docs/operate/containers.md").read_text()
 HOST = "source .redoubt/compose/host.env\n"
 
 

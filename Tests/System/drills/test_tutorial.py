@@ -5,6 +5,7 @@ import re
 from clusters import ClusterTest
 from programs import PROGRAM, REPOSITORY
 
+PAGE = REPOSITORY / "docs/start/tutorial.md"
 BETWEEN = "--- next block ---"
 
 
@@ -19,7 +20,7 @@ class Tutorial(ClusterTest):
             (checkout / name).symlink_to(target)
 
         commands, expected = [f"cd {checkout}"], [[]]
-        for kind, block in re.findall(r"(?ms)^```(\w+)\n(.*?)^```", (REPOSITORY / "docs/tutorial.md").read_text()):
+        for kind, block in re.findall(r"(?ms)^```(\w+)\n(.*?)^```", PAGE.read_text()):
             if kind == "sh":
                 commands.append(block)
                 expected.append([])

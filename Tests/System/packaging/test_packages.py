@@ -1,4 +1,4 @@
-"""The package, the archive and the program alone, used as docs/installation.md says."""
+"""The package, the archive and the program alone, used as docs/start/installation.md says."""
 
 from __future__ import annotations
 

@@ -58,7 +58,7 @@ def places_with(text: str, cluster: Cluster, keys: list[bytes]) -> set[str]:
 
 
 def rotate_sealing_key(cluster: Cluster) -> None:
-    """The procedure of docs/security.md."""
+    """The procedure of docs/operate/security.md."""
     file = cluster.keys / "sealing.key"
     old = cluster.redoubt("keys", "status")["active_key"]
     cluster.redoubt("keys", "activate", cluster.run(PROGRAM, "keys", "add", file).strip())

@@ -150,7 +150,7 @@ def revoke_token(books: Books, _: random.Random) -> None:
 
 
 def change_key(books: Books, _: random.Random) -> None:
-    """The procedure of docs/security.md. A full backup must follow the resealing, and is made by itself."""
+    """The procedure of docs/operate/security.md. A full backup must follow the resealing, and is made by itself."""
     clerk, file = Clerk("office-keys", books), f"{KEYS}/sealing.key"
     old = clerk.ask("GET /keys").body["active_key"]
     added = redoubt("keys", "add", file)
