@@ -295,6 +295,8 @@ paths:
       description: >-
         A later label replaces an earlier one and its effects. Repeating a label changes nothing. A label also closes the
         alert of the transaction, if nobody has decided it.
+        The label with the latest `labelled_at` counts, and that time may be at most a day ahead. An earlier, opposite
+        label is answered as `unchanged` and `outdated`.
       parameters:
         - $ref: "#/components/parameters/TransactionID"
         - $ref: "#/components/parameters/IdempotencyKey"
@@ -646,6 +648,8 @@ paths:
         million payments. The answer needs an upgrade from 0.1 to be finished; until
         then it is a 409. Afterwards each node links its older payments in the background, and answers 503 until that is
         done.
+        The answer has up to 200 customers, devices and IP addresses. A device or IP address that more than 50 customers
+        use, such as a company's, is shown but not followed.
       parameters:
         - name: user_id
           in: query
@@ -820,6 +824,8 @@ paths:
       tags: [rules]
       operationId: getRules
       summary: Returns the rules. Role viewer.
+      description: >-
+        The answer is JSON, or YAML with `Accept: application/yaml`.
       parameters:
         - name: version
           in: query
@@ -1951,6 +1957,7 @@ paths:
       description: >-
         All conditions must hold. After an upgrade `rule`, `merchant`, `merchant_id`, `min_amount` and `currency` are a 409
         until the upgrade is finished, and then a 503 with the progress until the node has prepared its older alerts.
+        The expected loss is the score times the amount in euros, also for a blocked payment.
       parameters:
         - name: sort
           in: query
@@ -2384,6 +2391,9 @@ paths:
       tags: [access]
       operationId: putApprovalSetting
       summary: Turns four eyes on, or asks a second person to turn them off. Role operator.
+      description: >-
+        While `required` is true, changes of rules, lists, blocks, the active model and the budget answer 202 with the
+        id of a request.
       parameters:
         - $ref: "#/components/parameters/IdempotencyKey"
       requestBody:
@@ -2511,6 +2521,8 @@ paths:
       tags: [access]
       operationId: forceRequest
       summary: Makes the change without a second person. Role operator.
+      description: >-
+        It needs a `reason`.
       parameters:
         - $ref: "#/components/parameters/ApprovalID"
         - $ref: "#/components/parameters/IdempotencyKey"
@@ -3162,6 +3174,8 @@ paths:
       description: >-
         All parameters that are given must hold. A page may have fewer records than the limit, or none, although more
         follow: go on until there is no cursor. A read is in the log about a second after its answer.
+        A page ends after two seconds of searching. With `format=ndjson` each line is a record, and the cursor is in the
+        header `Redoubt-Next-Cursor`.
       parameters:
         - { name: from, in: query, description: Inclusive., schema: { type: string, format: date-time } }
         - { name: to, in: query, description: Exclusive., schema: { type: string, format: date-time } }
@@ -3364,6 +3378,8 @@ paths:
       tags: [cluster]
       operationId: transferLeadership
       summary: Hands the leadership over. Role operator.
+      description: >-
+        The answer has the pause. If `target` leads already, nothing changes.
       parameters:
         - $ref: "#/components/parameters/IdempotencyKey"
       requestBody:
@@ -3751,6 +3767,8 @@ paths:
       tags: [console]
       operationId: logIn
       summary: Puts a login into a cookie that every node accepts, or renews it.
+      description: >-
+        After a sign-on the body has `code`, `code_verifier` and `redirect_uri` instead of `token`.
       security: []
       parameters:
         - $ref: "#/components/parameters/RedoubtConsole"
