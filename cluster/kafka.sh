@@ -172,8 +172,8 @@ tell_of_another_kafka() {
     fi
     cat <<TEXT
   The ledger keeps the payments from $KAFKA_TOPIC, but its offsets do not fit another Kafka cluster. Partitions that it
-  has read stop with the alarm other_cluster. Either set their offsets (POST /pipeline/reset; docs/integrate/kafka.md, "When a
-  partition stops"), or use a new topic:
+  has read stop with the alarm other_cluster. Either set their offsets (POST /pipeline/reset; docs/integrate/kafka.md,
+  "When a partition stops"), or use a new topic:
     REDOUBT_KAFKA_TOPIC=$other cluster/up --no-sample --kafka ${KAFKA_KIND/#brokers/$KAFKA_BROKERS}
   or start over: cluster/down --wipe.
 TEXT

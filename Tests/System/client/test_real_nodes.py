@@ -146,7 +146,7 @@ class RealNodes(ClusterTest):
     def test_a_secret_changes_while_the_sealing_key_does(self) -> None:
         url, old = self.receiver(), "a secret of plain words, größer"
         self.client.request("PUT", "/webhooks/desk", json={"url": url, "secret": old})
-        (procedure,) = (one for one in blocks("docs/analyse/alerts.md", "sh") if "next_secret" in one)
+        (procedure,) = (one for one in blocks("docs/integrate/webhooks.md", "sh") if "next_secret" in one)
         begin, end = procedure.split("# Give the receiver the new secret.\n")
         secrets = {old: "whsec_" + base64.b64encode(old.encode()).decode()}
         self.assertEqual(self.signers(secrets), ([old], [old]))

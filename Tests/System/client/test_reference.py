@@ -16,10 +16,11 @@ class Reference(unittest.TestCase):
 
     def test_commands_md_has_the_commands_of_the_program(self):
         page = (REPOSITORY / "docs/operate/commands.md").read_text()
-        sections = dict(re.findall(r"^## redoubt (\S+)\n(.*?)(?=^## )", page, re.DOTALL | re.MULTILINE))
+        rows = re.findall(r"(?m)^\| (`redoubt [^|]*)\|([^|]*)\|", page)
+        listed = {name: subcommands for names, subcommands in rows for name in re.findall(r"`redoubt (\w+)`", names)}
         program = json.loads(run(PROGRAM, "--experimental-dump-help"))["command"]
         commands = {one["commandName"]: one for one in program["subcommands"] if one["shouldDisplay"]}
-        self.assertEqual(set(sections), commands.keys() - {"help"})
-        for name, section in sections.items():
+        self.assertEqual(set(listed), commands.keys() - {"help"})
+        for name, subcommands in listed.items():
             for subcommand in commands[name].get("subcommands", []):
-                self.assertIn(subcommand["commandName"], section, f"redoubt {name}")
+                self.assertIn(f"`{subcommand['commandName']}`", subcommands, f"redoubt {name}")
