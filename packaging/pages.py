@@ -36,10 +36,14 @@ def main(repository: Path, folder: Path) -> None:
     files = [file.relative_to(docs) for file in docs.rglob("*") if file.suffix in (".md", ".yaml", ".png", ".svg")]
     places = {f"docs/{file}": str(file) for file in files} | OTHERS
     for source, place in places.items():
+        (folder / place).parent.mkdir(parents=True, exist_ok=True)
+        if source.endswith(".md") and (repository / source).is_symlink():
+            # An earlier name of a page: its links resolve only from the folder of the page itself.
+            (folder / place).symlink_to((repository / source).readlink())
+            continue
         content = (repository / source).read_bytes()
         if source.endswith(".md"):
             content = relinked(content.decode(), source, places | {"LICENSE": "copyright"}).encode()
-        (folder / place).parent.mkdir(parents=True, exist_ok=True)
         (folder / place).write_bytes(gzip.compress(content, mtime=0) if place.endswith(".gz") else content)
 
 

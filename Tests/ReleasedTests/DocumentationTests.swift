@@ -4,7 +4,9 @@ import Testing
 /// Everything that the documentation names exists: targets of links, paths in the repository, commands and scripts with the
 /// options that are shown.
 @Suite struct `The documentation` {
-    static let pages = ["README.md", "CONTRIBUTING.md"] + Repository.files(in: "docs").filter { $0.hasSuffix(".md") }
+    /// docs/cookbook.md is a symbolic link. Its page is checked in its own folder, where its links resolve.
+    static let manual = Repository.files(in: "docs").filter { $0.hasSuffix(".md") && $0 != "docs/cookbook.md" }
+    static let pages = ["README.md", "CONTRIBUTING.md"] + manual
     /// Hundreds of links lead to the longest pages.
     private static let parsed = Result { Dictionary(uniqueKeysWithValues: try pages.map { ($0, try Page($0)) }) }
 
