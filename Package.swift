@@ -19,19 +19,40 @@ let unoptimised =
         .unsafeFlags(["-Xfrontend", "-gline-tables-only"], .when(configuration: .release)),
     ]
 
+/// A module is declared with its folder under Sources, such as "Store/Ledger", and is named like the last part of that.
 extension Target {
+    private static func name(of folder: String) -> String { URL(fileURLWithPath: folder).lastPathComponent }
+
     /// A library of the house: Swift 6 mode and the same strict flags everywhere.
     static func module(
-        _ name: String, _ dependencies: [Target.Dependency] = [], exclude: [String] = []
+        _ folder: String, _ dependencies: [Target.Dependency] = [], exclude: [String] = []
     ) -> Target {
-        .target(name: name, dependencies: dependencies, exclude: exclude, swiftSettings: strict)
+        .target(
+            name: name(of: folder), dependencies: dependencies, path: "Sources/\(folder)", exclude: exclude,
+            swiftSettings: strict)
     }
 
-    /// The tests beside a module.
-    static func tests(_ name: String, _ dependencies: [Target.Dependency] = []) -> Target {
+    /// The tests of a module, in the same folder under Tests.
+    static func tests(_ folder: String, _ dependencies: [Target.Dependency] = []) -> Target {
         .testTarget(
-            name: "\(name)Tests", dependencies: [.byName(name: name), "TestSupport"] + dependencies,
-            swiftSettings: unoptimised)
+            name: "\(name(of: folder))Tests",
+            dependencies: [.byName(name: name(of: folder)), "TestSupport"] + dependencies,
+            path: "Tests/\(folder)Tests", swiftSettings: unoptimised)
+    }
+
+    /// What the tests of several modules share.
+    static func support(_ name: String, _ dependencies: [Target.Dependency] = []) -> Target {
+        .target(name: name, dependencies: dependencies, path: "Tests/Support/\(name)", swiftSettings: unoptimised)
+    }
+
+    /// A C library of the system.
+    static func library(_ name: String, pkgConfig: String? = nil, apt packages: [String]) -> Target {
+        .systemLibrary(name: name, path: "Sources/C/\(name)", pkgConfig: pkgConfig, providers: [.apt(packages)])
+    }
+
+    /// C code of our own.
+    static func shim(_ name: String, _ dependencies: [Target.Dependency] = []) -> Target {
+        .target(name: name, dependencies: dependencies, path: "Sources/C/\(name)")
     }
 }
 
@@ -73,65 +94,67 @@ let package = Package(
     ],
     targets: [
         // C libraries of the system, and the thin shims over what Swift cannot import from them.
-        .systemLibrary(name: "CLibuv", pkgConfig: "libuv", providers: [.apt(["libuv1-dev"])]),
-        .systemLibrary(name: "CLibpq", pkgConfig: "libpq", providers: [.apt(["libpq-dev"])]),
-        .systemLibrary(name: "CRdkafka", pkgConfig: "rdkafka", providers: [.apt(["librdkafka-dev"])]),
-        .systemLibrary(name: "COpenSSL", pkgConfig: "openssl", providers: [.apt(["libssl-dev"])]),
-        .systemLibrary(name: "CZlib", pkgConfig: "zlib", providers: [.apt(["zlib1g-dev"])]),
-        .systemLibrary(name: "CJemalloc", pkgConfig: "jemalloc", providers: [.apt(["libjemalloc-dev"])]),
-        .systemLibrary(name: "COpenBLAS", pkgConfig: "openblas", providers: [.apt(["libopenblas-dev"])]),
-        .systemLibrary(name: "CArchive", providers: [.apt(["libarchive-dev"])]),
-        .systemLibrary(name: "CExpat", providers: [.apt(["libexpat1-dev"])]),
-        .systemLibrary(name: "CCompression", providers: [.apt(["liblz4-dev", "libsnappy-dev", "libzstd-dev"])]),
-        .target(name: "CChecksum"),
-        .target(name: "CScoring"),
+        .library("CLibuv", pkgConfig: "libuv", apt: ["libuv1-dev"]),
+        .library("CLibpq", pkgConfig: "libpq", apt: ["libpq-dev"]),
+        .library("CRdkafka", pkgConfig: "rdkafka", apt: ["librdkafka-dev"]),
+        .library("COpenSSL", pkgConfig: "openssl", apt: ["libssl-dev"]),
+        .library("CZlib", pkgConfig: "zlib", apt: ["zlib1g-dev"]),
+        .library("CJemalloc", pkgConfig: "jemalloc", apt: ["libjemalloc-dev"]),
+        .library("COpenBLAS", pkgConfig: "openblas", apt: ["libopenblas-dev"]),
+        .library("CArchive", apt: ["libarchive-dev"]),
+        .library("CExpat", apt: ["libexpat1-dev"]),
+        .library("CCompression", apt: ["liblz4-dev", "libsnappy-dev", "libzstd-dev"]),
+        .shim("CChecksum"),
+        .shim("CScoring"),
         .target(
-            name: "CCrashReport", cSettings: hasLibbacktrace ? [.define("HAS_LIBBACKTRACE")] : [],
+            name: "CCrashReport", path: "Sources/C/CCrashReport",
+            cSettings: hasLibbacktrace ? [.define("HAS_LIBBACKTRACE")] : [],
             linkerSettings: hasLibbacktrace ? [.linkedLibrary("backtrace")] : []),
-        .target(name: "COpenSSLShims", dependencies: ["COpenSSL"]),
-        .target(name: "CRdkafkaShims", dependencies: ["CRdkafka"]),
+        .shim("COpenSSLShims", ["COpenSSL"]),
+        .shim("CRdkafkaShims", ["CRdkafka"]),
 
         // From the bottom of the house to the top: a module imports only modules above its own line.
-        .module("Basics"),
+        .module("Base/Basics"),
         // What clients send and get. The C target embeds openapi.yaml, which the gateway serves, into the program.
-        .module("API", exclude: ["openapi.yaml"]),
-        .target(name: "CAPIDescription"),
+        .module("Base/API", exclude: ["openapi.yaml"]),
+        .shim("CAPIDescription"),
         // The files of the console, in the same way.
-        .target(name: "CConsole"),
+        .shim("CConsole"),
         // And the scripts of cluster/ with the model that ships, for `redoubt demo` and `redoubt setup`.
-        .target(name: "CScripts"),
+        .shim("CScripts"),
         // And the file VERSION.
-        .target(name: "CVersion"),
-        .module("Tables", ["API", "Basics", "CArchive", "CCompression", "CExpat", "CZlib"]),
-        .module("Raft"),
-        .module("EventLoop", ["CLibuv"]),
-        .module("Security", ["Basics", "COpenSSL"]),
-        .module("Postgres", ["CLibpq", "Basics", logging]),
-        .module("Kafka", ["CRdkafka", "CRdkafkaShims", "Basics", deque, logging]),
-        .module("Detection", ["Basics", "Security", "CScoring", .product(name: "Yams", package: "Yams")]),
-        .module("PaymentTables", ["API", "Tables", "Detection", "Basics", .product(name: "Yams", package: "Yams")]),
-        .module("Training", ["API", "PaymentTables", "Tables", "Detection", "Security", "Basics", "COpenBLAS"]),
-        .module("Generator", ["Detection", "Basics"]),
-        .module("RaftLog", ["Raft", "Basics", "CChecksum", deque, logging]),
-        .module("PeerTransport", ["Raft", "Basics", "EventLoop", "COpenSSL", "COpenSSLShims", logging]),
-        .module("Identity", ["Raft", "Basics", "CChecksum"]),
+        .shim("CVersion"),
+        .module("Files/Tables", ["API", "Basics", "CArchive", "CCompression", "CExpat", "CZlib"]),
+        .module("Consensus/Raft"),
+        .module("Base/EventLoop", ["CLibuv"]),
+        .module("Base/Security", ["Basics", "COpenSSL"]),
+        .module("Base/Postgres", ["CLibpq", "Basics", logging]),
+        .module("Base/Kafka", ["CRdkafka", "CRdkafkaShims", "Basics", deque, logging]),
+        .module("Fraud/Detection", ["Basics", "Security", "CScoring", .product(name: "Yams", package: "Yams")]),
         .module(
-            "Replica",
+            "Files/PaymentTables", ["API", "Tables", "Detection", "Basics", .product(name: "Yams", package: "Yams")]),
+        .module("Fraud/Training", ["API", "PaymentTables", "Tables", "Detection", "Security", "Basics", "COpenBLAS"]),
+        .module("Fraud/Generator", ["Detection", "Basics"]),
+        .module("Consensus/RaftLog", ["Raft", "Basics", "CChecksum", deque, logging]),
+        .module("Consensus/PeerTransport", ["Raft", "Basics", "EventLoop", "COpenSSL", "COpenSSLShims", logging]),
+        .module("Consensus/Identity", ["Raft", "Basics", "CChecksum"]),
+        .module(
+            "Consensus/Replica",
             ["Raft", "RaftLog", "Identity", "PeerTransport", "EventLoop", "Basics", deque, logging]),
         .module(
-            "Ledger",
+            "Store/Ledger",
             [
                 "Raft", "Detection", "Security", "Basics", "CChecksum", metrics, deque,
                 .product(name: "OrderedCollections", package: "swift-collections"),
             ]),
         .module(
-            "LedgerStore",
+            "Store/LedgerStore",
             [
                 "API", "Ledger", "RaftLog", "Raft", "Detection", "Postgres", "Security", "Basics", "CChecksum", logging,
                 metrics,
             ]),
         .module(
-            "Coordinator",
+            "Store/Coordinator",
             [
                 "API", "Raft", "RaftLog", "Replica", "LedgerStore", "Ledger", "Detection", "Postgres", "Security",
                 "PeerTransport",
@@ -139,17 +162,17 @@ let package = Package(
             ]),
         // One type for each feature, between the routes and the coordinator.
         .module(
-            "Services",
+            "Server/Services",
             [
                 "API", "Coordinator", "LedgerStore", "Ledger", "Raft", "Detection", "Postgres", "Security", "Basics",
                 deque, logging,
             ]),
         .module(
-            "KafkaIngest",
+            "Server/KafkaIngest",
             ["API", "Kafka", "Coordinator", "LedgerStore", "Ledger", "Security", "Basics", deque, logging, metrics]),
         // Webhooks, load, operators' commands and the fault suite use it.
         .module(
-            "HTTPSClient",
+            "Base/HTTPSClient",
             [
                 "Basics",
                 .product(name: "NIOCore", package: "swift-nio"),
@@ -158,7 +181,7 @@ let package = Package(
                 .product(name: "NIOSSL", package: "swift-nio-ssl"),
             ]),
         .module(
-            "Backup",
+            "Store/Backup",
             [
                 "API", "HTTPSClient", "LedgerStore", "Ledger", "RaftLog", "Raft", "Security", "Basics", logging,
                 .product(name: "NIOCore", package: "swift-nio"),
@@ -166,7 +189,7 @@ let package = Package(
                 .product(name: "NIOSSL", package: "swift-nio-ssl"),
             ]),
         .module(
-            "Deliveries",
+            "Server/Deliveries",
             [
                 "API", "Ledger", "HTTPSClient", "Security", "Basics", deque, logging, metrics,
                 .product(name: "NIOCore", package: "swift-nio"),
@@ -175,7 +198,7 @@ let package = Package(
                 .product(name: "NIOSSL", package: "swift-nio-ssl"),
             ]),
         .module(
-            "Gateway",
+            "Server/Gateway",
             [
                 "KafkaIngest", "Deliveries", "Kafka", "Services", "Coordinator", "LedgerStore", "Ledger", "Raft",
                 "Detection",
@@ -192,7 +215,7 @@ let package = Package(
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
             ]),
         .module(
-            "Node",
+            "Server/Node",
             [
                 "API", "Gateway", "Deliveries", "KafkaIngest", "Kafka", "Services", "Coordinator", "LedgerStore",
                 "Ledger",
@@ -205,7 +228,7 @@ let package = Package(
             ]),
         // The commands are several modules, so that a build can compile some beside the node and beside each other.
         .module(
-            "ClientCommands",
+            "CLI/ClientCommands",
             [
                 "API", "HTTPSClient", "PaymentTables", "Tables", "Detection", "Security", "Basics",
                 "CArchive", arguments,
@@ -214,7 +237,7 @@ let package = Package(
                 .product(name: "NIOPosix", package: "swift-nio"),
             ]),
         .module(
-            "DataCommands",
+            "CLI/DataCommands",
             [
                 "ClientCommands", "API", "HTTPSClient", "Coordinator", "Ledger", "Training", "Generator", "Detection",
                 "PaymentTables", "Tables", "Postgres", "Security", "Basics", arguments, signals,
@@ -222,13 +245,13 @@ let package = Package(
                 .product(name: "NIOHTTP1", package: "swift-nio"),
             ]),
         .module(
-            "KafkaCommands",
+            "CLI/KafkaCommands",
             [
                 "DataCommands", "ClientCommands", "API", "HTTPSClient", "Node", "Kafka", arguments, signals, logging,
                 .product(name: "NIOCore", package: "swift-nio"),
             ]),
         .module(
-            "BenchCommands",
+            "CLI/BenchCommands",
             [
                 "KafkaCommands", "DataCommands", "ClientCommands", "API", "HTTPSClient", "Kafka", "LedgerStore",
                 "Coordinator", "Ledger", "Training", "Generator", "Detection", "Postgres", "Security", "Basics",
@@ -236,7 +259,7 @@ let package = Package(
                 .product(name: "NIOCore", package: "swift-nio"),
             ]),
         .module(
-            "NodeCommands",
+            "CLI/NodeCommands",
             [
                 "DataCommands", "ClientCommands", "API", "Node", "Backup", "LedgerStore", "Ledger", "Training",
                 "Generator", "Detection", "PaymentTables", "Tables", "Raft", "Security", "Basics", "CScripts",
@@ -244,7 +267,7 @@ let package = Package(
                 arguments,
             ]),
         .module(
-            "Commands",
+            "CLI/Commands",
             ["NodeCommands", "BenchCommands", "KafkaCommands", "DataCommands", "ClientCommands", "CVersion", arguments]),
         .executableTarget(
             name: "redoubt",
@@ -254,29 +277,30 @@ let package = Package(
                 .product(name: "AsyncAlgorithms", package: "swift-async-algorithms"),
                 .product(name: "Atomics", package: "swift-atomics"),
             ],
+            path: "Sources/CLI/redoubt",
             swiftSettings: strict, linkerSettings: [.unsafeFlags(staticRuntime, .when(platforms: [.linux]))]),
 
         // Whether what clients saw is consistent: for simulated clusters and real ones.
-        .module("HistoryChecker"),
+        .module("Testing/HistoryChecker"),
 
         // A deterministic world around Raft and the log's real format, and its executable.
-        .module("RaftSimulator", ["Raft", "RaftLog", "HistoryChecker", "Basics", "CChecksum", logging]),
+        .module("Testing/RaftSimulator", ["Raft", "RaftLog", "HistoryChecker", "Basics", "CChecksum", logging]),
         // The sequencer and the replicated state in that world, and a model of what they must do.
         .module(
-            "LedgerSimulator",
+            "Testing/LedgerSimulator",
             [
                 "RaftSimulator", "Coordinator", "LedgerStore", "Ledger", "RaftLog", "Raft", "Detection", "Security",
                 "Basics", logging,
             ]),
         .executableTarget(
             name: "redoubt-sim",
-            dependencies: ["LedgerSimulator", "RaftSimulator", arguments],
+            dependencies: ["LedgerSimulator", "RaftSimulator", arguments], path: "Sources/Testing/redoubt-sim",
             swiftSettings: strict),
 
         // Real processes, real faults, and checkers of what clients saw.
-        .target(name: "CChaosShims"),
+        .shim("CChaosShims"),
         .module(
-            "Chaos",
+            "Testing/Chaos",
             [
                 "API", "HTTPSClient", "HistoryChecker", "Kafka", "Basics", "CChaosShims", logging,
                 .product(name: "NIOCore", package: "swift-nio"),
@@ -284,7 +308,7 @@ let package = Package(
             ]),
         .executableTarget(
             name: "redoubt-chaos",
-            dependencies: ["Chaos", arguments],
+            dependencies: ["Chaos", arguments], path: "Sources/Testing/redoubt-chaos",
             swiftSettings: strict),
 
         // These tests hold what released versions offered. They read files and run programs, and import no module of the
@@ -293,12 +317,13 @@ let package = Package(
             name: "ReleasedTests", dependencies: ["SocketFixture", .product(name: "Yams", package: "Yams")],
             exclude: ["0.1.0", "0.2.0", "0.3.0", "Cluster"], swiftSettings: unoptimised),
         .testTarget(
-            name: "RaftTests", dependencies: ["Raft"], resources: [.copy("Scenarios")], swiftSettings: unoptimised),
-        .tests("Basics"),
-        .tests("API", ["Basics"]),
-        .tests("Tables", ["PaymentTables", "Detection", "API", "CArchive", "CCompression", "Basics", "CZlib"]),
+            name: "RaftTests", dependencies: ["Raft"], path: "Tests/Consensus/RaftTests",
+            resources: [.copy("Scenarios")], swiftSettings: unoptimised),
+        .tests("Base/Basics"),
+        .tests("Base/API", ["Basics"]),
+        .tests("Files/Tables", ["PaymentTables", "Detection", "API", "CArchive", "CCompression", "Basics", "CZlib"]),
         .tests(
-            "HTTPSClient",
+            "Base/HTTPSClient",
             [
                 "Basics", "SocketFixture", .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOEmbedded", package: "swift-nio"),
@@ -306,37 +331,38 @@ let package = Package(
                 .product(name: "NIOPosix", package: "swift-nio"),
                 .product(name: "NIOSSL", package: "swift-nio-ssl"),
             ]),
-        .tests("Chaos", ["Basics", "SocketFixture"]),
-        .tests("EventLoop", ["SocketFixture"]),
+        .tests("Testing/Chaos", ["Basics", "SocketFixture"]),
+        .tests("Base/EventLoop", ["SocketFixture"]),
         .tests(
-            "PeerTransport", ["Raft", "Basics", "EventLoop", "COpenSSL", "COpenSSLShims", "SocketFixture", logging]),
-        .tests("RaftLog", ["Raft", "Basics", logging]),
-        .tests("HistoryChecker"),
-        .tests("RaftSimulator", ["Basics"]),
-        .tests("LedgerSimulator", ["RaftSimulator", "Coordinator", "Ledger", "Raft", "Basics"]),
-        .tests("Identity", ["Raft", "Basics"]),
-        .tests("Replica", ["Raft", "Identity", "PeerTransport"]),
-        .tests("Detection", ["Basics"]),
-        .tests("Training", ["PaymentTables", "Tables", "Detection", "Generator", "Security", "Basics"]),
-        .tests("Generator", ["Detection"]),
-        .tests("Postgres", ["PostgresFixture", logging]),
-        .tests("Kafka", ["CRdkafka", "SocketFixture", logging]),
-        .tests("Ledger", ["Raft", "Detection", "Security", "Basics", "LedgerFixture", "ModelFixture"]),
+            "Consensus/PeerTransport",
+            ["Raft", "Basics", "EventLoop", "COpenSSL", "COpenSSLShims", "SocketFixture", logging]),
+        .tests("Consensus/RaftLog", ["Raft", "Basics", logging]),
+        .tests("Testing/HistoryChecker"),
+        .tests("Testing/RaftSimulator", ["Basics"]),
+        .tests("Testing/LedgerSimulator", ["RaftSimulator", "Coordinator", "Ledger", "Raft", "Basics"]),
+        .tests("Consensus/Identity", ["Raft", "Basics"]),
+        .tests("Consensus/Replica", ["Raft", "Identity", "PeerTransport"]),
+        .tests("Fraud/Detection", ["Basics"]),
+        .tests("Fraud/Training", ["PaymentTables", "Tables", "Detection", "Generator", "Security", "Basics"]),
+        .tests("Fraud/Generator", ["Detection"]),
+        .tests("Base/Postgres", ["PostgresFixture", logging]),
+        .tests("Base/Kafka", ["CRdkafka", "SocketFixture", logging]),
+        .tests("Store/Ledger", ["Raft", "Detection", "Security", "Basics", "LedgerFixture", "ModelFixture"]),
         .tests(
-            "Coordinator",
+            "Store/Coordinator",
             [
                 "API", "Basics", "Raft", "RaftLog", "Replica", "EventLoop", "LedgerStore", "Ledger", "Detection",
                 "Security", "Services", "LedgerFixture", "ModelFixture", "Postgres", "PostgresFixture", logging,
             ]),
         .tests(
-            "KafkaIngest",
+            "Server/KafkaIngest",
             [
                 "API", "Kafka", "Coordinator", "LedgerStore", "Ledger", "Raft", "Detection", "Security", "Basics",
                 "CRdkafka",
                 logging,
             ]),
         .tests(
-            "Gateway",
+            "Server/Gateway",
             [
                 "SocketFixture", "API", "Deliveries", "Services", "Coordinator", "LedgerStore", "Ledger", "Raft",
                 "Detection",
@@ -347,15 +373,15 @@ let package = Package(
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
             ]),
         .tests(
-            "Node",
+            "Server/Node",
             [
                 "API", "Basics", "Gateway", "Deliveries", "Kafka", "KafkaIngest", "Raft", "RaftLog", "Replica",
                 "Backup", "LedgerStore", "Ledger", "Detection", "PeerTransport", logging,
             ]),
-        .tests("Backup", ["Security", "Basics"]),
-        .tests("Security", ["Basics", "COpenSSL"]),
+        .tests("Store/Backup", ["Security", "Basics"]),
+        .tests("Base/Security", ["Basics", "COpenSSL"]),
         .tests(
-            "Deliveries",
+            "Server/Deliveries",
             [
                 "API", "Ledger", "Raft", "HTTPSClient", logging,
                 .product(name: "NIOCore", package: "swift-nio"),
@@ -364,7 +390,7 @@ let package = Package(
                 .product(name: "NIOSSL", package: "swift-nio-ssl"),
             ]),
         .tests(
-            "Commands",
+            "CLI/Commands",
             [
                 "NodeCommands", "BenchCommands", "KafkaCommands", "DataCommands", "ClientCommands",
                 "API", "HTTPSClient", "Kafka", "Node", "Raft", "PaymentTables", "Tables", "Training", "Generator",
@@ -373,27 +399,22 @@ let package = Package(
                 .product(name: "NIOCore", package: "swift-nio"),
             ]),
         .tests(
-            "LedgerStore",
+            "Store/LedgerStore",
             [
                 "API", "Ledger", "Detection", "Postgres", "PostgresFixture", "LedgerFixture", "ModelFixture", "Raft",
                 "Backup",
                 "RaftLog", "Security", "Basics", "LedgerSimulator", "RaftSimulator", logging,
             ]),
-        // Waiting for conditions, and seeds.
-        .target(name: "TestSupport", path: "Tests/TestSupport", swiftSettings: strict),
+        // Waiting for conditions, seeds, and directories.
+        .support("TestSupport"),
         // A short way to take changes.
-        .target(
-            name: "LedgerFixture", dependencies: ["Ledger", "Security"], path: "Tests/LedgerFixture",
-            swiftSettings: strict),
+        .support("LedgerFixture", ["Ledger", "Security"]),
         // Small models for tests.
-        .target(
-            name: "ModelFixture", dependencies: ["Detection", "Basics"], path: "Tests/ModelFixture",
-            swiftSettings: strict),
+        .support("ModelFixture", ["Detection", "Basics"]),
         // Sockets for tests that are written and read step by step, and ports that don't answer.
-        .target(name: "SocketFixture", path: "Tests/SocketFixture", swiftSettings: strict),
+        .support("SocketFixture"),
         // Starts real PostgreSQL instances for tests.
-        .target(
-            name: "PostgresFixture", dependencies: ["Postgres"], path: "Tests/PostgresFixture", swiftSettings: strict),
+        .support("PostgresFixture", ["Postgres"]),
     ],
     swiftLanguageModes: [.v6]
 )

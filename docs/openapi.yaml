@@ -1,1 +1,1 @@
-../Sources/API/openapi.yaml
+../Sources/Base/API/openapi.yaml

@@ -39,7 +39,7 @@ import Testing
     }
 
     @Test func `may answer in another form only to a new parameter`() throws {
-        let today = try Repository.text("Sources/API/openapi.yaml")
+        let today = try Repository.text("Sources/Base/API/openapi.yaml")
         let changed = today.replacing("x-only-with: query dry_run", with: "x-only-with: header Prefer")
         let losses = try APIComparison(from: Release.first.text("openapi.yaml"), to: changed).losses
         #expect(losses.contains("POST /transactions: 200 may lack a field"))

@@ -1,0 +1,320 @@
+import Basics
+
+public enum RuleMode: String, Sendable, CaseIterable {
+    case live
+    /// The rule is evaluated and reported, but does not influence decisions.
+    case shadow
+    /// The rule is only compiled.
+    case off
+}
+
+public enum RulePhase: UInt8, Sendable, CaseIterable {
+    /// Rules that do not use the model's scores. Their points are an input of the fusion.
+    case beforeModel = 0
+    /// Rules that use them. Without a model the scores are unknown, and such rules rarely fire.
+    case afterModel = 1
+}
+
+/// A rule without its code.
+public struct RuleDescription: Sendable, Equatable {
+    public let id: String
+    public let description: String
+    /// The line in the text where it starts.
+    public let line: Int
+    public let mode: RuleMode
+    public let phase: RulePhase
+    /// 0...1.
+    public let points: Double
+    /// Nil if the rule only gives points.
+    public let decision: Decision?
+    public let priority: Int
+}
+
+/// Compiled rules. docs/analyse/rules.md describes the language.
+///
+/// The result depends only on the context. The time for an evaluation is at most proportional to the length of the
+/// text, and memory is allocated only when a rule fires. A class, because each use of a value would retain all its parts.
+public final class RuleProgram: Sendable {
+    public static let maximumTextBytes = 262_144
+    public static let maximumRules = 200
+    public static let maximumTables = 16
+    public static let maximumFields = 256
+    public static let maximumCounters = 64
+    /// The limit for the capacities of all counters together.
+    public static let maximumCells = maximumCounters * CounterShape.defaultCapacity
+    /// The limit for one table of amounts.
+    public static let maximumCurrencies = 200
+    /// The limit for amounts in tables, in major units.
+    public static let maximumAmount = 1e15
+    public static let maximumDescriptionLength = 500
+    public static let priorities = -1000...1000
+
+    public let text: String
+    /// A hash of the text, 16 hexadecimal digits.
+    public let fingerprint: String
+    /// In the order of the text, including rules that are off.
+    public let rules: [RuleDescription]
+    /// The declared lists, by name.
+    public let lists: [String: ListKind]
+    public let fields: [DeclaredField]
+    /// The declared ones, and those that stand in for features. Equal definitions are one counter.
+    public let counters: [CounterDefinition]
+    /// The position of each declared counter, by name.
+    public let counterNames: [String: Int]
+    /// Its events need their `texts`.
+    public let readsTexts: Bool
+    /// Version 0.2 can't compile it.
+    public let needsVersion0_3: Bool
+    /// Without a model, payments with at least these points are reviewed or blocked. 0...1.
+    public let reviewPoints: Double
+    public let blockPoints: Double
+
+    let code: RuleCode
+    let countedFeatures: [(feature: Feature, counter: Int)]
+    /// Sorted by phase, then by falling priority, then as in the text.
+    let compiled: [CompiledRule]
+    let templates: [ReasonTemplate]
+    /// The number of rules in the first phase.
+    let countBeforeModel: Int
+
+    struct CompiledRule: Sendable {
+        let start: Int
+        let end: Int
+        /// The position in `rules` and `templates`.
+        let position: Int
+    }
+
+    package func mentions(_ feature: Feature) -> Bool { text.contains(feature.name) }
+
+    /// Compiles a text, or throws its first error. `faults(in:checksCodes:)` lists them all.
+    /// - Parameter checksCodes: refuses countries and currencies that no payment has, as `country == UK`. Rules that a
+    ///   cluster has stored may have such codes.
+    public init(yaml: String, checksCodes: Bool = false) throws(RuleError) {
+        let document = try RuleDocument(yaml: yaml, checksCodes: checksCodes)
+        if let fault = document.faults.first { throw fault }
+        var compiler = RuleCompiler(document)
+        if let fault = compiler.counterFaults.first { throw fault }
+        for rule in document.rules { try compiler.add(rule) }
+        readsTexts = !compiler.counters.isEmpty || !compiler.code.tests.isEmpty || !document.fields.isEmpty
+        countedFeatures = try compiler.countFeatures()
+        (fields, counters) = (document.fields, compiler.counters)
+        counterNames = compiler.scope.counters.mapValues(\.position)
+        needsVersion0_3 =
+            document.hasNewSections || document.lists.values.contains(where: \.holdsTexts)
+            || document.rules.contains { $0.decision == .challenge }
+            || compiler.code.features.contains { $0.rawValue >= Feature.count(in: .v0_2) }
+            || compiler.code.instructions.contains { $0.operation.rawValue >= RuleInstruction.Operation.kind.rawValue }
+        text = yaml
+        fingerprint = RuleNames.fingerprintText(yaml.utf8)
+        rules = compiler.descriptions
+        lists = document.lists
+        reviewPoints = document.reviewPoints
+        blockPoints = document.blockPoints
+        code = compiler.code
+        templates = compiler.templates
+        let rules = compiler.descriptions
+        let inOrder = compiler.compiled.sorted {
+            (rules[$1.position].priority, $0.position) < (rules[$0.position].priority, $1.position)
+        }
+        let before = inOrder.filter { rules[$0.position].phase == .beforeModel }
+        compiled = before + inOrder.filter { rules[$0.position].phase == .afterModel }
+        countBeforeModel = before.count
+    }
+
+    /// All errors of a text, by line; none if it compiles.
+    public static func faults(in yaml: String, checksCodes: Bool = false) -> [RuleError] {
+        do throws(RuleError) {
+            _ = try RuleProgram(yaml: yaml, checksCodes: checksCodes)
+            return []
+        } catch {
+            guard let document = try? RuleDocument(yaml: yaml, checksCodes: checksCodes) else { return [error] }
+            let compiler = RuleCompiler(document)
+            let faults =
+                document.faults + compiler.counterFaults
+                + document.rules.flatMap { compiler.faults(of: $0, in: document) }
+            return faults.isEmpty ? [error] : faults.sorted { ($0.line, $0.column ?? 0) < ($1.line, $1.column ?? 0) }
+        }
+    }
+
+    /// Whether a rule reads the model's scores.
+    var readsModel: Bool { countBeforeModel < compiled.count }
+
+    /// The number of rules that are live or in shadow mode.
+    public var activeCount: Int { compiled.count }
+
+    /// The decision by points alone.
+    public func decision(points: Double) -> Decision {
+        if points >= blockPoints { return .block }
+        return points >= reviewPoints ? .review : .approve
+    }
+
+    /// Whether the id belongs to a reason of the engine. Rules must not use such ids.
+    static func isReserved(_ id: String) -> Bool {
+        id.hasPrefix("model_") || id == "no_rule_fired" || id == "no_model"
+    }
+
+    /// Reasons of the engine since version 0.3. Stored rules may have these ids.
+    static let laterReasons = ["no_exact_count", "no_budget"]
+}
+
+extension RuleProgram {
+    /// What the rules see of an event, and a reason if one of their counts may be wrong.
+    public func context(
+        for event: PaymentEvent, _ observation: Observation, lists: ValueLists
+    ) -> (context: RuleContext, doubt: Reason?) {
+        var context = RuleContext(event: event, features: observation.features, lists: lists)
+        let counts = observation.counts
+        var inexact = counts.inexact & code.counters
+        if !counts.values.isEmpty {
+            context.counts = counters.indices.map { counters[$0].result(counts.values[$0], for: event) }
+            for (feature, place) in countedFeatures where !counts.values[place].isNaN {
+                if feature.isOfLastDay, observation.coversDay { continue }
+                let (value, doubt) = (Float(counts.values[place]), counts.inexact & 1 << place)
+                context.features[feature] = doubt == 0 ? value : max(value, context.features[feature])
+                inexact |= doubt
+            }
+        }
+        guard inexact != 0 || !observation.coversHour else { return (context, nil) }
+        let ofHour = [Feature.count1h, .sum1h].filter { !observation.coversHour && code.features.contains($0) }
+        let names = ofHour.map(\.name) + counters.indices.filter { inexact >> $0 & 1 == 1 }.map { counters[$0].name }
+        guard !names.isEmpty else { return (context, nil) }
+        let listed = names.prefix(3).joined(separator: ", ") + (names.count > 3 ? " and \(names.count - 3) more" : "")
+        return (context, Reason(code: "no_exact_count", text: "\(listed) may lack events of this time", points: 0))
+    }
+
+    /// Evaluates one phase. The whole result is that of both phases, `combined`.
+    public func evaluate(_ context: borrowing RuleContext, phase: RulePhase) -> RuleOutcome {
+        let range = phase == .beforeModel ? 0..<countBeforeModel : countBeforeModel..<compiled.count
+        if range.isEmpty { return .none }
+        var outcome = RuleOutcome.none
+        context.features.withUnsafeValues { features in
+            code.withMachine(features) { machine in
+                compiled.withUnsafeBufferPointer { rules in
+                    for position in range
+                    where machine.value(from: rules[position].start, to: rules[position].end, code, context) == 1 {
+                        note(rules[position], machine, context, &outcome)
+                    }
+                }
+            }
+        }
+        return outcome
+    }
+
+    /// For a rule that fired, which is rare.
+    @inline(never)
+    private func note(
+        _ compiled: CompiledRule, _ machine: RuleMachine, _ context: borrowing RuleContext, _ outcome: inout RuleOutcome
+    ) {
+        let rule = rules[compiled.position]
+        outcome.fired.insert(compiled.position)
+        guard rule.mode != .shadow else {
+            if outcome.shadowHits.count < RuleOutcome.maximumReasons {
+                outcome.shadowHits.append(ShadowHit(rule: rule.id, points: rule.points, decision: rule.decision))
+            }
+            return
+        }
+        outcome.points = 1 - (1 - outcome.points) * (1 - rule.points)
+        let text = text(templates[compiled.position], machine, context)
+        let reason = Reason(code: rule.id, text: text, points: rule.points)
+        if outcome.isOutranked(by: rule.decision, rule.priority) {
+            outcome.decision = rule.decision
+            outcome.priority = rule.priority
+            // The reason for the decision comes first, so it is never left out.
+            outcome.reasons.insert(reason, at: 0)
+            if outcome.reasons.count > RuleOutcome.maximumReasons { outcome.reasons.removeLast() }
+        } else if outcome.reasons.count < RuleOutcome.maximumReasons {
+            outcome.reasons.append(reason)
+        }
+    }
+
+    private func text(
+        _ template: ReasonTemplate, _ machine: RuleMachine, _ context: borrowing RuleContext
+    ) -> String {
+        var text = ""
+        for part in template.parts {
+            switch part {
+            case .text(let literal): text += literal
+            case .value(let start, let end, let format):
+                let value = machine.value(from: start, to: end, code, context)
+                text += ReasonTemplate.text(value, format, context.event)
+            }
+        }
+        return text
+    }
+}
+
+/// The rules' result for one payment.
+public struct RuleOutcome: Sendable, Equatable {
+    /// 1 - Π(1 - points) over the live rules that fired, 0...1.
+    public internal(set) var points: Double
+    /// The decision with the highest rank; nil if no live rule with a decision fired.
+    public internal(set) var decision: Decision?
+    /// The priority of the decision's rule. Only valid with a `decision`.
+    public internal(set) var priority: Int
+    /// First the reason for the decision, then the others by priority; at most `maximumReasons`.
+    public internal(set) var reasons: [Reason]
+    /// The rules in shadow mode that fired, by priority; at most `maximumReasons`.
+    public internal(set) var shadowHits: [ShadowHit]
+    /// All of them, also those without a place above.
+    public internal(set) var fired = FiredRules()
+
+    public static let maximumReasons = 16
+
+    /// A rule approves the payment, whatever its points and the model's scores.
+    public var allowed: Bool { decision == .approve }
+
+    /// Nothing fired.
+    public static let none = RuleOutcome()
+
+    init(
+        points: Double = 0, decision: Decision? = nil, priority: Int = 0, reasons: [Reason] = [],
+        shadowHits: [ShadowHit] = []
+    ) {
+        self.points = points
+        self.decision = decision
+        self.priority = priority
+        self.reasons = reasons
+        self.shadowHits = shadowHits
+    }
+
+    /// Combines the results of both phases.
+    public func combined(with later: RuleOutcome) -> RuleOutcome {
+        var all = self
+        all.fired.formUnion(later.fired)
+        all.points = 1 - (1 - points) * (1 - later.points)
+        let laterDecides = isOutranked(by: later.decision, later.priority)
+        if laterDecides {
+            all.decision = later.decision
+            all.priority = later.priority
+        }
+        all.reasons = Array(
+            (laterDecides ? later.reasons + reasons : reasons + later.reasons).prefix(Self.maximumReasons))
+        all.shadowHits = Array((shadowHits + later.shadowHits).prefix(Self.maximumReasons))
+        return all
+    }
+
+    /// The decision with the highest priority counts. At equal priority an approval outranks a block, a block a review,
+    /// and a review a challenge.
+    func isOutranked(by other: Decision?, _ otherPriority: Int) -> Bool {
+        guard let other else { return false }
+        guard let decision else { return true }
+        func weight(_ decision: Decision) -> Int { [.challenge, .review, .block, .approve].firstIndex(of: decision)! }
+        return (otherPriority, weight(other)) > (priority, weight(decision))
+    }
+}
+
+/// A rule in shadow mode that fired.
+public struct ShadowHit: Sendable, Equatable {
+    /// The rule's id.
+    public let rule: String
+    /// The points that it would have added, 0...1.
+    public let points: Double
+    /// The decision that it would have made, if any.
+    public let decision: Decision?
+
+    public init(rule: String, points: Double, decision: Decision?) {
+        self.rule = rule
+        self.points = points
+        self.decision = decision
+    }
+}
