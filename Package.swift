@@ -160,6 +160,14 @@ let package = Package(
                 "PeerTransport",
                 "Basics", deque, logging,
             ]),
+        // Snapshots, scrubbing and repair.
+        .module(
+            "Store/StateTransfer",
+            [
+                "API", "Coordinator", "LedgerStore", "Ledger", "Replica", "PeerTransport", "RaftLog", "Raft",
+                "Postgres",
+                "Basics", logging, metrics,
+            ]),
         // One type for each feature, between the routes and the coordinator.
         .module(
             "Server/Services",
@@ -218,8 +226,7 @@ let package = Package(
             "Server/Node",
             [
                 "API", "Gateway", "Deliveries", "KafkaIngest", "Kafka", "Services", "Coordinator", "LedgerStore",
-                "Ledger",
-                "CVersion", "CCrashReport",
+                "Ledger", "StateTransfer", "CVersion", "CCrashReport",
                 "Backup", "Replica", "Identity", "RaftLog", "HTTPSClient", "Postgres",
                 "PeerTransport", "EventLoop", "Raft", "Basics", "Detection", "Security", logging, metrics,
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
@@ -351,8 +358,20 @@ let package = Package(
         .tests(
             "Store/Coordinator",
             [
-                "API", "Basics", "Raft", "RaftLog", "Replica", "EventLoop", "LedgerStore", "Ledger", "Detection",
-                "Security", "Services", "LedgerFixture", "ModelFixture", "Postgres", "PostgresFixture", logging,
+                "API", "Basics", "Raft", "RaftLog", "Replica", "LedgerStore", "Ledger", "Detection", "Security",
+                "LedgerFixture", "Postgres", logging,
+            ]),
+        .tests(
+            "Store/StateTransfer",
+            [
+                "API", "Coordinator", "LedgerStore", "Ledger", "Replica", "RaftLog", "Raft", "Security", "NodeFixture",
+                "PostgresFixture", logging,
+            ]),
+        .tests(
+            "Server/Services",
+            [
+                "API", "Coordinator", "LedgerStore", "Ledger", "Raft", "Detection", "Postgres", "Security", "Basics",
+                "NodeFixture", "LedgerFixture", "ModelFixture", "PostgresFixture", logging,
             ]),
         .tests(
             "Server/KafkaIngest",
@@ -409,6 +428,13 @@ let package = Package(
         .support("TestSupport"),
         // A short way to take changes.
         .support("LedgerFixture", ["Ledger", "Security"]),
+        // One node with a real PostgreSQL, whose proposals are committed at once.
+        .support(
+            "NodeFixture",
+            [
+                "Services", "StateTransfer", "Coordinator", "LedgerStore", "Ledger", "Replica", "RaftLog", "Raft",
+                "EventLoop", "Postgres", "Security", "Basics", "PostgresFixture", "TestSupport", logging,
+            ]),
         // Small models for tests.
         .support("ModelFixture", ["Detection", "Basics"]),
         // Sockets for tests that are written and read step by step, and ports that don't answer.

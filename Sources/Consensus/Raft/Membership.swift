@@ -46,6 +46,12 @@ public struct Membership: Equatable, Sendable {
     /// Outgoing voters still vote.
     public func isVoter(_ node: NodeID) -> Bool { voters.contains(node) || outgoing.contains(node) }
 
+    /// The member with this number. If it has two lives, the one that votes.
+    public func member(number: UInt64) -> NodeID? {
+        let lives = members.filter { $0.number == number }
+        return lives.first(where: isVoter) ?? lives.last
+    }
+
     /// The membership that follows when the joint phase ends.
     var afterJoint: Membership {
         let remaining = voters + learners

@@ -9,6 +9,8 @@ public enum PeerFrame: Equatable, Sendable {
     case application([UInt8])
     /// About who belongs to the cluster and who should lead it.
     case cluster([UInt8])
+    /// A request for a piece of a snapshot, or its answer.
+    case piece([UInt8])
     /// About who nodes are.
     case boot(BootMessage)
 
@@ -48,7 +50,8 @@ public enum PeerFrame: Equatable, Sendable {
             let isCluster = reader.peek() == clusterMarker
             if isCluster { _ = try reader.take(1) }
             let content = [UInt8](try reader.take(reader.remaining))
-            return isCluster ? .cluster(content) : .application(content)
+            if isCluster { return .cluster(content) }
+            return pieceMarkers.contains(content.first ?? 0) ? .piece(content) : .application(content)
         case .boot: return .boot(try BootMessage.decode(try reader.take(reader.remaining)))
         case nil: throw MalformedBytes(offset: 0, reason: "unknown frame kind \(kind)")
         }
@@ -62,6 +65,8 @@ public enum PeerFrame: Equatable, Sendable {
 
     /// Begins the content of a frame about the cluster. That of a state machine begins with other bytes.
     private static let clusterMarker: UInt8 = 0xC1
+    /// A message about a piece begins with one of these bytes, and is encoded like that of a state machine.
+    private static let pieceMarkers: ClosedRange<UInt8> = 0xC2...0xC4
 
     private static func decodeConsensus(_ reader: inout ByteReader) throws -> PeerFrame {
         let from = try readNodeID(&reader)

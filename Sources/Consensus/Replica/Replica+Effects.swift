@@ -24,6 +24,7 @@ extension Replica {
         case .commit(let index):
             committed = index
             overview.commitAdvanced(to: index)
+            snapshotDelegate?.committed(through: index)
             delegate?.committed(through: index)
         case .readReady(let tag, let index):
             reads.removeValue(forKey: tag)?.resume(returning: index)
@@ -150,6 +151,7 @@ extension Replica {
             // The loss of a connection for snapshots says nothing about the peer.
             if channel != .snapshot { step(.peerLost(node)) }
             delegate?.peerLost(node)
+            snapshotDelegate?.peerLost(node)
             if channel == .control, transport?.isConnected(to: node, over: .control) != true { cluster?.peerLost(node) }
         case .otherLife(let node, let old):
             logger.notice("a node is found in another life", metadata: ["peer": "\(node)", "before": "\(old)"])
@@ -172,6 +174,7 @@ extension Replica {
             }
             step(.receive(message), payloads: payloads)
         case .application(let content): delegate?.received(content, from: node)
+        case .piece(let content): snapshotDelegate?.receivedPieceMessage(content, from: node)
         case .cluster(let content): cluster?.received(content, from: node)
         case .boot(let message): cluster?.received(message, from: node)
         }

@@ -16,7 +16,7 @@ extension Replica {
         guard !isMakingSnapshot else { return }
         isMakingSnapshot = true
         logger.info("a member needs a snapshot", metadata: ["peer": "\(node)"])
-        delegate?.snapshotWanted { [self] offered in
+        snapshotDelegate?.snapshotWanted { [self] offered in
             loop.execute {
                 self.assumeIsolated { replica in
                     replica.isMakingSnapshot = false
@@ -43,7 +43,7 @@ extension Replica {
     func store(_ outline: SnapshotOutline, offset: Int, byteCount: Int, payloads: [[UInt8]]) {
         let bytes = byteCount > 0 ? payloads[0] : []
         precondition(bytes.count == byteCount, "a chunk comes with its bytes")
-        snapshots.store(outline, offset: offset, bytes: bytes, for: delegate) { [self] through in
+        snapshots.store(outline, offset: offset, bytes: bytes, for: snapshotDelegate) { [self] through in
             loop.execute {
                 self.assumeIsolated { replica in
                     replica.incomingSnapshotBytes = through
@@ -55,7 +55,7 @@ extension Replica {
 
     func install(_ outline: SnapshotOutline) {
         logger.info("a snapshot has come", metadata: ["index": "\(outline.index)", "bytes": "\(outline.byteCount)"])
-        delegate?.install(outline, path: snapshots.incomingPath(outline.id)) { [self] isInstalled in
+        snapshotDelegate?.install(outline, path: snapshots.incomingPath(outline.id)) { [self] isInstalled in
             loop.execute {
                 self.assumeIsolated { replica in
                     if isInstalled { replica.cluster?.snapshotInstalled(outline) }
@@ -142,7 +142,7 @@ final class SnapshotFiles: Sendable {
 
     /// Puts a piece where it belongs, if the file reaches that far, and reports how far it reaches, durably.
     func store(
-        _ outline: SnapshotOutline, offset: Int, bytes: [UInt8], for delegate: (any ReplicaDelegate)?,
+        _ outline: SnapshotOutline, offset: Int, bytes: [UInt8], for delegate: (any SnapshotDelegate)?,
         completion: @escaping @Sendable (Int) -> Void
     ) {
         let path = incomingPath(outline.id)

@@ -50,6 +50,7 @@ public actor Replica {
     let snapshots: SnapshotFiles
     var core: Raft
     var delegate: (any ReplicaDelegate)?
+    var snapshotDelegate: (any SnapshotDelegate)?
     var cluster: (any ClusterDelegate)?
     var transport: PeerTransport?
     var ticker: Timer?
@@ -100,10 +101,12 @@ public actor Replica {
 
     /// Takes over the connections and all their events, and begins to count time.
     public func start(
-        transport: PeerTransport, delegate: any ReplicaDelegate, cluster: any ClusterDelegate
+        transport: PeerTransport, delegate: any ReplicaDelegate, snapshots: any SnapshotDelegate,
+        cluster: any ClusterDelegate
     ) throws {
         precondition(self.transport == nil, "a replica starts once")
         self.delegate = delegate
+        snapshotDelegate = snapshots
         self.cluster = cluster
         self.transport = transport
         transport.handler = { [unowned self] event in
@@ -124,6 +127,7 @@ public actor Replica {
         ticker?.close()
         transport = nil
         delegate = nil
+        snapshotDelegate = nil
         cluster = nil
         for read in reads.values { read.resume(returning: nil) }
         for change in changes.values { change.resume(returning: .failure(.stopped)) }
@@ -252,6 +256,12 @@ public protocol ReplicaDelegate: AnyObject, Sendable {
     func peerLost(_ node: NodeID)
     /// Every member has the log up to here on disk.
     func compactionFloorRose(to index: LogIndex)
+    /// The node can't go on: damage or a failed disk.
+    func failed(_ error: any Error)
+}
+
+/// Makes and installs the snapshots that consensus asks for. Called on the event loop's thread, too.
+public protocol SnapshotDelegate: AnyObject, Sendable {
     /// A follower needs a snapshot. The answer, nil if there can be none now, may come at any time, on any thread.
     func snapshotWanted(_ answer: @escaping @Sendable (SnapshotFile?) -> Void)
     /// The state machine is to become what the snapshot in this file holds; true once it has, durably. A crash before
@@ -259,8 +269,11 @@ public protocol ReplicaDelegate: AnyObject, Sendable {
     func install(_ outline: SnapshotOutline, path: String, _ answer: @escaping @Sendable (Bool) -> Void)
     /// The received file that a restart would need, if any. Blocks, and is not read on the event loop.
     var unfinishedSnapshot: String? { get }
-    /// The node can't go on: damage or a failed disk.
-    func failed(_ error: any Error)
+    /// All entries up to here are committed.
+    func committed(through index: LogIndex)
+    /// The content of a frame of kind `piece`. The node need not be a member.
+    func receivedPieceMessage(_ content: [UInt8], from node: NodeID)
+    func peerLost(_ node: NodeID)
 }
 
 /// Hears who belongs to the cluster and who leads it, and what nodes say about that. Called on the event loop's thread,

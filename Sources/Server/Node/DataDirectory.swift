@@ -26,7 +26,7 @@ package struct DataDirectory: Sendable {
     /// This file exists if the node must begin a new life at the next start. It contains the reason.
     private var givenUp: String { path + "/given-up" }
     /// This file exists while the node's tables are known to be damaged. It says how.
-    private var damaged: String { path + "/damaged" }
+    var damaged: String { path + "/damaged" }
     /// This file exists from the first change of a restore to its end.
     private var restoring: String { path + "/restoring" }
 
@@ -129,15 +129,6 @@ package struct DataDirectory: Sendable {
     var isInMaintenance: Bool { FileSystem.exists(maintenance) }
     func setMaintenance(_ isOn: Bool) throws {
         if isOn { try FileSystem.replace(maintenance, by: []) } else { try FileSystem.removeDurably(maintenance) }
-    }
-
-    // MARK: Damage
-
-    var damage: Damage { FileManager.default.contents(atPath: damaged).map(Damage.init(file:)) ?? Damage() }
-
-    func setDamage(_ damage: Damage) throws {
-        guard damage != Damage() else { return try FileSystem.removeDurably(damaged) }
-        try FileSystem.replace(damaged, by: Array(try JSONEncoder().encode(damage)))
     }
 
     // MARK: Snapshots

@@ -11,6 +11,7 @@ import PeerTransport
 import Raft
 import Replica
 import Services
+import StateTransfer
 
 /// Connects the gateway to this node.
 struct NodeBackend: GatewayBackend, NodePart {
@@ -32,7 +33,6 @@ struct NodeBackend: GatewayBackend, NodePart {
     let sending: NodeDeliveries
     /// Nil without a target.
     let scheduler: BackupScheduler?
-    let scrubber: Scrubber
     let space: DiskSpace
 
     /// With Kafka, sends payments through the topic if possible.
@@ -164,7 +164,7 @@ struct NodeBackend: GatewayBackend, NodePart {
         result.paused = coordinator.backups.isPaused == true ? true : nil
         let problems = problems(overview)
         result.problems = problems.isEmpty ? nil : problems
-        result.repair = administrator.repair.status
+        result.repair = core.transfer.repair.status
         return result
     }
 
@@ -197,7 +197,7 @@ struct NodeBackend: GatewayBackend, NodePart {
                     ? nil
                     : ClusterStatus.Member.SnapshotProgress(
                         sentBytes: $0.snapshotStoredBytes, totalBytes: $0.snapshotBytes,
-                        detail: administrator.repair.exchange.installation(at: id))
+                        detail: core.transfer.pace.progress(at: id))
             })
     }
 

@@ -7,6 +7,7 @@ import PeerTransport
 import Raft
 import RaftLog
 import Replica
+import StateTransfer
 
 /// The options of the node's parts, derived from the configuration file.
 extension NodeConfiguration {
@@ -19,11 +20,16 @@ extension NodeConfiguration {
             labels: limits.labelsRemembered)
     }
 
-    func coordinatorOptions(as node: NodeID, in directory: DataDirectory) -> Coordinator.Options {
+    var transferLimits: TransferLimits {
+        TransferLimits(
+            scrubRestSeconds: limits.scrubRestSeconds, scrubBytesPerSecond: limits.scrubBytesPerSecond,
+            backgroundBytesPerSecond: limits.backgroundBytesPerSecond)
+    }
+
+    func coordinatorOptions(as node: NodeID) -> Coordinator.Options {
         var options = Coordinator.Options(
             node: node, logBytesMaximum: limits.logBytes, logBytesRetained: limits.logBytesRetained,
             idsRemembered: min(limits.transactionIDsRemembered, limits.idempotencyKeysRemembered),
-            snapshotDirectory: directory.snapshots,
             requestMilliseconds: limits.requestDeadlineMilliseconds)
         options.logBytesForBackup = backup?.logBytes ?? 0
         options.trainsModels = learning.isEnabled

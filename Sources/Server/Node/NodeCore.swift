@@ -1,3 +1,4 @@
+import API
 import Basics
 import Coordinator
 import EventLoop
@@ -10,6 +11,7 @@ import RaftLog
 import Replica
 import Security
 import Services
+import StateTransfer
 import Synchronization
 
 /// The node's copy of the ledger: the log, PostgreSQL, the fold, and the consensus that keeps them in step with the
@@ -18,10 +20,10 @@ final class NodeCore: Sendable {
     let configuration: NodeConfiguration
     let directory: DataDirectory
     let history: History
-    let installation: SnapshotInstallation
     let replica: Replica
     let store: LedgerStore
     let coordinator: Coordinator
+    let transfer: StateTransfer
     let access: AccessService
     let backtests: BacktestService
     let suggestions: SuggestionService
@@ -35,7 +37,6 @@ final class NodeCore: Sendable {
         self.configuration = configuration
         self.directory = directory
         self.history = history
-        self.installation = installation
         if let path = installation.unfinished {
             logger.warning("an installation was cut short, and is done again", metadata: ["snapshot": "\(path)"])
         }
@@ -72,10 +73,16 @@ final class NodeCore: Sendable {
             checkpoints: CheckpointWriter(
                 directory: directory.checkpoints, clusterID: configuration.clusterID, last: fold.index,
                 logBase: recovered.baseIndex, pace: pace, logger: logger),
-            installation: installation, sealer: sealer, blindIndex: blindIndex, fold: fold,
-            options: configuration.coordinatorOptions(as: identity.node, in: directory), logger: logger,
+            sealer: sealer, blindIndex: blindIndex, fold: fold,
+            options: configuration.coordinatorOptions(as: identity.node), logger: logger,
             onFailure: { end.fail($0) })
-        (access, backtests) = (AccessService(coordinator), BacktestService(coordinator))
+        let context = TransferContext(
+            coordinator: coordinator, installation: installation, snapshotDirectory: directory.snapshots,
+            damagePath: directory.damaged, limits: configuration.transferLimits
+        ) { [replica] event in history.record(.content, term: replica.overview.status.term, index: nil, event) }
+        transfer = StateTransfer(context)
+        access = AccessService(coordinator)
+        backtests = BacktestService(coordinator)
         suggestions = SuggestionService(coordinator)
         var recalled = fold.index
         while recalled < recovered.lastIndex {
@@ -174,6 +181,7 @@ extension NodePart {
     var replica: Replica { core.replica }
     var store: LedgerStore { core.store }
     var coordinator: Coordinator { core.coordinator }
+    var scrubber: Scrubber { core.transfer.scrubber }
     var sealer: Sealer { core.coordinator.sealer }
     var logger: Logger { core.coordinator.logger }
 }

@@ -15,6 +15,7 @@ import Replica
 import Security
 import ServiceLifecycle
 import Services
+import StateTransfer
 import UnixSignals
 
 /// Runs one node of the cluster.
@@ -103,42 +104,43 @@ public enum NodeService {
             installation: installation, loop: loop, sealer: sealer, blindIndex: blindIndex, end: end, logger: logger)
         let membershipManager = MembershipManager(core)
         let upgrade = Upgrade(core)
-        let scrubber = Scrubber(core)
-        core.coordinator.checkSnapshots { [weak scrubber] in try await scrubber?.compareAll() }
-        scrubber.registerMetrics(in: metrics)
-        let administrator = ClusterAdministrator(
-            core, membershipManager: membershipManager, upgrade: upgrade, repair: Repair(core, scrubber: scrubber))
+        let administrator = ClusterAdministrator(core, membershipManager: membershipManager, upgrade: upgrade)
         let clockWatch = ClockWatch(core)
         let backupsEnd = BackupsEnd(core)
         let events = ClusterEvents(
             core, membershipManager: membershipManager, administrator: administrator, upgrade: upgrade,
-            clockWatch: clockWatch, backupsEnd: backupsEnd, scrubber: scrubber, bootClaimDriver: bootClaimDriver)
+            clockWatch: clockWatch, backupsEnd: backupsEnd, bootClaimDriver: bootClaimDriver)
         core.coordinator.start()
-        try await bootClaimDriver.handOver(to: core.replica, delegate: core.coordinator, cluster: events)
+        try await bootClaimDriver.handOver(to: core, cluster: events)
         await administrator.start()
-        await scrubber.damageReport.tick()
+        await core.transfer.scrubber.damageReport.tick()
 
-        let learning = LearningService(core, configurationPath: configurationPath)
-        let backups = try BackupScheduler(
-            core, configurationPath: configurationPath, members: membershipManager, scrubber: scrubber)
-        let services = try await services(
-            core, identity: outcome, membershipManager, administrator, upgrade, backups, scrubber,
-            certificates, serviceManager, reloader, metrics: metrics, logger: logger)
-        let watches = Clock {
-            while await sleepUntilNext(.seconds(1)) {
-                await clockWatch.tick()
-                await scrubber.damageReport.tick()
-                await backupsEnd.tick()
-            }
-        }
+        let backups = try BackupScheduler(core, configurationPath: configurationPath, members: membershipManager)
+        let backend = try makeBackend(core, identity: outcome, membershipManager, administrator, backups, metrics)
+        let tokenKeys = try TokenKeyWatch(
+            configuration.tokens, clock: core.coordinator.clock, sealer: sealer, logger: logger)
+        tokenKeys.registerMetrics(in: metrics)
+        let gateway = try makeGateway(backend, tokenKeys, serviceManager, reloader, metrics)
+        await certificates.watch(gateway, configuration.gateway)
+        await reloader.attach(gateway)
+
+        let jobs = NodeJobs(
+            backend: backend, clockWatch: clockWatch, backupsEnd: backupsEnd,
+            learning: LearningService(core, configurationPath: configurationPath),
+            upkeep: MemberUpkeep(
+                backend: backend, membershipManager: membershipManager, upgrade: upgrade, serviceManager: serviceManager
+            ),
+            tokenKeys: tokenKeys)
+        // The last service is stopped first.
+        var services = jobs.all.map { ServiceGroupConfiguration.ServiceConfiguration(service: $0) }
+        services.append(.init(service: gateway))
+        services.append(.init(service: backend.departure, successTerminationBehavior: .ignore))
         logger.info(
             "node started",
             metadata: ["identity": "\(node)", "members": "\(core.replica.overview.current.membership)"])
         try await ServiceGroup(
             configuration: ServiceGroupConfiguration(
-                services: [.init(service: watches), .init(service: scrubber), .init(service: learning)] + services,
-                gracefulShutdownSignals: [.sigterm, .sigint],
-                logger: logger)
+                services: services, gracefulShutdownSignals: [.sigterm, .sigint], logger: logger)
         ).run()
 
         watching.cancel()
@@ -150,21 +152,19 @@ public enum NodeService {
         logger.info("node stopped")
     }
 
-    /// The services beside consensus. The last one is stopped first; each of the others waits until the next one has
-    /// ended.
-    private static func services(
-        _ core: NodeCore, identity: BootClaimDriver.Outcome,
-        _ membershipManager: MembershipManager, _ administrator: ClusterAdministrator, _ upgrade: Upgrade,
-        _ backups: BackupScheduler?, _ scrubber: Scrubber, _ certificates: CertificateWatcher,
-        _ serviceManager: ServiceManager?, _ reloader: Reloader, metrics: PrometheusRegistry, logger: Logger
-    ) async throws -> [ServiceGroupConfiguration.ServiceConfiguration] {
-        let (configuration, directory) = (core.configuration, core.directory)
-        let (coordinator, replica) = (core.coordinator, core.replica)
+    private static func makeBackend(
+        _ core: NodeCore, identity: BootClaimDriver.Outcome, _ membershipManager: MembershipManager,
+        _ administrator: ClusterAdministrator, _ backups: BackupScheduler?, _ metrics: PrometheusRegistry
+    ) throws -> NodeBackend {
+        let configuration = core.configuration
+        let directory = core.directory
+        let coordinator = core.coordinator
+        let replica = core.replica
         let kafka = try configuration.kafka.map { try NodeStreams(core, $0) }
         let deliveries = try NodeDeliveries(core)
         let departure = Departure(
             drain: .milliseconds(configuration.gateway.drainMilliseconds),
-            limit: .milliseconds(2 * configuration.consensus.electionMilliseconds), logger: logger,
+            limit: .milliseconds(2 * configuration.consensus.electionMilliseconds), logger: coordinator.logger,
             leads: { replica.overview.status.role == .leader },
             stepAside: {
                 // Listeners reconnect to another node.
@@ -177,70 +177,25 @@ public enum NodeService {
             core: core, recorder: audit, alertService: AlertService(coordinator), access: core.access,
             backtests: core.backtests, identity: identity, administrator: administrator, departure: departure,
             readinessWatch: ReadinessWatch(core, membershipManager: membershipManager), streams: kafka,
-            sending: deliveries, scheduler: backups, scrubber: scrubber, space: space)
+            sending: deliveries, scheduler: backups, space: space)
         // Before the first request.
         _ = backend.health
         NodeMetrics.register(in: metrics, backend: backend, coordinator: coordinator)
         space.register(in: metrics)
-        let tokens = try TokenKeyWatch(
-            configuration.tokens, clock: coordinator.clock, sealer: coordinator.sealer, logger: logger)
-        tokens.registerMetrics(in: metrics)
-        var gatewayConfiguration = configuration.gatewayConfiguration
-        gatewayConfiguration.maxConnections = OpenFiles.makeRoom(
-            forConnections: gatewayConfiguration.maxConnections, logger: logger)
-        gatewayConfiguration.report = { [weak reloader] in await reloader?.report.document }
-        let gateway = try Gateway(
-            configuration: gatewayConfiguration, backend: backend,
-            verifier: tokens.verifier, provider: tokens.provider,
-            registry: metrics, logger: logger, onListening: { _ in serviceManager?.gatewayListens() })
-        await certificates.watch(gateway, configuration.gateway)
-        await reloader.attach(gateway)
-
-        let clock = Clock {
-            // In tenths of a second. A node that is well and has had no entry for two seconds skips nine of ten.
-            var (time, step, busyAt, last) = (0, 1, 0, LogIndex.zero)
-            while await sleepUntilNext(.milliseconds(100 * step)) {
-                time += step
-                await membershipManager.tick()
-                await upgrade.tick()
-                // Every time, because readiness depends on how long trouble lasts.
-                let isHeir = backend.isHeir
-                if let serviceManager { backend.report(to: serviceManager) }
-                if !isHeir || replica.lastIndex != last { (busyAt, last) = (time, replica.lastIndex) }
-                guard time.isMultiple(of: 5) else { continue }
-                await membershipManager.announce(isReady: isHeir)
-                guard time.isMultiple(of: 10) else { continue }
-                await coordinator.compact()
-                space.search(in: core.store)
-                step = time - busyAt < 20 ? 1 : 10
-            }
-        }
-        var services = [ServiceGroupConfiguration.ServiceConfiguration(service: clock)]
-        services.append(.init(service: tokens))
-        services.append(.init(service: Housekeeping(core)))
-        if let backups { services.append(.init(service: backups)) }
-        if let kafka { services.append(.init(service: kafka)) }
-        services.append(.init(service: AuditEnd(audit: audit)))
-        return services + [
-            .init(service: deliveries), .init(service: gateway),
-            .init(service: departure, successTerminationBehavior: .ignore),
-        ]
+        core.transfer.scrubber.registerMetrics(in: metrics)
+        return backend
     }
-}
 
-/// Saves the audit records that are left when the gateway has ended.
-private struct AuditEnd: Service {
-    let audit: AuditRecorder
-
-    func run() async {
-        try? await gracefulShutdown()
-        await audit.close()
+    private static func makeGateway(
+        _ backend: NodeBackend, _ tokenKeys: TokenKeyWatch, _ serviceManager: ServiceManager?, _ reloader: Reloader,
+        _ metrics: PrometheusRegistry
+    ) throws -> Gateway {
+        var configuration = backend.configuration.gatewayConfiguration
+        configuration.maxConnections = OpenFiles.makeRoom(
+            forConnections: configuration.maxConnections, logger: backend.logger)
+        configuration.report = { [weak reloader] in await reloader?.report.document }
+        return try Gateway(
+            configuration: configuration, backend: backend, verifier: tokenKeys.verifier, provider: tokenKeys.provider,
+            registry: metrics, logger: backend.logger, onListening: { _ in serviceManager?.gatewayListens() })
     }
-}
-
-/// Regular work, which is cancelled when the node stops.
-private struct Clock: Service {
-    let work: @Sendable () async -> Void
-
-    func run() async { await cancelWhenGracefulShutdown { await work() } }
 }

@@ -12,8 +12,6 @@ import Synchronization
 package struct Readiness: Sendable {
     /// Trouble that lasts longer counts.
     static let patience: Duration = .seconds(2)
-    /// With more entries missing, reads would wait too long.
-    static let lagMaximum = 2_000
 
     package struct Observation: Sendable {
         /// Why no leader is heard; nil if one is.
@@ -59,7 +57,7 @@ package struct Readiness: Sendable {
     package mutating func reasonNotReady(
         _ observation: Observation, now: ContinuousClock.Instant
     ) -> String? {
-        let isBehind = observation.lag > Self.lagMaximum
+        let isBehind = observation.lag > LedgerStoreProgress.lagMaximum
         let outage = observation.silence ?? (observation.isDatabaseAway ? "PostgreSQL stores no entries" : nil)
         switch phase {
         case .catchingUp(let round):

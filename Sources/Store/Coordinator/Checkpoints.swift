@@ -11,7 +11,7 @@ package final class CheckpointWriter: Sendable {
     /// Two, so that one damaged checkpoint leaves another. The log is kept from the older one on.
     private static let kept = 2
 
-    let clusterID: String
+    package let clusterID: String
     private let directory: String
     private let pace: Pace
     private let logger: Logger
@@ -71,13 +71,13 @@ package final class CheckpointWriter: Sendable {
     }
 
     /// Queues a checkpoint and returns when it is durable. Skips one that is not newer than the newest on disk.
-    func writeNext(_ fold: CommittedFold) async throws {
+    package func writeNext(_ fold: CommittedFold) async throws {
         try await onQueue { [self] in _ = try writeNow(fold.checkpoint(clusterID: clusterID)) }
     }
 
     /// Writes the checkpoint of a snapshot that is being installed, and forgets the older ones, because the log will
     /// not reach back to them. Returns when it is durable.
-    func replace(by checkpoint: LedgerCheckpoint) async throws {
+    package func replace(by checkpoint: LedgerCheckpoint) async throws {
         try await onQueue { [self] in
             guard try writeNow(checkpoint) else { return }
             content.withLock { $0.indexes = [checkpoint.index] }

@@ -7,8 +7,6 @@ import Replica
 extension Coordinator {
     /// Drops the part of the log that is not needed. To be called about once a second.
     public func compact() async {
-        installation.noteProgress(of: store, lastIndex: replica.lastIndex)
-        removeUnneededPieces()
         let pressure = LogPressure(
             bytes: replica.logBytes, retained: options.logBytesRetained, maximum: options.logBytesMaximum)
         let shipped =

@@ -22,41 +22,34 @@ public final class Coordinator: Sendable {
         public var trainsModels = true
         /// The smaller of the ledger's two limits: remembered transaction ids and remembered idempotency keys.
         public var idsRemembered: Int
-        /// The directory for snapshots that are made for other members.
-        public var snapshotDirectory: String
         /// The time limit of requests that have none of their own; elections count.
         public var requestMilliseconds: Int
 
         public init(
-            node: NodeID, logBytesMaximum: Int, logBytesRetained: Int, idsRemembered: Int, snapshotDirectory: String,
+            node: NodeID, logBytesMaximum: Int, logBytesRetained: Int, idsRemembered: Int,
             requestMilliseconds: Int = 5_000
         ) {
             self.node = node
             self.logBytesMaximum = logBytesMaximum
             self.logBytesRetained = logBytesRetained
             self.idsRemembered = idsRemembered
-            self.snapshotDirectory = snapshotDirectory
             self.requestMilliseconds = requestMilliseconds
         }
     }
 
     package let options: Options
-    let replica: Replica
+    package let replica: Replica
     package let store: LedgerStore
     package let sealer: Sealer
     package let blindIndex: BlindIndex
-    let checkpoints: CheckpointWriter
-    let installation: SnapshotInstallation
-    let pieceTransfer: PieceTransfer
+    package let checkpoints: CheckpointWriter
     package let latency = LatencyWatch()
     let forwarder: LeaderForwarder
     package let sequencer: Sequencer
-    let retention = LogRetention()
+    package let retention = LogRetention()
     package let capacities: LedgerConfiguration
     package let clock: ClusterClock
     package let logger: Logger
-    /// Throws if this node's tables must not be copied to another node.
-    let snapshotCheck = Mutex<@Sendable () async throws -> Void>({})
     private let foundDamage = Mutex<String?>(nil)
     let ids: TransactionIDGenerator
     private let standing = Mutex(Standing.member)
@@ -74,7 +67,7 @@ public final class Coordinator: Sendable {
     ///   - onFailure: called when the node can't continue safely.
     package init(
         replica: Replica, consensus: (any Consensus)? = nil, store: LedgerStore, checkpoints: CheckpointWriter,
-        installation: SnapshotInstallation, sealer: Sealer, blindIndex: BlindIndex, fold: CommittedFold,
+        sealer: Sealer, blindIndex: BlindIndex, fold: CommittedFold,
         options: Options, clock: ClusterClock = ClusterClock(), logger: Logger,
         onFailure: @escaping @Sendable (any Error) -> Void
     ) {
@@ -84,8 +77,6 @@ public final class Coordinator: Sendable {
         self.sealer = sealer
         self.blindIndex = blindIndex
         self.checkpoints = checkpoints
-        self.installation = installation
-        pieceTransfer = PieceTransfer(replica: replica, store: store, logger: logger)
         self.clock = clock
         ids = TransactionIDGenerator(clock)
         self.logger = logger
@@ -186,14 +177,12 @@ extension Coordinator: ReplicaDelegate {
     }
 
     public func committed(through index: LogIndex) {
-        installation.committed(through: index)
         sequencer.committed(through: index)
         store.commitAdvanced(to: index)
     }
 
     public func received(_ content: [UInt8], from peer: NodeID) {
         do {
-            if try content.withUnsafeBytes({ try pieceTransfer.take($0, from: peer) }) { return }
             switch try content.withUnsafeBytes({ try CoordinatorMessage.decode($0) }) {
             case .forward(let batch, let proposal):
                 sequencer.submit(proposal) { [replica] answer in
@@ -209,10 +198,7 @@ extension Coordinator: ReplicaDelegate {
 
     public func timePassed() { forwarder.tick() }
     public func peerConnected(_ peer: NodeID) { forwarder.peerConnected(peer) }
-    public func peerLost(_ peer: NodeID) {
-        forwarder.peerLost(peer)
-        pieceTransfer.peerLost(peer)
-    }
+    public func peerLost(_ peer: NodeID) { forwarder.peerLost(peer) }
     public func compactionFloorRose(to index: LogIndex) { retention.compactionFloorRose(to: index) }
     public func failed(_ error: any Error) { onFailure(error) }
 }

@@ -27,20 +27,30 @@ extension ContentDigest {
     /// A verification with such an id reads every row.
     package static let fullVerifyIDs: ClosedRange<UInt64> = 0xFFFF_FFFF_0000_0000...UInt64.max
 
+    /// Which rows a digest reads.
+    enum Reading {
+        case everyRow
+        /// The catalog of pieces gives the digests of those that have not changed.
+        case changedPieces
+    }
+
+    /// What becomes of the digests of the pieces that were read.
+    enum CatalogUpdate {
+        case discard
+        case save(failuresTo: Logger)
+    }
+
     /// Reads the tables, in a transaction that sees them at `index`, and ends it.
-    ///
-    /// - Parameter logger: nil reads every row, and leaves the catalog of pieces as it is.
     init(
-        _ connection: PostgresConnection, at index: LogIndex, verifyID: UInt64 = 0, pace: Pace = .unlimited,
-        checksAudit: Bool = false, logger: Logger? = nil
+        _ connection: PostgresConnection, at index: LogIndex, reading: Reading, then update: CatalogUpdate,
+        verifyID: UInt64 = 0, pace: Pace = .unlimited, checksAudit: Bool = false
     ) throws(PostgresError) {
         var rows: [LedgerTable: Int] = [:]
         let sha256: String
         let tables = LedgerTable.all(inSchema: try LedgerSchema.foundVersion(connection))
         if try connection.hasPieces() {
-            let readsAll = logger == nil || Self.fullVerifyIDs.contains(verifyID)
-            let survey = try PieceSurvey(connection, readsAll: readsAll, pace: pace)
-            if let logger { survey.save(seenBy: connection, logger: logger) }
+            let survey = try PieceSurvey(connection, readsAll: reading == .everyRow, pace: pace)
+            if case .save(let logger) = update { survey.save(seenBy: connection, logger: logger) }
             rows = survey.pieces.rowsByTable
             sha256 = survey.pieces.contentDigest
         } else {
@@ -148,7 +158,9 @@ final class DigestWorker: Sendable {
         defer { state.withLock { $0.running = nil } }
         do throws(PostgresError) {
             let digest = try ContentDigest(
-                next.connection, at: next.index, verifyID: next.verifyID, checksAudit: true, logger: logger)
+                next.connection, at: next.index,
+                reading: ContentDigest.fullVerifyIDs.contains(next.verifyID) ? .everyRow : .changedPieces,
+                then: .save(failuresTo: logger), verifyID: next.verifyID, checksAudit: true)
             finish(next.index, .success(digest))
         } catch {
             fail(next.index, error.description)

@@ -54,6 +54,9 @@ public struct LedgerStoreProgress: Equatable, Sendable {
     /// The database may hold alerts or labels of entries up to here that nobody has been told of.
     var alerts = LogIndex.zero
 
+    /// With more entries missing, reads would wait too long.
+    package static let lagMaximum = 2_000
+
     /// What this store has found wrong with its database, until a repair or a snapshot.
     package internal(set) var fault: StoreFault?
     /// The `Timeline.root` that the database had when the store connected.

@@ -58,7 +58,7 @@ struct UpgradeTests {
             ),
         ] as [(ClusterMessage, String)])
     func messages(message: ClusterMessage, json: String) throws {
-        #expect(try ClusterMessage.decode(Array(json.utf8)) == message)
+        #expect(try JSONDocument.decode(ClusterMessage.self, from: Array(json.utf8)) == message)
         // Behind the frame's kind and its marker.
         #expect(String(decoding: message.frame().dropFirst(2), as: UTF8.self) == json)
     }

@@ -9,7 +9,7 @@ import Testing
     private func interrupt(_ tables: PiecedTables, in database: String, path: String) async throws -> LedgerStore {
         let (store, source) = (try openStore(database, tables.log), try await tables.source(at: path, endingAfter: 2))
         await #expect(throws: LentPieces.Gone.self) {
-            try await store.installSnapshot(path: path, loaded: nil, source: source)
+            try await store.installSnapshot(path: path, rows: source.rows)
         }
         try await store.waitUntilReady(deadline: soon)
         await #expect(throws: LedgerStoreError.self) { try await store.labels(of: []) }
@@ -27,7 +27,7 @@ import Testing
         defer { store.close() }
         try await tables.pay([4_001])
         let source = try await tables.source(at: path)
-        try await store.installSnapshot(path: path, loaded: nil, source: source)
+        try await store.installSnapshot(path: path, rows: source.rows)
         #expect(source.fetched.withLock { $0 } == source.pieces.count - 2)
         #expect(try tables.trueDigest(of: database) == tables.trueDigest())
     }
@@ -51,7 +51,7 @@ import Testing
         defer { tables.store.close() }
         let (path, database) = (folder.file("incoming-1.part"), try SharedPostgres.get().makeDatabase())
         let first = try openStore(database, tables.log)
-        try await first.installSnapshot(path: path, loaded: nil, source: try await tables.source(at: path))
+        try await first.installSnapshot(path: path, rows: try await tables.source(at: path).rows)
         try await tables.pay([1])
         try await first.applyAll(tables.log)
         first.close()

@@ -75,7 +75,7 @@ struct PiecedTables: Sendable {
     /// Writes a snapshot.
     func source(at path: String, endingAfter limit: Int = .max) async throws -> LentPieces {
         let made = try await store.lendSnapshot(to: path, checkpoint: TestSnapshots.checkpoint(at: log.last), id: 1)
-        return LentPieces(pieces: made.snapshot.pieces!.withRows, loan: made.loan!, limit: limit)
+        return LentPieces(snapshot: made.snapshot, loan: made.loan!, limit: limit)
     }
 }
 
@@ -83,7 +83,9 @@ struct PiecedTables: Sendable {
 struct LentPieces: PieceSource {
     struct Gone: Error {}
 
-    let pieces: [PieceSummary]
+    let snapshot: LedgerSnapshot
+    var pieces: [PieceSummary] { snapshot.pieces!.withRows }
+    var rows: SnapshotRows { .streamed(snapshot, from: self) }
     let loan: PieceLoan
     let limit: Int
     let fetched = Monitor(0)

@@ -1,3 +1,4 @@
+import API
 import Coordinator
 import Dispatch
 import EventLoop
@@ -7,6 +8,7 @@ import Logging
 import PeerTransport
 import Raft
 import Replica
+import StateTransfer
 
 import class EventLoop.Timer
 
@@ -171,11 +173,13 @@ actor BootClaimDriver {
     // MARK: - Beside the core
 
     /// Passes the connections to the replica, whose cluster delegate forwards the messages for this driver.
-    func handOver(to replica: Replica, delegate: any ReplicaDelegate, cluster: any ClusterDelegate) throws {
+    func handOver(to core: NodeCore, cluster: any ClusterDelegate) throws {
         guard let transport else { preconditionFailure("connections are handed over while they are open") }
         // Both are confined to the same loop.
         nonisolated(unsafe) let shared = transport
-        try replica.assumeIsolated { try $0.start(transport: shared, delegate: delegate, cluster: cluster) }
+        try core.replica.assumeIsolated {
+            try $0.start(transport: shared, delegate: core.coordinator, snapshots: core.transfer, cluster: cluster)
+        }
     }
 
     /// New certificates for the connections, before or after they are handed over.
@@ -213,12 +217,13 @@ actor BootClaimDriver {
             case .boot(let message): received(message, from: node)
             case .cluster(let content):
                 // This node may need the answer of a member that has moved.
-                guard case .application(let text, _, _, _) = try? ClusterMessage.decode(content),
+                guard
+                    case .application(let text, _, _, _) = try? JSONDocument.decode(ClusterMessage.self, from: content),
                     let address = PeerAddress(text)
                 else { return }
                 transport?.suggest(address, for: node)
             // For the core, which does not run yet.
-            case .consensus, .application, nil: break
+            case .consensus, .application, .piece, nil: break
             }
         default: break
         }

@@ -8,6 +8,7 @@ import LedgerStore
 import Logging
 import Raft
 import Replica
+import StateTransfer
 import Synchronization
 
 /// Handles operators' requests, at any node. The leader performs operations on the cluster, this node those on itself.
@@ -22,15 +23,13 @@ final class ClusterAdministrator: NodePart {
     let core: NodeCore
     private let membershipManager: MembershipManager
     private let upgrade: Upgrade
-    let repair: Repair
     private let waiters = Mutex<(last: UInt64, open: [UInt64: Waiter])>((UInt64.random(in: 0...(.max / 2)), [:]))
     private let isInMaintenance: Mutex<Bool>
 
-    init(_ core: NodeCore, membershipManager: MembershipManager, upgrade: Upgrade, repair: Repair) {
+    init(_ core: NodeCore, membershipManager: MembershipManager, upgrade: Upgrade) {
         self.core = core
         self.membershipManager = membershipManager
         self.upgrade = upgrade
-        self.repair = repair
         isInMaintenance = Mutex(core.directory.isInMaintenance)
     }
 
@@ -44,7 +43,7 @@ final class ClusterAdministrator: NodePart {
         case .add, .remove, .replace, .transfer, .finishUpgrade: try await carry(operation)
         case .snapshot: .snapshot(try await takeSnapshot())
         case .maintenance(let isOn): .maintenance(try await setMaintenance(isOn))
-        case .repair(let source): .repair(try await repair.begin(from: source))
+        case .repair(let source): .repair(try await core.transfer.repair.begin(from: source))
         }
     }
 
@@ -109,7 +108,7 @@ final class ClusterAdministrator: NodePart {
         let file: SnapshotFile
         let appliedIndex: LogIndex
         do {
-            (file, appliedIndex) = try await coordinator.makeSnapshot(directory: directory.keptSnapshots)
+            (file, appliedIndex) = try await core.transfer.sender.makeSnapshot(in: directory.keptSnapshots)
         } catch {
             throw BackendError(snapshot: error)
         }

@@ -6,6 +6,7 @@ import Identity
 import Logging
 import Raft
 import Replica
+import StateTransfer
 import Synchronization
 
 /// Messages between nodes about membership and leadership, in addition to those of the cores.
@@ -26,20 +27,11 @@ package enum ClusterMessage: Codable, Equatable, Sendable {
     /// Each member asks the others for their time. `asked` is the monotonic time of the question. From version 0.3 on.
     case clockQuestion(asked: Int64)
     case clockAnswer(asked: Int64, time: Int64)
-    /// The members compare their tables. From version 0.3 on.
-    case scrubQuestion(id: UInt64, ScrubQuestion)
-    case scrubAnswer(id: UInt64, ScrubAnswer)
-    case comparison(Comparison, isScheduled: Bool)
 
     /// A frame of kind `cluster` with JSON content, because these messages are few and small.
     package func frame() -> [UInt8] {
         guard let json = try? JSONDocument.encode(self) else { preconditionFailure("a message can be encoded") }
         return PeerFrame.encode(cluster: json)
-    }
-
-    /// Throws if the content is not from `frame`.
-    package static func decode(_ content: [UInt8]) throws -> ClusterMessage {
-        try JSONDocument.decode(ClusterMessage.self, from: content)
     }
 }
 
@@ -60,13 +52,12 @@ final class ClusterEvents: ClusterDelegate, NodePart {
     private let upgrade: Upgrade
     private let clockWatch: ClockWatch
     private let backupsEnd: BackupsEnd
-    private let scrubber: Scrubber
     private let bootClaimDriver: BootClaimDriver
     private let lastLeaderTerm = Mutex<Term>(.zero)
 
     init(
         _ core: NodeCore, membershipManager: MembershipManager, administrator: ClusterAdministrator, upgrade: Upgrade,
-        clockWatch: ClockWatch, backupsEnd: BackupsEnd, scrubber: Scrubber, bootClaimDriver: BootClaimDriver
+        clockWatch: ClockWatch, backupsEnd: BackupsEnd, bootClaimDriver: BootClaimDriver
     ) {
         self.core = core
         self.membershipManager = membershipManager
@@ -74,7 +65,6 @@ final class ClusterEvents: ClusterDelegate, NodePart {
         self.upgrade = upgrade
         self.clockWatch = clockWatch
         self.backupsEnd = backupsEnd
-        self.scrubber = scrubber
         self.bootClaimDriver = bootClaimDriver
     }
 
@@ -109,12 +99,31 @@ final class ClusterEvents: ClusterDelegate, NodePart {
     func peerLost(_ node: NodeID) { bootClaimDriver.assumeIsolated { $0.peerLost(node) } }
 
     func received(_ content: [UInt8], from node: NodeID) {
-        let message: ClusterMessage
         do {
-            message = try ClusterMessage.decode(content)
+            switch try JSONDocument.decode(Incoming.self, from: content) {
+            case .cluster(let message): received(message, from: node)
+            case .scrub(let message): scrubber.received(message, from: node)
+            }
         } catch {
-            return logger.error("dropped a malformed message", metadata: ["peer": "\(node)", "error": "\(error)"])
+            logger.error("dropped a malformed message", metadata: ["peer": "\(node)", "error": "\(error)"])
         }
+    }
+
+    /// Two types of message share the frames of kind `cluster`. The names of their cases differ.
+    private enum Incoming: Decodable {
+        case cluster(ClusterMessage)
+        case scrub(ScrubMessage)
+
+        init(from decoder: any Decoder) throws {
+            if let message = try? ClusterMessage(from: decoder) {
+                self = .cluster(message)
+            } else {
+                self = .scrub(try ScrubMessage(from: decoder))
+            }
+        }
+    }
+
+    private func received(_ message: ClusterMessage, from node: NodeID) {
         switch message {
         case .application(let address, let url, let version, let timeline):
             Task {
@@ -131,10 +140,6 @@ final class ClusterEvents: ClusterDelegate, NodePart {
         case .response(let id, let response): administrator.answered(id, response)
         case .clockQuestion(let asked): clockWatch.answer(node, asked: asked)
         case .clockAnswer(let asked, let time): clockWatch.heard(time, from: node, asked: asked)
-        case .scrubQuestion(let id, let question): scrubber.exchange.received(question, id: id, from: node)
-        case .scrubAnswer(let id, let answer): scrubber.exchange.received(answer, id: id)
-        // It may write a file.
-        case .comparison(let comparison, let isScheduled): Task { scrubber.heard(comparison, isScheduled: isScheduled) }
         }
     }
 }

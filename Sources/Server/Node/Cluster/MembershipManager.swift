@@ -381,12 +381,6 @@ extension MembershipReceipt {
 }
 
 extension Membership {
-    /// The member with this number. If it has two lives, the one that votes.
-    func member(number: UInt64) -> NodeID? {
-        let lives = members.filter { $0.number == number }
-        return lives.first(where: isVoter) ?? lives.last
-    }
-
     fileprivate func requiredMember(number: UInt64) throws(BackendError) -> NodeID {
         if let found = member(number: number) { return found }
         throw .conflict(code: .memberUnknown, detail: "no member has the number \(number)")

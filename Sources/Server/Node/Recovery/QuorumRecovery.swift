@@ -7,6 +7,7 @@ import PeerTransport
 public import Raft
 import RaftLog
 import Replica
+import StateTransfer
 
 /// Makes a stopped node the only voter of its cluster, after the majority of the members is lost for good.
 ///

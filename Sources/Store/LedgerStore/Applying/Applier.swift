@@ -44,7 +44,7 @@ final class Applier {
     private let status: Observed<LedgerStoreProgress>
     private let digests: DigestWorker
     private let exporters: [SnapshotExporter]
-    private let installer: SnapshotInstaller
+    private let installer: TableReplacer
     private let background: BackgroundWorker
     private var links: LinkReader
     private let interrupter: PostgresInterrupter
@@ -101,7 +101,7 @@ final class Applier {
         self.exporters = exporters
         self.background = background
         self.links = links
-        installer = SnapshotInstaller(
+        installer = TableReplacer(
             identity: identity, options: options, signal: signal, status: status, logger: logger)
         self.interrupter = interrupter
         flush = FlushTracker(pollMilliseconds: options.flushPollMilliseconds)

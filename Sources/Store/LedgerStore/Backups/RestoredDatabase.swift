@@ -42,7 +42,7 @@ package struct RestoredDatabase: Sendable {
     package func digest(at index: LogIndex) throws -> ContentDigest {
         let connection = try connect()
         try connection.beginSnapshot(at: index)
-        return try ContentDigest(connection, at: index)
+        return try ContentDigest(connection, at: index, reading: .everyRow, then: .discard)
     }
 
     /// Moves the applied index over entries that never existed. All content is durable when this returns.

@@ -1,0 +1,60 @@
+import Basics
+import ServiceLifecycle
+import Services
+import StateTransfer
+
+/// The list of a node's background jobs. Each has a file or a folder beside this one.
+///
+/// A node stops its jobs from the last to the first, each when the one after it has ended. `CertificateWatcher` and
+/// `Reloader` are not in the list, because they already run while the node waits for the other members.
+struct NodeJobs: NodePart {
+    let backend: NodeBackend
+    let clockWatch: ClockWatch
+    let backupsEnd: BackupsEnd
+    let learning: LearningService
+    let upkeep: MemberUpkeep
+    let tokenKeys: TokenKeyWatch
+
+    var core: NodeCore { backend.core }
+
+    var all: [any Service] {
+        let purger = Purger(core)
+        let jobs: [(any Service)?] = [
+            Job(loops: [{ await checkEverySecond() }]),
+            Job(loops: [{ await scrubber.run() }, { await core.transfer.pace.run() }]),
+            learning,
+            Job(loops: [{ await upkeep.run() }]),
+            tokenKeys,
+            Job(loops: [
+                { await SealingKeyWatch(core: core).run() },
+                { await CounterFiller(core: core).run() },
+                { await SweepLoop(core: core).run() },
+                { await purger.keepPurging() },
+                { await purger.keepReporting() },
+            ]),
+            backend.scheduler,
+            backend.streams,
+            AuditEnd(audit: backend.recorder),
+            backend.sending,
+        ]
+        return jobs.compactMap { $0 }
+    }
+
+    private func checkEverySecond() async {
+        while await sleepUntilNext(.seconds(1)) {
+            await clockWatch.tick()
+            await scrubber.damageReport.tick()
+            await backupsEnd.tick()
+        }
+    }
+}
+
+/// Saves the audit records that are left when the gateway has ended.
+private struct AuditEnd: Service {
+    let audit: AuditRecorder
+
+    func run() async {
+        try? await gracefulShutdown()
+        await audit.close()
+    }
+}

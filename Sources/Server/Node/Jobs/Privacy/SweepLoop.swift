@@ -1,0 +1,12 @@
+import Logging
+import Services
+
+/// Deletes the payments that retention has expired and encrypts the others with a new key, while this node leads.
+struct SweepLoop: NodePart {
+    let core: NodeCore
+
+    func run() async {
+        var sweeper = Sweeper(coordinator, rowsPerSecond: configuration.limits.sweepRowsPerSecond)
+        await repeating("resealing and retention wait") { while try await sweeper.step() {} }
+    }
+}
