@@ -116,7 +116,7 @@ let package = Package(
         // From the bottom of the house to the top: a module imports only modules above its own line.
         .module("Base/Basics"),
         // What clients send and get. The C target embeds openapi.yaml, which the gateway serves, into the program.
-        .module("Base/API", exclude: ["openapi.yaml"]),
+        .module("Base/API", ["Basics"], exclude: ["openapi.yaml"]),
         .shim("CAPIDescription"),
         // The files of the console, in the same way.
         .shim("CConsole"),
@@ -124,7 +124,7 @@ let package = Package(
         .shim("CScripts"),
         // And the file VERSION.
         .shim("CVersion"),
-        .module("Files/Tables", ["API", "Basics", "CArchive", "CCompression", "CExpat", "CZlib"]),
+        .module("Files/Tables", ["Basics", "CArchive", "CCompression", "CExpat", "CZlib"]),
         .module("Consensus/Raft"),
         .module("Base/EventLoop", ["CLibuv"]),
         .module("Base/Security", ["Basics", "COpenSSL"]),
@@ -385,7 +385,7 @@ let package = Package(
             [
                 "SocketFixture", "API", "Deliveries", "Services", "Coordinator", "LedgerStore", "Ledger", "Raft",
                 "Detection",
-                "Security", "HTTPSClient", "ClientCommands", logging,
+                "Security", "HTTPSClient", "ClientCommands", "Basics", logging,
                 .product(name: "CoreMetrics", package: "swift-metrics"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOEmbedded", package: "swift-nio"),
@@ -402,7 +402,7 @@ let package = Package(
         .tests(
             "Server/Deliveries",
             [
-                "API", "Ledger", "Raft", "HTTPSClient", logging,
+                "API", "Ledger", "Raft", "HTTPSClient", "Basics", logging,
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),

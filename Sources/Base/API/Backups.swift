@@ -1,3 +1,5 @@
+import Basics
+
 /// How far the cluster's backups have come.
 public struct BackupStatus: Codable, Equatable, Sendable {
     public struct Job: Codable, Equatable, Sendable {

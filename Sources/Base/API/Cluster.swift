@@ -1,3 +1,5 @@
+import Basics
+
 /// A node that is to join the cluster.
 public struct MemberAddition: Codable, Equatable, Sendable {
     public var number: UInt64

@@ -1,3 +1,5 @@
+import Basics
+
 /// The state of the pipeline from Kafka to the ledger, and from the ledger to the receivers of alerts.
 public struct PipelineStatus: Codable, Equatable, Sendable {
     /// Nil if the node reads no topic.

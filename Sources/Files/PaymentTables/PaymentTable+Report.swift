@@ -1,4 +1,5 @@
 import API
+import Basics
 import Detection
 import Tables
 

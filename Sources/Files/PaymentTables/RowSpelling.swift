@@ -1,4 +1,5 @@
 import API
+import Basics
 import Tables
 
 /// A row as versions 0.1 and 0.2 read it, mistakes included. They made its id from these texts.

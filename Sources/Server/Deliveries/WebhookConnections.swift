@@ -2,8 +2,7 @@ import HTTPSClient
 import NIOCore
 import NIOSSL
 
-/// The connections to webhooks. They are reused for the next request to the same target. All state belongs to the
-/// client's event loop.
+/// Limits the requests that are under way to each webhook. All state belongs to the client's event loop.
 final class WebhookConnections: @unchecked Sendable {
     /// The host's name is not looked up again, so connections go to the address that was checked.
     struct Target: Hashable {
@@ -13,7 +12,7 @@ final class WebhookConnections: @unchecked Sendable {
 
     private let options: WebhookOptions
     private let client: HTTPSClient
-    private var idle: [(target: Target, connection: HTTPSConnection)] = []
+    private let kept: KeptConnections
     /// Requests under way.
     private var requests: [Target: Int] = [:]
     /// Requests that wait because their target has reached its limit.
@@ -25,6 +24,12 @@ final class WebhookConnections: @unchecked Sendable {
         configuration.minimumTLSVersion = .tlsv12
         configuration.additionalTrustRoots = options.additionalTrustRoots
         client = HTTPSClient(configuration, proxies: options.proxies)
+        var keeping = KeptConnections.Options()
+        keeping.idleLimit = options.connectionsPerTarget
+        keeping.connectTimeout = TimeAmount(options.connectTimeout)
+        keeping.needsBody = false
+        keeping.closesAfterRefusal = false
+        kept = KeptConnections(client: client, options: keeping)
     }
 
     /// Sends a request once. The answer's body may be incomplete. Ends soon after the task is cancelled.
@@ -32,21 +37,11 @@ final class WebhookConnections: @unchecked Sendable {
         try await client.run { [self] in
             try await beginTurn(target)
             defer { endTurn(target) }
-            let connection = try await connection(to: target)
-            let answer = await connection.exchange(
-                request, body: ByteBuffer(bytes: body), timeout: TimeAmount(options.timeout), needsBody: false)
-            if connection.isUsable { idle.append((target, connection)) }
-            return try answer.get()
+            let address = try SocketAddress(ipAddress: target.address.description, port: target.endpoint.port)
+            return try await kept.send(
+                request, body: ByteBuffer(bytes: body), to: .init(target.endpoint, at: address),
+                timeout: TimeAmount(options.timeout))
         }
-    }
-
-    private func connection(to target: Target) async throws -> HTTPSConnection {
-        idle.removeAll { !$0.connection.isUsable }
-        if let place = idle.lastIndex(where: { $0.target == target }) { return idle.remove(at: place).connection }
-        return try await client.connect(
-            to: target.endpoint,
-            at: SocketAddress(ipAddress: target.address.description, port: target.endpoint.port),
-            timeout: TimeAmount(options.connectTimeout))
     }
 
     private func beginTurn(_ target: Target) async throws {

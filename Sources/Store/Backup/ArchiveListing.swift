@@ -1,4 +1,5 @@
 import API
+import Basics
 import Ledger
 
 /// What a cluster's backups offer. Reads few files: `ArchiveCheck` finds out whether the others are whole.

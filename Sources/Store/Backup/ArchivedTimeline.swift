@@ -1,4 +1,5 @@
 import API
+import Basics
 import Ledger
 
 /// The full backups that one `Timeline` has left in a cluster's folder.

@@ -1,4 +1,5 @@
 import API
+import Basics
 
 /// When a target unlocks a file, or deletes it by itself.
 package enum FileTerm: Equatable, Sendable {

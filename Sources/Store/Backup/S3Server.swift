@@ -48,7 +48,7 @@ final class S3Server: Sendable {
         login = try S3Login(
             options, environment: environment, client: client,
             tokenService: tokenService ?? HTTPSEndpoint(host: "sts.\(region).amazonaws.com", port: 443))
-        connections = KeptConnections(to: endpoint, client: client)
+        connections = KeptConnections(client: client)
         root = isInPath ? "/\(bucket)/" : "/"
         self.endpoint = endpoint
         self.region = region
@@ -94,8 +94,8 @@ final class S3Server: Sendable {
         let fields = unsigned.signedFields(credentials, region: region, nowMicroseconds: wallClockMicroseconds())
         let request = HTTPSRequest(unsigned.method, unsigned.target, token: nil, fields: fields)
         let timeout = TimeAmount.milliseconds(Int64(options.timeoutMilliseconds))
-        let response = try blockUntilDone { [connections] in
-            try await connections.send(request, body: body, timeout: timeout)
+        let response = try blockUntilDone { [connections, endpoint] in
+            try await connections.send(request, body: body, to: .init(endpoint), timeout: timeout)
         }
         state.withLock { $0.hasAnswered = true }
         guard mayRenew, Self.staleKeyCodes.contains(response.s3Code), login.expire(credentials) else { return response }

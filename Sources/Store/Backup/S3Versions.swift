@@ -1,4 +1,5 @@
 import API
+import Basics
 import Foundation
 
 /// The files of a bucket with versions, as if none had been deleted or overwritten since a moment.

@@ -1,5 +1,6 @@
 import Foundation
 import Identity
+import TestSupport
 import Testing
 
 private struct HistoryEvent: Codable, Equatable, Sendable {

@@ -2,6 +2,7 @@ import Basics
 import Foundation
 import Identity
 import Raft
+import TestSupport
 import Testing
 
 @Suite struct IdentityFileTests {

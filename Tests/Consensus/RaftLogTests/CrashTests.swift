@@ -2,6 +2,7 @@ import Basics
 import Foundation
 import Raft
 import RaftLog
+import TestSupport
 import Testing
 
 @Suite("A write cut short loses only what was never acknowledged")

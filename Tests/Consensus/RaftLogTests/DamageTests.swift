@@ -2,6 +2,7 @@ import Basics
 import Foundation
 import Raft
 import RaftLog
+import TestSupport
 import Testing
 
 @Suite("Damage to durable bytes is always found")

@@ -3,6 +3,7 @@ import Foundation
 import Logging
 import RaftLog
 import Synchronization
+import TestSupport
 import Testing
 
 extension Logger {

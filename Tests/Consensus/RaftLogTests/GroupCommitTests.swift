@@ -2,6 +2,7 @@ import Foundation
 import Raft
 import RaftLog
 import Synchronization
+import TestSupport
 import Testing
 
 @Suite("Group commit and failure")

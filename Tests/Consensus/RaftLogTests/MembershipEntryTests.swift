@@ -1,5 +1,6 @@
 import Raft
 import RaftLog
+import TestSupport
 import Testing
 
 @Suite("Membership entries are found at recovery")

@@ -1,6 +1,7 @@
 import Foundation
 import Raft
 import RaftLog
+import TestSupport
 import Testing
 
 @Suite("A log keeps what was persisted")

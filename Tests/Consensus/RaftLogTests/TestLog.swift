@@ -1,20 +1,11 @@
 import Foundation
 import Raft
 import RaftLog
+import TestSupport
 import Testing
 
-/// The directory of one test, in memory if possible.
-final class TestDirectory: Sendable {
-    let path: String
-
-    init() throws {
-        let root = access("/dev/shm", W_OK) == 0 ? "/dev/shm" : NSTemporaryDirectory()
-        path = "\(root)/redoubt-log-\(getpid())-\(UUID().uuidString)"
-        try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true)
-    }
-
-    deinit { try? FileManager.default.removeItem(atPath: path) }
-
+/// The segments of a log.
+extension TestDirectory {
     /// What a crash leaves: the files as they are now, in another directory.
     func copy() throws -> TestDirectory {
         let copy = try TestDirectory()

@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 /// The stories in `Scenarios`. Each lists everything that a cluster does, so a change of behaviour changes a story.

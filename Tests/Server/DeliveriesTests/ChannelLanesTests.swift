@@ -1,3 +1,4 @@
+import Basics
 import Deliveries
 import Ledger
 import Raft
@@ -45,7 +46,7 @@ struct ChannelLanesTests {
 
     @Test("Whatever the order in which they end, each goes out once, in its user's order, and the cursor skips none")
     func everything() {
-        var generator = SplitMix(seed: 7)
+        var generator = SeededRandom(seed: 7)
         for _ in 0..<200 {
             let parallelism = Int.random(in: 1...6, using: &generator)
             let window = Int.random(in: 1...20, using: &generator)
@@ -76,20 +77,5 @@ struct ChannelLanesTests {
                 #expect(done.filter { $0.userKey == user }.map(\.id) == all.filter { $0.userKey == user }.map(\.id))
             }
         }
-    }
-}
-
-/// Chance from a seed.
-struct SplitMix: RandomNumberGenerator {
-    private var state: UInt64
-
-    init(seed: UInt64) { state = seed }
-
-    mutating func next() -> UInt64 {
-        state &+= 0x9e37_79b9_7f4a_7c15
-        var value = state
-        value = (value ^ (value >> 30)) &* 0xbf58_476d_1ce4_e5b9
-        value = (value ^ (value >> 27)) &* 0x94d0_49bb_1331_11eb
-        return value ^ (value >> 31)
     }
 }

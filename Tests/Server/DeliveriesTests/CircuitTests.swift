@@ -1,3 +1,4 @@
+import Basics
 import Deliveries
 import Testing
 
@@ -72,7 +73,7 @@ struct CircuitTests {
     @Test("Pauses double, are between half their bound and all of it, and end at the longest")
     func pauses() {
         let policy = RetryPolicy(attempts: 9, shortest: .seconds(1), longest: .seconds(60))
-        var generator = SplitMix(seed: 1)
+        var generator = SeededRandom(seed: 1)
         for (failures, bound) in [(1, 1), (2, 2), (3, 4), (6, 32), (7, 60), (50, 60)] {
             var seen: Set<Duration> = []
             for _ in 0..<100 {

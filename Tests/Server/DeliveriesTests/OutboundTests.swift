@@ -50,15 +50,16 @@ struct OutboundTests {
     @Test("Requests at the same time get their own answers over kept connections")
     func keptConnections() async throws {
         try await TestReceiver.run(script: { .answer(200, ["Path": $0.path]) }) { receiver in
-            let kept = KeptConnections(
-                to: HTTPSEndpoint(host: "127.0.0.1", port: receiver.port, isEncrypted: false),
-                client: HTTPSClient(.makeClientConfiguration()))
+            let server = KeptConnections.Server(
+                HTTPSEndpoint(host: "127.0.0.1", port: receiver.port, isEncrypted: false))
+            let kept = KeptConnections(client: HTTPSClient(.makeClientConfiguration()))
             try await withThrowingTaskGroup(of: Void.self) { group in
                 for lane in 0..<8 {
                     group.addTask {
                         for turn in 0..<20 {
                             let request = HTTPSRequest("GET", "/\(lane)/\(turn)", token: nil)
-                            let response = try await kept.send(request, body: ByteBuffer(), timeout: .seconds(60))
+                            let response = try await kept.send(
+                                request, body: ByteBuffer(), to: server, timeout: .seconds(60))
                             #expect(response.headers["Path"] == ["/\(lane)/\(turn)"])
                         }
                     }

@@ -1,3 +1,4 @@
+import Basics
 import Coordinator
 import Foundation
 import Gateway
@@ -117,7 +118,7 @@ struct ServiceTests {
     @Test("Random bytes on the port, under TLS and without, harm nothing")
     func randomBytes() async throws {
         try await TestGateway.run { gateway in
-            var generator = SplitMix64(seed: 7)
+            var generator = SeededRandom(seed: 7)
             for round in 0..<20 {
                 let noise = (0..<(round * 50 + 1)).map { _ in UInt8.random(in: 0...255, using: &generator) }
                 _ = try await runProgram(
@@ -154,20 +155,5 @@ struct ServiceTests {
             let health = try await gateway.request("GET", "/health/live")
             #expect(health.status == 200)
         }
-    }
-}
-
-/// A small seeded generator, so that noise is the same in every run.
-struct SplitMix64: RandomNumberGenerator {
-    private var state: UInt64
-
-    init(seed: UInt64) { state = seed }
-
-    mutating func next() -> UInt64 {
-        state &+= 0x9E37_79B9_7F4A_7C15
-        var value = state
-        value = (value ^ value >> 30) &* 0xBF58_476D_1CE4_E5B9
-        value = (value ^ value >> 27) &* 0x94D0_49BB_1331_11EB
-        return value ^ value >> 31
     }
 }

@@ -1,3 +1,4 @@
+import Basics
 import Kafka
 import KafkaIngest
 import Ledger
@@ -25,7 +26,7 @@ final class LedgerOfOffsets: StreamSink {
         var deadLetters: [KafkaPartition: [DeadLetter]] = [:]
         var batches: [StreamBatch] = []
         var mood: Mood
-        var random = Seeded(1)
+        var random = SeededRandom(seed: 1)
         var failure: KafkaError?
         var conflicts = 0
         var calls = 0
@@ -37,7 +38,7 @@ final class LedgerOfOffsets: StreamSink {
 
     init(_ mood: Mood = .well) {
         var state = State(mood: mood)
-        if case .troubled(_, let seed) = mood { state.random = Seeded(seed) }
+        if case .troubled(_, let seed) = mood { state.random = SeededRandom(seed: seed) }
         self.state = Mutex(state)
     }
 

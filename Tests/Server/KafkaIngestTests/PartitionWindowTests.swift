@@ -1,4 +1,5 @@
 import API
+import Basics
 import Kafka
 import KafkaIngest
 import Ledger
@@ -167,7 +168,7 @@ import Testing
     /// A partition with gaps, a ledger that loses requests and answers and answers in any order, and another node that now
     /// and then takes the partition a step on.
     @Test(arguments: seeds(400) as [Int]) func `brings every record once, whatever happens on the way`(seed: Int) {
-        var random = Seeded(UInt64(seed + 1))
+        var random = SeededRandom(seed: UInt64(seed + 1))
         var offsets: [Int64] = []
         var offset: Int64 = 5
         for _ in 0..<300 {

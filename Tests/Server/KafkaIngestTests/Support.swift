@@ -1,3 +1,4 @@
+import Basics
 import Coordinator
 import Kafka
 import KafkaIngest
@@ -12,19 +13,7 @@ let key = SealingKey(bytes: (0..<32).map { UInt8($0) })
 let sealer = Sealer(key: key)
 let blindIndex = BlindIndex(key: key)
 
-/// Numbers from a seed.
-struct Seeded: RandomNumberGenerator {
-    private var state: UInt64
-
-    init(_ seed: UInt64) { state = seed &* 0x9E37_79B9_7F4A_7C15 | 1 }
-
-    mutating func next() -> UInt64 {
-        state ^= state << 13
-        state ^= state >> 7
-        state ^= state << 17
-        return state
-    }
-
+extension SeededRandom {
     mutating func chance(_ percent: Int) -> Bool { Int.random(in: 0..<100, using: &self) < percent }
 }
 

@@ -34,7 +34,7 @@ import Testing
         "They are those of a plain count, whatever elections, restarts and pauses come between",
         arguments: seeds(8) as [Int])
     func plainCount(seed: Int) throws {
-        var random = SeededRandom(UInt64(seed))
+        var random = SeededRandom(seed: UInt64(seed))
         var leader = LedgerState(configuration: configuration)
         var follower = leader
         let first = [

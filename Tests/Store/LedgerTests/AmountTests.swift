@@ -57,7 +57,7 @@ import Testing
     }
 
     @Test func everyMinorUnitCountReadsBack() throws {
-        var random = SeededRandom(6)
+        var random = SeededRandom(seed: 6)
         for currency in Currency.all {
             for _ in 0..<20 {
                 let units = Int64(random.next() >> UInt64(14 + random.below(50))) % (Amount.maximumMinorUnits + 1)
@@ -72,7 +72,7 @@ import Testing
 
     /// Wherever the point is put, the exponent that puts it back gives the same amount.
     @Test func anExponentMovesThePoint() throws {
-        var random = SeededRandom(21)
+        var random = SeededRandom(seed: 21)
         for _ in 0..<5000 {
             let currency = Currency.all[random.below(Currency.all.count)]
             let units = Int64(random.next() >> UInt64(14 + random.below(50))) % (Amount.maximumMinorUnits + 1)
@@ -87,7 +87,7 @@ import Testing
     }
 
     @Test func randomBytesNeverCrashTheParser() {
-        var random = SeededRandom(8)
+        var random = SeededRandom(seed: 8)
         let letters = Array("0123456789.-+eE, \u{0}x".utf8)
         for _ in 0..<5000 {
             let text = (0..<random.below(24)).map { _ in letters[random.below(letters.count)] }

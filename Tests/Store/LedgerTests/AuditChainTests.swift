@@ -94,7 +94,7 @@ import Testing
     @Test func `notices a change of any byte`() {
         let rows = blocks().rows
         let size = rows[0].count / 3
-        var random = SeededRandom(5)
+        var random = SeededRandom(seed: 5)
         for row in rows.indices {
             for place in rows[row].indices {
                 var changed = rows

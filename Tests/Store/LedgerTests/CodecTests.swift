@@ -148,7 +148,7 @@ import Testing
     }
 
     @Test func cutOrDamagedCommandsNeverCrash() {
-        var random = SeededRandom(12)
+        var random = SeededRandom(seed: 12)
         for command in commands {
             let bytes = command.encode()
             for count in 0..<bytes.count {
@@ -245,7 +245,7 @@ import Testing
                 }
             }
         }
-        var random = SeededRandom(13)
+        var random = SeededRandom(seed: 13)
         for _ in 0..<2000 {
             var damaged = bytes
             for _ in 0...random.below(3) { damaged[random.below(damaged.count)] = UInt8(random.below(256)) }

@@ -29,7 +29,7 @@ import Testing
         "equal a plain recount, with late and repeated events, outcomes, labels, undos and checkpoints",
         arguments: seeds(8) as [UInt64])
     func recount(seed: UInt64) throws {
-        var random = SeededRandom(seed)
+        var random = SeededRandom(seed: seed)
         let minutes = [1, 10, 60, 1_440, 129_600][random.below(5)]
         let (window, slot) = (Int64(minutes) * 60_000_000, Int64(minutes) * 1_000_000)
         let definitions = [

@@ -142,7 +142,7 @@ import Testing
         let (empty, database, _) = try founded()
         var state = empty
         let bytes = try #require(try take(batch(0..<10), &state, database).command).encode()
-        var random = SeededRandom(1)
+        var random = SeededRandom(seed: 1)
         for _ in 0..<500 {
             var damaged = bytes
             damaged[random.below(bytes.count)] = UInt8(random.below(256))

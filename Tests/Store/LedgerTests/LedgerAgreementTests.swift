@@ -14,7 +14,7 @@ import Testing
     /// A cluster's history in small: proposals, commits, no-ops, and leaders that lose what was not committed.
     @Test(arguments: seeds(25) as [Int])
     func leaderAndFollowerAreEqualAtEveryIndex(seed: Int) throws {
-        var random = SeededRandom(UInt64(seed))
+        var random = SeededRandom(seed: UInt64(seed))
         let configuration = LedgerConfiguration(
             transactionIDs: 4 + random.below(40), idempotencyKeys: 2 + random.below(6), users: 2 + random.below(6),
             merchants: 2 + random.below(6), labels: 2 + random.below(6))
@@ -112,7 +112,7 @@ import Testing
     }
 
     @Test func aRestoredStateGoesOnAsTheOriginalDoes() throws {
-        var random = SeededRandom(99)
+        var random = SeededRandom(seed: 99)
         let configuration = LedgerConfiguration(transactionIDs: 20, idempotencyKeys: 4, users: 4)
         var state = LedgerState(configuration: configuration)
         var nextID = 1
@@ -185,7 +185,7 @@ import Testing
     /// Followers fold with the token that the leader observed, and those of an earlier version's entries with their own:
     /// both come to the leader's bytes.
     @Test(arguments: [true, false]) func whoFollowsNeedNotObserve(hasTokens: Bool) throws {
-        var random = SeededRandom(5)
+        var random = SeededRandom(seed: 5)
         var leader = LedgerState()
         var follower = LedgerState()
         var nextID = 1

@@ -107,7 +107,7 @@ import Testing
         let signs = [
             "==", "!=", ">", "%", "+", "and", "contains", "matches", "in", "in list nets or", "in list lands or",
         ]
-        var (random, compiled) = (SeededRandom(7), 0)
+        var (random, compiled) = (SeededRandom(seed: 7), 0)
         func value() -> String {
             guard random.below(5) == 0 else { return String(values[random.below(values.count)]) }
             let name = ["known", "domain", "network", "prefix", "suffix", "fallback", "distance", ""][random.below(8)]

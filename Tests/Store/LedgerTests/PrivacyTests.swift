@@ -163,7 +163,7 @@ import Testing
     }
 
     @Test func `is found whatever follows`() {
-        var random = SeededRandom(1)
+        var random = SeededRandom(seed: 1)
         let letters = Array(#"a1"\ ,:{}é"#.utf8)
         for _ in 0..<2_000 {
             let rest = (0..<random.below(30)).map { _ in letters[random.below(letters.count)] }

@@ -5,7 +5,7 @@ import Testing
 
 @Suite struct TransactionIDTests {
     @Test func theWrittenFormReadsBack() throws {
-        var random = SeededRandom(1)
+        var random = SeededRandom(seed: 1)
         for _ in 0..<200 {
             let id = TransactionID(rawValue: UInt128(random.next()) << 64 | UInt128(random.next()))
             #expect(id.description.count == 30)
@@ -31,7 +31,7 @@ import Testing
     }
 
     @Test func idsSortAsTheirTextsDo() {
-        var random = SeededRandom(2)
+        var random = SeededRandom(seed: 2)
         let ids = (0..<300).map { _ in TransactionID(rawValue: UInt128(random.next()) << 64 | UInt128(random.next())) }
         #expect(ids.sorted().map(\.description) == ids.map(\.description).sorted())
     }

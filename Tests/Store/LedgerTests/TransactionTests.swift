@@ -147,7 +147,7 @@ import Testing
         let bytes = TransactionBody.encode(full(), ledger.blindIndex)
         for count in 0..<bytes.count { #expect(throws: MalformedBytes.self) { try decode(Array(bytes.prefix(count))) } }
         #expect(throws: MalformedBytes.self) { try decode(bytes + [0]) }
-        var random = SeededRandom(11)
+        var random = SeededRandom(seed: 11)
         for _ in 0..<5000 {
             var damaged = random.below(2) == 0 ? random.bytes(random.below(150)) : bytes
             for _ in 0..<random.below(4) where !damaged.isEmpty {

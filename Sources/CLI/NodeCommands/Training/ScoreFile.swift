@@ -1,4 +1,5 @@
 import API
+import Basics
 import DataCommands
 import Detection
 import Tables

@@ -1,4 +1,4 @@
-import API
+import Basics
 
 /// A time as a program, a spreadsheet or a person has written it. Valid as long as its cell is.
 package struct WrittenTime {
@@ -111,15 +111,7 @@ package struct WrittenTime {
 
     /// Nil if there is no such day.
     static func day(_ year: Int, _ month: Int, _ day: Int) -> Int? {
-        guard year >= 1, 1...12 ~= month, day >= 1 else { return nil }
-        // Years count from March, so that a leap day is the last of its year.
-        func start(_ month: Int) -> Int {
-            let (year, month) = month > 2 ? (year, month - 3) : (year - 1, month + 9)
-            let leapDays = year / 4 - year / 100 + year / 400
-            return year * 365 + leapDays + (153 * month + 2) / 5 - 719_468
-        }
-        let days = start(month) + day - 1
-        return day <= 28 || days < start(month + 1) ? days : nil
+        CivilDate.daysSince1970(year: year, month: month, day: day)
     }
 
     /// Reads 20261122. A number that begins with no likely year is something else.

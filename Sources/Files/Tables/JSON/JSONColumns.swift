@@ -28,7 +28,7 @@ struct JSONColumns {
     /// Text that is no valid object adds no columns. It becomes the only cell of a row with a fault.
     mutating func read(_ object: UnsafeRawBufferPointer, into row: inout RowBuffer) {
         let (keyCount, nameCount) = (keys.count, names.count)
-        var cursor = JSONScan(object)
+        var cursor = JSONObjectReader(object)
         rows += 1
         previous = 0
         path.removeAll(keepingCapacity: true)
@@ -46,7 +46,7 @@ struct JSONColumns {
         }
     }
 
-    private mutating func members(_ cursor: inout JSONScan, into row: inout RowBuffer) throws(TableError) {
+    private mutating func members(_ cursor: inout JSONObjectReader, into row: inout RowBuffer) throws(TableError) {
         let parent = path.count
         guard try cursor.enter() else { return }
         repeat {
@@ -59,7 +59,7 @@ struct JSONColumns {
             }
             guard keys[key].lastRow != rows else { throw TableError("the key '\(shortName)' appears twice") }
             keys[key].lastRow = rows
-            if cursor.peek() == "{", !path.lazy.map({ $0 | 0x20 }).elementsEqual("fields".utf8) {
+            if cursor.isAtObject, !path.lazy.map({ $0 | 0x20 }).elementsEqual("fields".utf8) {
                 path.append(UInt8(ascii: "."))
                 try members(&cursor, into: &row)
                 continue

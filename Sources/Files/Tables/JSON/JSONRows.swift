@@ -48,7 +48,7 @@ public final class JSONRows: RowSource {
     public static func members(
         of object: UnsafeRawBufferPointer
     ) throws(TableError) -> [(name: String, text: String, kind: JSONKind)] {
-        var cursor = JSONScan(object)
+        var cursor = JSONObjectReader(object)
         guard try cursor.enter() else { return [] }
         var members: [(name: String, text: String, kind: JSONKind)] = []
         var names: Set<String> = []

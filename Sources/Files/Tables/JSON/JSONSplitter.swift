@@ -1,5 +1,5 @@
 /// Finds the text of each row in a JSON file: lines, objects one after another, arrays, or the pages of an API such as
-/// `{"object": "list", "data": […]}`. It counts brackets, and leaves the checking of a row to `JSONScan`.
+/// `{"object": "list", "data": […]}`. It counts brackets, and leaves the checking of a row to `JSONObjectReader`.
 final class JSONSplitter {
     private enum Layout { case lines, objects, arrays, pages }
 

@@ -1,3 +1,5 @@
+import Basics
+
 extension ParquetType {
     /// Appends a value as the text that CSV would have. Nil for text that is not UTF-8 and a decimal of invalid length.
     func write(_ value: UnsafeRawBufferPointer, to text: inout [UInt8]) -> CellType? {
@@ -135,14 +137,10 @@ extension [UInt8] {
 
     /// Days since 1970. Unlike `RFC3339` it writes any year: a date of birth may be earlier.
     fileprivate mutating func add(day: Int) {
-        let (era, dayOfEra) = floorDivide(day + 719_468, by: 146_097)
-        let leapDays = dayOfEra / 1460 - dayOfEra / 36_524 + dayOfEra / 146_096
-        let year = (dayOfEra - leapDays) / 365
-        let sinceMarch: Int = dayOfEra - (365 * year + year / 4 - year / 100)
-        let month = (5 * sinceMarch + 2) / 153
-        add(signed: era * 400 + year + month / 10, atLeast: 4)
-        add("-", pair: (month + 2) % 12 + 1)
-        add("-", pair: sinceMarch - (153 * month + 2) / 5 + 1)
+        let date = CivilDate(daysSince1970: day)
+        add(signed: date.year, atLeast: 4)
+        add("-", pair: date.month)
+        add("-", pair: date.day)
     }
 
     /// With a fraction of six or nine digits, unless it is zero.

@@ -1,4 +1,3 @@
-import API
 import Basics
 
 /// What a column of a Parquet file holds. Any cell may be null.

@@ -1,4 +1,5 @@
 import API
+import Basics
 
 /// A day in UTC.
 public struct CalendarDay: Sendable, Hashable, Comparable, Strideable, CustomStringConvertible {

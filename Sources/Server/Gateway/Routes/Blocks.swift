@@ -1,4 +1,5 @@
 import API
+import Basics
 import Coordinator
 import Detection
 import HTTPTypes

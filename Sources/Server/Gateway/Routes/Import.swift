@@ -1,4 +1,5 @@
 public import API
+import Basics
 public import Coordinator
 public import Ledger
 import NIOCore

@@ -1,4 +1,5 @@
 import API
+import Basics
 import Ledger
 import NIOCore
 import NIOHTTP1

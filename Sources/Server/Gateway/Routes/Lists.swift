@@ -1,4 +1,5 @@
 public import API
+import Basics
 public import Coordinator
 public import Detection
 import Ledger

@@ -1,4 +1,5 @@
 public import API
+import Basics
 public import Coordinator
 import Detection
 public import Ledger

@@ -1,4 +1,5 @@
 package import API
+import Basics
 package import Detection
 
 extension SuggestionStatus {

@@ -64,12 +64,3 @@ struct OwnFieldsScan {
         faults.append(InvalidField(field: "fields.\(shown)", reason: reason))
     }
 }
-
-extension JSONCursor {
-    /// That of a string or number which the cursor has passed.
-    func content(of text: JSONText) -> String {
-        let bytes = UnsafeBufferPointer(start: base + text.start, count: text.end - text.start)
-        guard text.hasEscapes else { return String(decoding: bytes, as: UTF8.self) }
-        return String(decoding: JSONUnescape.bytes(of: bytes), as: UTF8.self)
-    }
-}

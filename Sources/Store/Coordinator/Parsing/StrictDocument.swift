@@ -1,3 +1,4 @@
+import Basics
 import Ledger
 
 /// A small JSON object, parsed strictly by RFC 8259, with its members in document order.
@@ -61,9 +62,7 @@ package struct StrictDocument: Sendable, Equatable {
     private static func object(
         _ cursor: inout JSONCursor, _ text: UnsafeBufferPointer<UInt8>, depth: Int
     ) throws(JSONSyntaxError) -> StrictDocument {
-        guard depth <= JSONCursor.maxDepth else {
-            throw cursor.failure("nested deeper than \(JSONCursor.maxDepth) levels")
-        }
+        try cursor.checkDepth(depth)
         try cursor.expect(UInt8(ascii: "{"), "a JSON object is expected")
         var document = StrictDocument()
         cursor.skipSpace()
@@ -103,9 +102,7 @@ package struct StrictDocument: Sendable, Equatable {
     private static func array(
         _ cursor: inout JSONCursor, _ text: UnsafeBufferPointer<UInt8>, depth: Int
     ) throws(JSONSyntaxError) -> [Value] {
-        guard depth <= JSONCursor.maxDepth else {
-            throw cursor.failure("nested deeper than \(JSONCursor.maxDepth) levels")
-        }
+        try cursor.checkDepth(depth)
         try cursor.expect(UInt8(ascii: "["), "an array is expected")
         var elements: [Value] = []
         cursor.skipSpace()

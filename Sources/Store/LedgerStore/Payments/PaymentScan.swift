@@ -1,4 +1,5 @@
 public import API
+import Basics
 import Detection
 import Ledger
 import Postgres

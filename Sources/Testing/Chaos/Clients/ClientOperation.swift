@@ -1,4 +1,5 @@
 import API
+import Basics
 import HTTPSClient
 
 /// A request that a client wants done, at any node, with any number of tries.

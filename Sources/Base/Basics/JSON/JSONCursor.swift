@@ -1,23 +1,25 @@
 /// The place and cause of a JSON error.
-struct JSONSyntaxError: Error, Equatable {
-    let offset: Int
-    let reason: String
+@usableFromInline
+package struct JSONSyntaxError: Error {
+    package let offset: Int
+    package let reason: String
 }
 
 /// The position of a string or number in the document.
-struct JSONText {
+@usableFromInline
+package struct JSONText: Sendable {
     /// The offset of the first byte inside the quotes, or of the number.
-    var start: Int
-    var end: Int
+    @usableFromInline package var start: Int
+    package var end: Int
     /// True if the string has escapes, so that its bytes differ from its content.
-    var hasEscapes: Bool
+    package var hasEscapes: Bool
 
-    static let absent = JSONText(start: -1, end: -1, hasEscapes: false)
-    var isPresent: Bool { start >= 0 }
+    package static let absent = JSONText(start: -1, end: -1, hasEscapes: false)
+    @inlinable package var isPresent: Bool { start >= 0 }
 }
 
 /// A JSON value, with as much detail as a flat schema needs.
-enum JSONValue {
+package enum JSONValue {
     case string(JSONText)
     case number(JSONText)
     case null
@@ -37,16 +39,27 @@ package enum JSONNumber {
     }
 }
 
-/// Walks over a document, strictly by RFC 8259. Checks every byte that it passes, including UTF-8, and copies nothing.
-struct JSONCursor {
-    /// Deeper documents are refused. The schema has one level, so more can only be a mistake.
-    static let maxDepth = 16
+/// Walks over a document of RFC 8259. Checks every byte that it passes, and copies nothing.
+@usableFromInline
+package struct JSONCursor {
+    package enum Mode {
+        /// For requests.
+        case strict
+        /// For the rows of files that other programs have written. `NaN`, which Python writes for a missing number, counts
+        /// as null. Strings need not be UTF-8, and values may be nested more deeply.
+        case lenient
 
-    let base: UnsafePointer<UInt8>
-    let count: Int
-    private(set) var position = 0
+        /// A payment has one level, so many more in a request can only be a mistake.
+        fileprivate var maxDepth: Int { self == .strict ? 16 : 64 }
+    }
 
-    init(_ bytes: UnsafeBufferPointer<UInt8>) {
+    @usableFromInline package let base: UnsafePointer<UInt8>
+    @usableFromInline package let count: Int
+    @usableFromInline package var position = 0
+    private let mode: Mode
+
+    package init(_ bytes: UnsafeBufferPointer<UInt8>, mode: Mode = .strict) {
+        self.mode = mode
         // An empty buffer may have no address, and nothing is read through this one.
         base = bytes.baseAddress ?? UnsafePointer(bitPattern: 1)!
         count = bytes.count
@@ -54,14 +67,16 @@ struct JSONCursor {
         if count >= 3, base[0] == 0xEF, base[1] == 0xBB, base[2] == 0xBF { position = 3 }
     }
 
-    var isAtEnd: Bool { position == count }
+    @inlinable package var isAtEnd: Bool { position == count }
 
     /// The next byte; zero, which never occurs in JSON, at the end.
-    var current: UInt8 { position < count ? base[position] : 0 }
+    @inlinable package var current: UInt8 { position < count ? base[position] : 0 }
 
-    func failure(_ reason: String) -> JSONSyntaxError { JSONSyntaxError(offset: position, reason: reason) }
+    @usableFromInline package func failure(_ reason: String) -> JSONSyntaxError {
+        JSONSyntaxError(offset: position, reason: reason)
+    }
 
-    mutating func skipSpace() {
+    @inlinable package mutating func skipSpace() {
         while position < count {
             let byte = base[position]
             guard byte == 0x20 || byte == 0x0A || byte == 0x0D || byte == 0x09 else { return }
@@ -70,18 +85,30 @@ struct JSONCursor {
     }
 
     /// Moves past `byte` if it comes next.
-    mutating func take(_ byte: UInt8) -> Bool {
+    @inlinable package mutating func take(_ byte: UInt8) -> Bool {
         guard current == byte else { return false }
         position += 1
         return true
     }
 
-    mutating func expect(_ byte: UInt8, _ reason: String) throws(JSONSyntaxError) {
+    @inlinable package mutating func expect(_ byte: UInt8, _ reason: String) throws(JSONSyntaxError) {
         guard take(byte) else { throw isAtEnd ? failure("the document ends too early") : failure(reason) }
     }
 
+    /// Throws if an array or an object at this level is nested too deeply. The document itself is at level 1.
+    package func checkDepth(_ depth: Int) throws(JSONSyntaxError) {
+        guard depth <= mode.maxDepth else { throw failure("nested deeper than \(mode.maxDepth) levels") }
+    }
+
+    /// The content of a string or number that the cursor has passed.
+    package func content(of text: JSONText) -> String {
+        let bytes = UnsafeBufferPointer(start: base + text.start, count: text.end - text.start)
+        guard text.hasEscapes else { return String(decoding: bytes, as: UTF8.self) }
+        return String(decoding: JSONUnescape.bytes(of: bytes), as: UTF8.self)
+    }
+
     /// Reads any value. The content of an array or object is checked and skipped.
-    mutating func value(depth: Int = 1) throws(JSONSyntaxError) -> JSONValue {
+    package mutating func value(depth: Int = 1) throws(JSONSyntaxError) -> JSONValue {
         switch current {
         case UInt8(ascii: "\""):
             return .string(try string())
@@ -89,6 +116,9 @@ struct JSONCursor {
             return try number()
         case UInt8(ascii: "n"):
             try literal("null")
+            return .null
+        case UInt8(ascii: "N") where mode == .lenient:
+            try literal("NaN")
             return .null
         case UInt8(ascii: "t"):
             try literal("true")
@@ -108,7 +138,7 @@ struct JSONCursor {
     }
 
     /// Reads a string with its quotes.
-    mutating func string() throws(JSONSyntaxError) -> JSONText {
+    package mutating func string() throws(JSONSyntaxError) -> JSONText {
         try expect(UInt8(ascii: "\""), "a string is expected")
         var text = JSONText(start: position, end: position, hasEscapes: false)
         while true {
@@ -123,7 +153,7 @@ struct JSONCursor {
             if byte == UInt8(ascii: "\\") {
                 text.hasEscapes = true
                 try skipEscape()
-            } else if byte >= 0x80 {
+            } else if byte >= 0x80, mode == .strict {
                 let length = utf8SequenceLength()
                 guard length > 0 else { throw failure("the bytes are not UTF-8") }
                 position += length
@@ -251,7 +281,7 @@ struct JSONCursor {
     }
 
     private mutating func skipArray(depth: Int) throws(JSONSyntaxError) {
-        guard depth <= Self.maxDepth else { throw failure("nested deeper than \(Self.maxDepth) levels") }
+        try checkDepth(depth)
         position += 1
         skipSpace()
         if take(UInt8(ascii: "]")) { return }
@@ -264,7 +294,7 @@ struct JSONCursor {
     }
 
     private mutating func skipObject(depth: Int) throws(JSONSyntaxError) {
-        guard depth <= Self.maxDepth else { throw failure("nested deeper than \(Self.maxDepth) levels") }
+        try checkDepth(depth)
         position += 1
         skipSpace()
         if take(UInt8(ascii: "}")) { return }
@@ -278,62 +308,5 @@ struct JSONCursor {
             skipSpace()
         } while take(UInt8(ascii: ","))
         try expect(UInt8(ascii: "}"), "a comma or the object's end is expected")
-    }
-}
-
-/// Resolves the escapes of a string that a `JSONCursor` has checked.
-enum JSONUnescape {
-    static func hexadecimalDigit(_ byte: UInt8) -> UInt8? {
-        switch byte {
-        case UInt8(ascii: "0")...UInt8(ascii: "9"): byte - UInt8(ascii: "0")
-        case UInt8(ascii: "a")...UInt8(ascii: "f"): byte - UInt8(ascii: "a") + 10
-        case UInt8(ascii: "A")...UInt8(ascii: "F"): byte - UInt8(ascii: "A") + 10
-        default: nil
-        }
-    }
-
-    static func bytes(of text: UnsafeBufferPointer<UInt8>) -> [UInt8] {
-        var bytes: [UInt8] = []
-        bytes.reserveCapacity(text.count)
-        var position = 0
-        while position < text.count {
-            let byte = text[position]
-            guard byte == UInt8(ascii: "\\") else {
-                bytes.append(byte)
-                position += 1
-                continue
-            }
-            position += 2
-            switch text[position - 1] {
-            case UInt8(ascii: "b"): bytes.append(0x08)
-            case UInt8(ascii: "f"): bytes.append(0x0C)
-            case UInt8(ascii: "n"): bytes.append(0x0A)
-            case UInt8(ascii: "r"): bytes.append(0x0D)
-            case UInt8(ascii: "t"): bytes.append(0x09)
-            case UInt8(ascii: "u"): appendScalar(text, &position, to: &bytes)
-            case let itself: bytes.append(itself)
-            }
-        }
-        return bytes
-    }
-
-    /// `position` is after `\u`.
-    private static func appendScalar(
-        _ text: UnsafeBufferPointer<UInt8>, _ position: inout Int, to bytes: inout [UInt8]
-    ) {
-        var value = unit(text, at: position)
-        position += 4
-        if value & 0xFC00 == 0xD800 {
-            value = 0x10000 + (value & 0x3FF) << 10 + (unit(text, at: position + 2) & 0x3FF)
-            position += 6
-        }
-        guard let scalar = Unicode.Scalar(value) else { preconditionFailure("the cursor lets no lone surrogate pass") }
-        bytes.append(contentsOf: UTF8.encode(scalar)!)
-    }
-
-    private static func unit(_ text: UnsafeBufferPointer<UInt8>, at position: Int) -> UInt32 {
-        var value: UInt32 = 0
-        for place in position..<position + 4 { value = value << 4 | UInt32(hexadecimalDigit(text[place])!) }
-        return value
     }
 }

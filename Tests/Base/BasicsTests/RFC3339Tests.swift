@@ -1,4 +1,3 @@
-import API
 import Basics
 import Foundation
 import Testing

@@ -13,7 +13,7 @@ public enum RFC3339 {
             text[16] == UInt8(ascii: ":"),
             let year = number(text, 0, 4), let month = number(text, 5, 2), let day = number(text, 8, 2),
             let hour = number(text, 11, 2), let minute = number(text, 14, 2), let second = number(text, 17, 2),
-            year >= 1, (1...12).contains(month), day >= 1, day <= daysInMonth(month, year: year),
+            let days = CivilDate.daysSince1970(year: year, month: month, day: day),
             hour < 24, minute < 60, second < 60
         else { return nil }
         var position = 19
@@ -30,9 +30,7 @@ public enum RFC3339 {
             guard position > first, position - first <= 9 else { return nil }
         }
         guard let offsetMinutes = offset(text, at: position) else { return nil }
-        let seconds =
-            Int64(daysSince1970(year: year, month: month, day: day)) * 86_400
-            + Int64(hour * 3600 + (minute - offsetMinutes) * 60 + second)
+        let seconds = Int64(days) * 86_400 + Int64(hour * 3600 + (minute - offsetMinutes) * 60 + second)
         let microseconds = seconds * 1_000_000 + fraction
         return (0...maxMicroseconds).contains(microseconds) ? microseconds : nil
     }
@@ -50,13 +48,13 @@ public enum RFC3339 {
         let microseconds = min(max(0, microseconds), maxMicroseconds)
         let seconds = Int(microseconds / 1_000_000)
         let fraction = Int(microseconds % 1_000_000)
-        let (year, month, day) = civil(daysSince1970: seconds / 86_400)
+        let date = CivilDate(daysSince1970: seconds / 86_400)
         let ofDay = seconds % 86_400
-        appendDigits(year, 4, to: &bytes)
+        appendDigits(date.year, 4, to: &bytes)
         bytes.append(UInt8(ascii: "-"))
-        appendDigits(month, 2, to: &bytes)
+        appendDigits(date.month, 2, to: &bytes)
         bytes.append(UInt8(ascii: "-"))
-        appendDigits(day, 2, to: &bytes)
+        appendDigits(date.day, 2, to: &bytes)
         bytes.append(UInt8(ascii: "T"))
         appendDigits(ofDay / 3600, 2, to: &bytes)
         bytes.append(UInt8(ascii: ":"))
@@ -99,33 +97,6 @@ public enum RFC3339 {
             let minutes = length == 3 ? 0 : number(text, text.count - 2, 2), minutes < 60
         else { return nil }
         return (text[position] == UInt8(ascii: "-") ? -1 : 1) * (hours * 60 + minutes)
-    }
-
-    private static func daysInMonth(_ month: Int, year: Int) -> Int {
-        switch month {
-        case 2: year % 4 == 0 && (year % 100 != 0 || year % 400 == 0) ? 29 : 28
-        case 4, 6, 9, 11: 30
-        default: 31
-        }
-    }
-
-    /// Counts years from March, so that a leap day is the last day of its year.
-    private static func daysSince1970(year: Int, month: Int, day: Int) -> Int {
-        let marchYear = month > 2 ? year : year - 1
-        let marchMonth = month > 2 ? month - 3 : month + 9
-        let dayOfYear = (153 * marchMonth + 2) / 5 + day - 1
-        return marchYear * 365 + marchYear / 4 - marchYear / 100 + marchYear / 400 + dayOfYear - 719_468
-    }
-
-    private static func civil(daysSince1970 days: Int) -> (year: Int, month: Int, day: Int) {
-        let sinceEra = days + 719_468
-        let era = sinceEra / 146_097
-        let dayOfEra = sinceEra % 146_097
-        let yearOfEra = (dayOfEra - dayOfEra / 1460 + dayOfEra / 36_524 - dayOfEra / 146_096) / 365
-        let dayOfYear = dayOfEra - (365 * yearOfEra + yearOfEra / 4 - yearOfEra / 100)
-        let marchMonth = (5 * dayOfYear + 2) / 153
-        let month = marchMonth < 10 ? marchMonth + 3 : marchMonth - 9
-        return (era * 400 + yearOfEra + (month <= 2 ? 1 : 0), month, dayOfYear - (153 * marchMonth + 2) / 5 + 1)
     }
 
     @inline(__always)
