@@ -3721,6 +3721,29 @@ paths:
         "304": { description: The file has not changed. }
         "404": { $ref: "#/components/responses/Problem" }
         "429": { $ref: "#/components/responses/RetryLater" }
+  /console/{folder}/{file}:
+    get:
+      tags: [console]
+      operationId: consoleScript
+      summary: A script of the console.
+      security: []
+      parameters:
+        - name: folder
+          in: path
+          required: true
+          schema: { enum: [lib, pages] }
+        - name: file
+          in: path
+          required: true
+          schema: { type: string }
+      responses:
+        "200":
+          description: The file.
+          content:
+            text/javascript: { schema: { type: string } }
+        "304": { description: The file has not changed. }
+        "404": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
   /console/sign-on:
     get:
       tags: [console]

@@ -9,7 +9,7 @@ struct ConsoleTests {
 
     @Test("Every file of its folder is served as it is, for 300 KB in all")
     func files() async throws {
-        let names = try FileManager.default.subpathsOfDirectory(atPath: Self.folder)
+        let names = try FileManager.default.subpathsOfDirectory(atPath: Self.folder).filter { $0.contains(".") }
         #expect(names.contains("index.html"))
         var bytes = 0
         try await TestGateway.run { gateway in

@@ -9,7 +9,7 @@ struct RoleTests {
     /// Without a token.
     static let everybody: Set = [
         "GET /console", "GET /console/", "GET /console/{file}", "POST /console/session", "DELETE /console/session",
-        "GET /console/sign-on",
+        "GET /console/sign-on", "GET /console/{folder}/{file}",
         "GET /health/live", "GET /health/ready", "GET /health/leader", "GET /metrics", "GET /openapi.yaml",
     ]
     private static let anyRole: Set = ["GET /console/session"]

@@ -15,6 +15,9 @@ extension Route {
         Route(.DELETE, "/console/session", .visitor) { try await $0.logOut($1) },
         Route(.GET, "/console/sign-on", .visitor) { r, _ in try await r.consoleSignOn() },
         Route(.GET, "/console/{file}", .visitor) { try $0.consoleFile(try $1.name(), $1) },
+        Route(.GET, "/console/{folder}/{file}", .visitor) {
+            try $0.consoleFile("\(try $1.name())/\(try $1.name(1))", $1)
+        },
     ]
 }
 
@@ -79,7 +82,7 @@ private struct ConsoleFile: Sendable {
         form-action 'none'; base-uri 'none'; frame-ancestors 'none'
         """
 
-    /// By name.
+    /// By their paths in the folder `console`.
     static let all: [String: ConsoleFile] = {
         var files: [String: ConsoleFile] = [:]
         var path = redoubt_console_paths()!

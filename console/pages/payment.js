@@ -1,14 +1,14 @@
 // One payment or case, and what an analyst needs to judge it. The queue shows it beside its list.
 
-import { call, get, path } from './api.js'
-import { blockButton, mayBlock } from './block.js'
-import { contents } from './case.js'
-import { alertsIn, itemOf, sums, tiesOf, wholeCase } from './cases.js'
-import { customer, merchant, otherAlerts, shared } from './context.js'
-import { ago, facts, h, name, replace, time } from './dom.js'
-import { bind } from './keys.js'
-import { sharing } from './links.js'
-import { notify } from './messages.js'
+import { call, get, path } from '../lib/api.js'
+import { blockButton, mayBlock } from '../lib/block.js'
+import { contents } from '../lib/case.js'
+import { alertsIn, itemOf, sums, tiesOf, wholeCase } from '../lib/cases.js'
+import { customer, merchant, otherAlerts, shared } from '../lib/context.js'
+import { ago, facts, h, name, replace, time } from '../lib/dom.js'
+import { bind } from '../lib/keys.js'
+import { sharing } from '../lib/links.js'
+import { notify } from '../lib/messages.js'
 import {
   customerLink,
   customerOf,
@@ -21,10 +21,10 @@ import {
   merchantName,
   merchantOf,
   score,
-} from './payments.js'
-import { reasons } from './reasons.js'
-import { changes, claimNext, copyStanding, isDecided, isMine, perform, reopen } from './reviews.js'
-import { verdictSource } from './session.js'
+} from '../lib/payments.js'
+import { reasons } from '../lib/reasons.js'
+import { changes, claimNext, copyStanding, isDecided, isMine, perform, reopen } from '../lib/reviews.js'
+import { verdictSource } from '../lib/session.js'
 
 export const pageOf = item => `#/${item.summary ? 'cases' : 'payments'}/${item.id}`
 

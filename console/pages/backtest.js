@@ -1,9 +1,9 @@
 // Rules on the stored payments: the frauds and the good payments that they would stop or let through.
 
-import { call, get, path } from './api.js'
-import { amount, count, h, keyFigures, loaded, name, number, percent, rate, table, time } from './dom.js'
-import { hint } from './forms.js'
-import { customerLink, customerOf, decisions, hasMoney } from './payments.js'
+import { call, get, path } from '../lib/api.js'
+import { amount, count, h, keyFigures, loaded, name, number, percent, rate, table, time } from '../lib/dom.js'
+import { hint } from '../lib/forms.js'
+import { customerLink, customerOf, decisions, hasMoney } from '../lib/payments.js'
 
 const day = 86_400_000
 /** The first and the last day in UTC; empty for no limit. The next backtest has the same. */

@@ -1,9 +1,9 @@
 // A customer's data: export, legal hold and erasure.
 
-import { get, path } from './api.js'
-import { count, facts, h, loaded, name, number, sheet, table, time } from './dom.js'
-import { button, columns, download, field, form, go, hint } from './forms.js'
-import { ask, change, notify } from './messages.js'
+import { get, path } from '../lib/api.js'
+import { count, facts, h, loaded, name, number, sheet, table, time } from '../lib/dom.js'
+import { button, columns, download, field, form, go, hint } from '../lib/forms.js'
+import { ask, change, notify } from '../lib/messages.js'
 
 /** Each has up to 500 payments, and the browser holds them all. */
 const mostPages = 200

@@ -1,10 +1,10 @@
 // The members of the cluster, what operators can do with them, and what has happened.
 
-import { call, get, path } from './api.js'
-import { count, h, loaded, name, number, sheet, table, time } from './dom.js'
+import { call, get, path } from '../lib/api.js'
+import { count, h, loaded, name, number, sheet, table, time } from '../lib/dom.js'
 import { kafka } from './kafka.js'
-import { ask, change, notify } from './messages.js'
-import { isOperator, session } from './session.js'
+import { ask, change, notify } from '../lib/messages.js'
+import { isOperator, session } from '../lib/session.js'
 
 export function show(main, { signal }) {
   document.title = 'Cluster · Redoubt'

@@ -1,9 +1,9 @@
 // How far the backups have come.
 
-import { get } from './api.js'
-import { ago, h, loaded, name, sheet, table, time } from './dom.js'
-import { hint } from './forms.js'
-import { isOperator } from './session.js'
+import { get } from '../lib/api.js'
+import { ago, h, loaded, name, sheet, table, time } from '../lib/dom.js'
+import { hint } from '../lib/forms.js'
+import { isOperator } from '../lib/session.js'
 
 const jobs = { log: 'Continuous copy', full: 'Full backup', test: 'Test of a restore' }
 

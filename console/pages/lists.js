@@ -1,11 +1,11 @@
 // The lists that rules use, and their entries.
 
-import { get, path } from './api.js'
-import { blocksPanel } from './block.js'
-import { count, date, h, loaded, name, number, sheet, table, time } from './dom.js'
-import { ask, change, notify } from './messages.js'
-import { link } from './payments.js'
-import { isSupervisor, may } from './session.js'
+import { get, path } from '../lib/api.js'
+import { blocksPanel } from '../lib/block.js'
+import { count, date, h, loaded, name, number, sheet, table, time } from '../lib/dom.js'
+import { ask, change, notify } from '../lib/messages.js'
+import { link } from '../lib/payments.js'
+import { isSupervisor, may } from '../lib/session.js'
 
 /** What the entries of each kind are. */
 const kinds = {

@@ -1,10 +1,10 @@
 // Rules against the frauds that got through. One node searches for them and knows the result.
 
-import { get } from './api.js'
-import { amount, count, h, keyFigures, number, percent, rate, replace, sheet, time } from './dom.js'
-import { hint } from './forms.js'
-import { change, notify } from './messages.js'
-import { isSupervisor, may } from './session.js'
+import { get } from '../lib/api.js'
+import { amount, count, h, keyFigures, number, percent, rate, replace, sheet, time } from '../lib/dom.js'
+import { hint } from '../lib/forms.js'
+import { change, notify } from '../lib/messages.js'
+import { isSupervisor, may } from '../lib/session.js'
 
 const place = '/rules/suggestions'
 const share = value => `${Number((100 * value).toPrecision(3))} %`

@@ -1,9 +1,9 @@
 // A file of labels. A node reads it, and nothing is stored until somebody has seen what it says.
 
-import { call, once } from './api.js'
-import { count, facts, h, loaded, name, number, sheet, table, time } from './dom.js'
-import { button, choice, download, field, form, hint } from './forms.js'
-import { change } from './messages.js'
+import { call, once } from '../lib/api.js'
+import { count, facts, h, loaded, name, number, sheet, table, time } from '../lib/dom.js'
+import { button, choice, download, field, form, hint } from '../lib/forms.js'
+import { change } from '../lib/messages.js'
 
 /** In the order of the table. */
 const states = {

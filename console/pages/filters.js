@@ -1,8 +1,8 @@
 // Which alerts the queue shows, in what order, and the views that people keep in their browser.
 
-import { h, name } from './dom.js'
-import { ask } from './messages.js'
-import { decisions } from './payments.js'
+import { h, name } from '../lib/dom.js'
+import { ask } from '../lib/messages.js'
+import { decisions } from '../lib/payments.js'
 
 /** In the order of the log, as the server has them. The alerts of one entry have the same time. */
 function oldest(a, b) {

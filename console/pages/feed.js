@@ -1,10 +1,10 @@
 // Keeps the cases and alerts of a view of the queue up to date: by reading them, from the stream, and after reviews.
 
-import { get, parse } from './api.js'
-import { itemOf, lacksCases, ties, tiesOf } from './cases.js'
+import { get, parse } from '../lib/api.js'
+import { itemOf, lacksCases, ties, tiesOf } from '../lib/cases.js'
 import { caseConditions, conditions, matches, orders } from './filters.js'
-import { changes, claimNext, copyStanding, isDecided, isMine, update } from './reviews.js'
-import { session } from './session.js'
+import { changes, claimNext, copyStanding, isDecided, isMine, update } from '../lib/reviews.js'
+import { session } from '../lib/session.js'
 
 /** The title of each view, and the state of its alerts. */
 export const views = {

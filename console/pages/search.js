@@ -1,11 +1,11 @@
 // Finds payments by the filters in the page's address, and labels them together.
 
-import { get, once } from './api.js'
-import { count, h, loaded, number, replace, time } from './dom.js'
-import { go } from './forms.js'
-import { ask, change, notify } from './messages.js'
-import { decisions, events, money, nounFor, paymentTable, summary } from './payments.js'
-import { verdictSource } from './session.js'
+import { get, once } from '../lib/api.js'
+import { count, h, loaded, number, replace, time } from '../lib/dom.js'
+import { go } from '../lib/forms.js'
+import { ask, change, notify } from '../lib/messages.js'
+import { decisions, events, money, nounFor, paymentTable, summary } from '../lib/payments.js'
+import { verdictSource } from '../lib/session.js'
 
 const sum = { type: 'number', min: 0, step: 'any' }
 const moment = { type: 'datetime-local', max: '9999-01-01T00:00' }

@@ -1,7 +1,7 @@
 // The words that conditions can use, to search and to insert.
 
-import { get } from './api.js'
-import { count, h, loaded } from './dom.js'
+import { get } from '../lib/api.js'
+import { count, h, loaded } from '../lib/dom.js'
 
 /** `declare` takes the words that the text in the editor declares. */
 export function vocabulary(editor, signal) {

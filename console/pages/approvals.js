@@ -1,11 +1,11 @@
 // Changes that wait for a second person, and what they change.
 
-import { get, path } from './api.js'
-import { differences } from './diff.js'
-import { count, facts, h, loaded, name, sheet, table, time } from './dom.js'
-import { button, columns, field, go, hint } from './forms.js'
-import { ask, change } from './messages.js'
-import { session } from './session.js'
+import { get, path } from '../lib/api.js'
+import { differences } from '../lib/diff.js'
+import { count, facts, h, loaded, name, sheet, table, time } from '../lib/dom.js'
+import { button, columns, field, go, hint } from '../lib/forms.js'
+import { ask, change } from '../lib/messages.js'
+import { session } from '../lib/session.js'
 
 const limit = 200
 

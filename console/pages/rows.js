@@ -1,10 +1,10 @@
 // What a row of the queue says of an alert or a case.
 
-import { alertsIn, sums, ties, tiesOf } from './cases.js'
-import { age, amount, count, h, name, number } from './dom.js'
-import { customerName, customerOf, hasMoney, isPayment, kindOf, merchantName, score } from './payments.js'
-import { strongest } from './reasons.js'
-import { isDecided, isMine } from './reviews.js'
+import { alertsIn, sums, ties, tiesOf } from '../lib/cases.js'
+import { age, amount, count, h, name, number } from '../lib/dom.js'
+import { customerName, customerOf, hasMoney, isPayment, kindOf, merchantName, score } from '../lib/payments.js'
+import { strongest } from '../lib/reasons.js'
+import { isDecided, isMine } from '../lib/reviews.js'
 
 export function cells(item) {
   const { transaction: payment, summary } = item

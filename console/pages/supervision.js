@@ -5,9 +5,9 @@ import { audit } from './audit.js'
 import { backups } from './backups.js'
 import { budget } from './budget.js'
 import { chargebacks } from './chargebacks.js'
-import { h } from './dom.js'
+import { h } from '../lib/dom.js'
 import { privacy } from './privacy.js'
-import { isSupervisor } from './session.js'
+import { isSupervisor } from '../lib/session.js'
 
 const parts = [
   ['budget', 'Budget and blocks', budget],

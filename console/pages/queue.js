@@ -1,12 +1,12 @@
 // The cases and single alerts that wait for a verdict: their list, its keys, and the current one beside it.
 
-import { alertsIn } from './cases.js'
-import { age, count, h, name, number, replace, time } from './dom.js'
+import { alertsIn } from '../lib/cases.js'
+import { age, count, h, name, number, replace, time } from '../lib/dom.js'
 import { follow, views } from './feed.js'
 import { chosen, filterBar, ownViews } from './filters.js'
-import { bind } from './keys.js'
+import { bind } from '../lib/keys.js'
 import { pageOf, reviewKeys, view } from './payment.js'
-import { isDecided, perform } from './reviews.js'
+import { isDecided, perform } from '../lib/reviews.js'
 import { cells } from './rows.js'
 
 /** The alert that was current when somebody left the queue, for the way back. */

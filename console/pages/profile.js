@@ -1,14 +1,14 @@
 // A customer, merchant, device or address: its record, its payments and who shares it.
 
-import { path } from './api.js'
-import { blockState } from './block.js'
-import { casesWith } from './case.js'
-import { timeline } from './chart.js'
-import { guestNote, otherAlerts, record } from './context.js'
-import { count, h, name, number, sheet, table } from './dom.js'
-import { links } from './links.js'
+import { path } from '../lib/api.js'
+import { blockState } from '../lib/block.js'
+import { casesWith } from '../lib/case.js'
+import { timeline } from '../lib/chart.js'
+import { guestNote, otherAlerts, record } from '../lib/context.js'
+import { count, h, name, number, sheet, table } from '../lib/dom.js'
+import { links } from '../lib/links.js'
 import { listsWith } from './lists.js'
-import { customerLink, customersOf, decisions, isPaymentID, kinds, payments } from './payments.js'
+import { customerLink, customersOf, decisions, isPaymentID, kinds, payments } from '../lib/payments.js'
 import { chosen, filterForm, paymentList } from './search.js'
 
 export async function show(main, { page, id, query, signal }) {

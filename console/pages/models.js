@@ -1,9 +1,9 @@
 // The models, how well they do, and which one decides.
 
-import { get, path } from './api.js'
-import { count, date, facts, h, loaded, name, number, percent, sheet, table, time } from './dom.js'
-import { ask, change } from './messages.js'
-import { isSupervisor } from './session.js'
+import { get, path } from '../lib/api.js'
+import { count, date, facts, h, loaded, name, number, percent, sheet, table, time } from '../lib/dom.js'
+import { ask, change } from '../lib/messages.js'
+import { isSupervisor } from '../lib/session.js'
 
 const known = (value, write) => (value === undefined ? '–' : write(value))
 const drift = psi => (psi > 0.25 ? h('strong', { class: 'bad' }, psi.toFixed(2)) : psi.toFixed(2))

@@ -1,10 +1,10 @@
 // The money of a period, and the busiest devices and IP addresses.
 
-import { get } from './api.js'
-import { count, h, keyFigures, loaded, number, table, time } from './dom.js'
-import { link, money } from './payments.js'
+import { get } from '../lib/api.js'
+import { count, h, keyFigures, loaded, number, table, time } from '../lib/dom.js'
+import { link, money } from '../lib/payments.js'
 import { scanning } from './search.js'
-import { may } from './session.js'
+import { may } from '../lib/session.js'
 
 const lines = {
   All: {},

@@ -1,12 +1,12 @@
 // How many payments and alerts there are, and how well rules, models and analysts do.
 
-import { get } from './api.js'
-import { bars, grouped } from './bars.js'
-import { duration, h, keyFigures, loaded, name, number, percent, sheet, table } from './dom.js'
+import { get } from '../lib/api.js'
+import { bars, grouped } from '../lib/bars.js'
+import { duration, h, keyFigures, loaded, name, number, percent, sheet, table } from '../lib/dom.js'
 import { results } from './models.js'
 import { zone } from './search.js'
-import { may } from './session.js'
-import { days, precision, statistics } from './statistics.js'
+import { may } from '../lib/session.js'
+import { days, precision, statistics } from '../lib/statistics.js'
 import { busiest, totals } from './totals.js'
 
 /** The title, the API's step, the seconds and the number of bars, and what one bar is. */

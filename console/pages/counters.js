@@ -1,7 +1,7 @@
 // The counters of the active rules: how full they are, and whether they lack events.
 
-import { get } from './api.js'
-import { duration, h, loaded, name, number, table, time } from './dom.js'
+import { get } from '../lib/api.js'
+import { duration, h, loaded, name, number, table, time } from '../lib/dom.js'
 
 export const counters = signal => loaded(signal, () => get('/counters', {}, signal), content, 10)
 

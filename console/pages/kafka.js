@@ -1,8 +1,8 @@
 // The topic that payments come from: its partitions, and the records that could not be taken.
 
-import { get } from './api.js'
-import { facts, h, loaded, name, number, sheet, table, time } from './dom.js'
-import { ask, change } from './messages.js'
+import { get } from '../lib/api.js'
+import { facts, h, loaded, name, number, sheet, table, time } from '../lib/dom.js'
+import { ask, change } from '../lib/messages.js'
 
 /** Nothing is shown of a cluster that takes payments over HTTPS alone. */
 export const kafka = signal => [

@@ -1,15 +1,15 @@
 // The text of the rules, checked while it is written, and compared with the active one and earlier versions.
 
-import { call, get } from './api.js'
+import { call, get } from '../lib/api.js'
 import { backtest } from './backtest.js'
 import { counters } from './counters.js'
-import { differences } from './diff.js'
-import { count, h, loaded, name, number, percent, sheet, table, time } from './dom.js'
-import { createEditor } from './editor.js'
-import { button, hint } from './forms.js'
-import { ask, notify, waitsForApproval } from './messages.js'
-import { isSupervisor } from './session.js'
-import { days, precision, statistics } from './statistics.js'
+import { differences } from '../lib/diff.js'
+import { count, h, loaded, name, number, percent, sheet, table, time } from '../lib/dom.js'
+import { createEditor } from '../lib/editor.js'
+import { button, hint } from '../lib/forms.js'
+import { ask, notify, waitsForApproval } from '../lib/messages.js'
+import { isSupervisor } from '../lib/session.js'
+import { days, precision, statistics } from '../lib/statistics.js'
 import { suggestionsPanel } from './suggestions.js'
 import { vocabulary } from './vocabulary.js'
 

@@ -1,8 +1,8 @@
 // Who has read or changed what.
 
-import { get } from './api.js'
-import { h, loaded, name, number, sheet, table, time } from './dom.js'
-import { button, choice, field, form, go, hint } from './forms.js'
+import { get } from '../lib/api.js'
+import { h, loaded, name, number, sheet, table, time } from '../lib/dom.js'
+import { button, choice, field, form, go, hint } from '../lib/forms.js'
 
 const kinds = { '': 'all', change: 'changes', read: 'reads', login: 'logins', refusal: 'refusals', gap: 'gaps' }
 const texts = { subject: 'Person', user_id: 'Customer', device_id: 'Device', ip: "Customer's IP address" }

@@ -1,10 +1,10 @@
 // How many alerts the team gets, and whether analysts may block.
 
-import { get } from './api.js'
-import { blockSettingPanel } from './block.js'
-import { facts, h, loaded, name, number, sheet, time } from './dom.js'
-import { choice, columns, field, form, go, hint } from './forms.js'
-import { change, notify } from './messages.js'
+import { get } from '../lib/api.js'
+import { blockSettingPanel } from '../lib/block.js'
+import { facts, h, loaded, name, number, sheet, time } from '../lib/dom.js'
+import { choice, columns, field, form, go, hint } from '../lib/forms.js'
+import { change, notify } from '../lib/messages.js'
 
 const units = {
   alerts_per_thousand: 'alerts in 1,000 payments',

@@ -1,9 +1,9 @@
 // Webhooks: whether they take alerts, a test, and another try for what was not delivered.
 
-import { call, get, path } from './api.js'
-import { count, facts, h, loaded, name, number, sheet, table, time } from './dom.js'
-import { ask, change, notify } from './messages.js'
-import { session } from './session.js'
+import { call, get, path } from '../lib/api.js'
+import { count, facts, h, loaded, name, number, sheet, table, time } from '../lib/dom.js'
+import { ask, change, notify } from '../lib/messages.js'
+import { session } from '../lib/session.js'
 
 const eventNames = { alert: 'Alerts', label: 'Verdicts and labels', 'alert,label': 'Alerts, verdicts and labels' }
 
