@@ -37,7 +37,7 @@ paths:
       description: >-
         Answers once the transaction is committed on a majority. With `Prefer: wait` the answer includes the
         decision. To repeat a request safely, send the same Idempotency-Key (remembered for 24 hours) or the
-        same transaction_id (remembered for ever) or reference (remembered while the transaction is stored). With
+        same transaction_id or reference (both remembered while the transaction is stored). With
         Kafka, a node answers 202 once all in-sync replicas of the brokers have the payment. Requests with an
         Idempotency-Key, a reference or `Prefer: wait` bypass Kafka.
       parameters:
@@ -1953,7 +1953,7 @@ paths:
     get:
       tags: [alerts]
       operationId: listAlerts
-      summary: Lists the payments that were not approved. Role viewer.
+      summary: Lists the payments with the decision review or block. Role viewer.
       description: >-
         All conditions must hold. After an upgrade `rule`, `merchant`, `merchant_id`, `min_amount` and `currency` are a 409
         until the upgrade is finished, and then a 503 with the progress until the node has prepared its older alerts.

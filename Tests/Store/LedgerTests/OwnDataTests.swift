@@ -69,6 +69,8 @@ import Testing
             (rules("true", counter: "{by: user, sum: fields.n, within: 1h}", reason: "{counters.c}"), "not encrypted"),
             (rules("fields.a matches fields.b"), "a pattern in quotes"),
             (rules("user_frauds_28d > 8"), "user_frauds_28d stops at 8"),
+            (rules("device_users > 20"), "{by: device,"), (rules("network_linked_frauds > 20"), "{by: network(ip),"),
+            (rules("high_count_14d > 300"), "within: 14d}"),
             (rules("70 < 2 * new_merchants_24h"), "stops at 33"),
             (rules("counters.c > 1", counter: "{by: user, within: 91d}"), "from 1m to 90d"),
             (rules("true", counter: "{by: user, within: 3600}"), "from 1m to 90d"),
@@ -81,6 +83,13 @@ import Testing
     func refusals(rules: String, cause: String) {
         let faults = RuleProgram.faults(in: rules, checksCodes: true).map(\.reason)
         #expect(faults.count == 1 && faults[0].contains(cause), "\(faults)")
+    }
+
+    @Test(arguments: ["no_exact_count", "no_budget", "blocked_by_hand"])
+    func `only a stored rule may have the id of a later reason of the engine`(id: String) {
+        let text = "rules: [{id: \(id), when: amount > 1, points: 0.5}]"
+        #expect(RuleProgram.faults(in: text).isEmpty)
+        #expect(RuleProgram.faults(in: text, checksCodes: true).first?.reason.contains("own reasons") == true)
     }
 
     @Test(

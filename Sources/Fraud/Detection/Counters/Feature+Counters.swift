@@ -13,9 +13,21 @@ extension Feature {
         case .merchantCount1h, .merchantCount1d, .merchantCount7d, .merchantCount30d: entries = ["by": "merchant"]
         default: return nil
         }
-        let common = ["where": "kind == payment", "within": String(name.split(separator: "_").last!)]
+        let common = ["where": "kind == payment", "within": window]
         return RuleDocument.Counter(
             name: name, node: Node(name), entries: entries.merging(common) { own, _ in own }.mapValues { Node($0) })
+    }
+
+    /// The last word of a name such as `count_7d`.
+    private var window: String { String(name.split(separator: "_").last!) }
+
+    /// What a counter is keyed by in place of a feature of devices, IP addresses or networks.
+    private var originKey: String {
+        switch self {
+        case .deviceUsers, .deviceLinkedFrauds: "device"
+        case .networkUsers, .networkLinkedFrauds: "network(ip)"
+        default: "ip"
+        }
     }
 
     /// The profile has its true number as long as the customer's last 32 payments cover the day.
@@ -26,13 +38,13 @@ extension Feature {
         switch self {
         case .smallCount1h: (32, "{by: user, where: amount <= 1, within: 1h}")
         case .repeats1h: (32, "{by: [user, merchant], within: 1h}")
-        case .deviceUsers, .ipUsers, .networkUsers: (12, "{by: ip, distinct: user, within: 30d}")
+        case .deviceUsers, .ipUsers, .networkUsers: (12, "{by: \(originKey), distinct: user, within: 30d}")
         case .deviceLinkedFrauds, .ipLinkedFrauds, .networkLinkedFrauds:
-            (11, "{by: ip, distinct: user, where: label == fraud, within: 90d}")
+            (11, "{by: \(originKey), distinct: user, where: label == fraud, within: 90d}")
         case .newMerchants24h: (33, "{by: user, distinct: merchant, within: 24h}")
         case .userFrauds28d: (8, "{by: user, where: label == fraud, within: 28d}")
         case .highCount1d, .highCount3d, .highCount7d, .highCount14d:
-            (255, "{by: user, where: amount > 500, within: 1d}")
+            (255, "{by: user, where: amount > 500, within: \(window)}")
         case .runLength, .runUnexplained: (64, "{by: merchant, where: label == fraud, within: 28d}")
         case .merchantFrauds28d: (65_535, "{by: merchant, where: label == fraud, within: 28d}")
         default: nil

@@ -18,8 +18,17 @@ extension Feature {
 
     /// For people who write rules. The feature's row in docs/analyse/rules.md begins with it.
     package var meaning: String {
-        Self.descriptions[Int(rawValue)].subject.replacing("user", with: "customer")
-            .replacing("that time", with: "time since the last payment")
+        switch self {
+        case .newUserRank: "how rare it is that a payment is its customer's first"
+        case .newPayeeRank: "how rare it is that nobody has paid the merchant before"
+        case .newMerchantRank: "how rare it is that the customer has not paid the merchant before"
+        case .quickRepeatRank: "how rare it is that the customer's last attempt was within about an hour"
+        case .newDeviceRank: "how rare it is that the customer first used the device within 24 hours"
+        case .newCountryRank: "how rare it is that the customer first paid from the country within 24 hours"
+        default:
+            Self.descriptions[Int(rawValue)].subject.replacing("user", with: "customer")
+                .replacing("that time", with: "time since the last payment")
+        }
     }
 
     /// What follows the meaning, unless the value is a plain number.

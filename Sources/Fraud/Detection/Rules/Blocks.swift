@@ -67,7 +67,7 @@ public enum BlockKind: Sendable, Equatable {
 }
 
 extension Reason {
-    fileprivate static let block = (code: "blocked_by_hand", beginning: "blocked by hand: the ")
+    static let block = (code: "blocked_by_hand", beginning: "blocked by hand: the ")
 
     /// A rule from before version 0.3 may have the same code.
     package var isOfBlock: Bool { code == Self.block.code && text.hasPrefix(Self.block.beginning) }

@@ -234,7 +234,9 @@ struct RuleDocument {
         let id = try Self.scalar(idNode, "id")
         let shownID = RuleNames.excerpt(id)
         note(try Self.checkName(id, idNode, "a rule"))
-        if RuleProgram.isReserved(id) { note(idNode, "the id \(shownID) is one of the engine's own reasons") }
+        if RuleProgram.isReserved(id) || checksCodes && RuleProgram.isReservedForNewRules(id) {
+            note(idNode, "the id \(shownID) is one of the engine's own reasons")
+        }
         guard let when = fields["when"] else { throw Self.error(node, "the rule \(shownID) has no when") }
         if fields["points"] == nil, fields["decision"] == nil {
             note(node, "the rule \(shownID) has neither points nor a decision")

@@ -155,6 +155,8 @@ public final class RuleProgram: Sendable {
 
     /// Reasons of the engine since version 0.3. Stored rules may have these ids.
     static let laterReasons = ["no_exact_count", "no_budget"]
+
+    static func isReservedForNewRules(_ id: String) -> Bool { laterReasons.contains(id) || id == Reason.block.code }
 }
 
 extension RuleProgram {
