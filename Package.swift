@@ -12,7 +12,8 @@ let strict: [SwiftSetting] = [
     .enableUpcomingFeature("NonisolatedNonsendingByDefault"),
 ]
 
-/// For tests: optimising their assertions takes longer than running them. The product under test stays optimised.
+/// The optimiser takes two thirds of a module's build. This spares it for tests, and for modules without a loop over
+/// payments or rows.
 let unoptimised =
     strict + [
         .unsafeFlags(["-Onone", "-no-emit-module-separately-wmo"]),
@@ -25,11 +26,12 @@ extension Target {
 
     /// A library of the house: Swift 6 mode and the same strict flags everywhere.
     static func module(
-        _ folder: String, _ dependencies: [Target.Dependency] = [], exclude: [String] = []
+        _ folder: String, _ dependencies: [Target.Dependency] = [], exclude: [String] = [],
+        settings: [SwiftSetting] = strict
     ) -> Target {
         .target(
             name: name(of: folder), dependencies: dependencies, path: "Sources/\(folder)", exclude: exclude,
-            swiftSettings: strict)
+            swiftSettings: settings)
     }
 
     /// The tests of a module, in the same folder under Tests.
@@ -116,7 +118,7 @@ let package = Package(
         // From the bottom of the house to the top: a module imports only modules above its own line.
         .module("Base/Basics"),
         // What clients send and get. The C target embeds openapi.yaml, which the gateway serves, into the program.
-        .module("Base/API", ["Basics"], exclude: ["openapi.yaml"]),
+        .module("Base/API", ["Basics"], exclude: ["openapi.yaml"], settings: unoptimised),
         .shim("CAPIDescription"),
         // The files of the console, in the same way.
         .shim("CConsole"),
@@ -137,7 +139,7 @@ let package = Package(
         .module("Fraud/Generator", ["Detection", "Basics"]),
         .module("Consensus/RaftLog", ["Raft", "Basics", "CChecksum", deque, logging]),
         .module("Consensus/PeerTransport", ["Raft", "Basics", "EventLoop", "COpenSSL", "COpenSSLShims", logging]),
-        .module("Consensus/Identity", ["Raft", "Basics", "CChecksum"]),
+        .module("Consensus/Identity", ["Raft", "Basics", "CChecksum"], settings: unoptimised),
         .module(
             "Consensus/Replica",
             ["Raft", "RaftLog", "Identity", "PeerTransport", "EventLoop", "Basics", deque, logging]),
@@ -167,7 +169,7 @@ let package = Package(
                 "API", "Coordinator", "LedgerStore", "Ledger", "Replica", "PeerTransport", "RaftLog", "Raft",
                 "Postgres",
                 "Basics", logging, metrics,
-            ]),
+            ], settings: unoptimised),
         // One type for each feature, between the routes and the coordinator.
         .module(
             "Server/Services",
@@ -195,7 +197,7 @@ let package = Package(
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),
                 .product(name: "NIOSSL", package: "swift-nio-ssl"),
-            ]),
+            ], settings: unoptimised),
         .module(
             "Server/Deliveries",
             [
@@ -232,7 +234,7 @@ let package = Package(
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
                 signals,
                 .product(name: "Yams", package: "Yams"),
-            ]),
+            ], settings: unoptimised),
         // The commands are several modules, so that a build can compile some beside the node and beside each other.
         .module(
             "CLI/ClientCommands",
@@ -242,11 +244,11 @@ let package = Package(
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
-            ]),
+            ], settings: unoptimised),
         .module(
             "CLI/DataCommands",
             [
-                "ClientCommands", "API", "HTTPSClient", "Coordinator", "Ledger", "Training", "Generator", "Detection",
+                "ClientCommands", "API", "HTTPSClient", "Ledger", "Training", "Generator", "Detection",
                 "PaymentTables", "Tables", "Postgres", "Security", "Basics", arguments, signals,
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),
@@ -260,7 +262,7 @@ let package = Package(
         .module(
             "CLI/BenchCommands",
             [
-                "KafkaCommands", "DataCommands", "ClientCommands", "API", "HTTPSClient", "Kafka", "LedgerStore",
+                "KafkaCommands", "DataCommands", "ClientCommands", "API", "HTTPSClient", "Node", "Kafka", "LedgerStore",
                 "Coordinator", "Ledger", "Training", "Generator", "Detection", "Postgres", "Security", "Basics",
                 arguments,
                 .product(name: "NIOCore", package: "swift-nio"),
@@ -268,14 +270,22 @@ let package = Package(
         .module(
             "CLI/NodeCommands",
             [
-                "DataCommands", "ClientCommands", "API", "Node", "Backup", "LedgerStore", "Ledger", "Training",
-                "Generator", "Detection", "PaymentTables", "Tables", "Raft", "Security", "Basics", "CScripts",
-                "Services",
-                arguments,
+                "ClientCommands", "API", "Node", "Backup", "LedgerStore", "Ledger", "Raft", "Security", "Basics",
+                "CScripts", arguments,
+            ], settings: unoptimised),
+        .module(
+            "CLI/TrainingCommands",
+            [
+                "NodeCommands", "DataCommands", "ClientCommands", "API", "Node", "Services", "LedgerStore", "Ledger",
+                "Training",
+                "Generator", "Detection", "PaymentTables", "Tables", "Security", "Basics", arguments,
             ]),
         .module(
             "CLI/Commands",
-            ["NodeCommands", "BenchCommands", "KafkaCommands", "DataCommands", "ClientCommands", "CVersion", arguments]),
+            [
+                "NodeCommands", "TrainingCommands", "BenchCommands", "KafkaCommands", "DataCommands", "ClientCommands",
+                "Node", arguments,
+            ], settings: unoptimised),
         .executableTarget(
             name: "redoubt",
             dependencies: [
@@ -411,7 +421,7 @@ let package = Package(
         .tests(
             "CLI/Commands",
             [
-                "NodeCommands", "BenchCommands", "KafkaCommands", "DataCommands", "ClientCommands",
+                "NodeCommands", "BenchCommands", "TrainingCommands", "KafkaCommands", "DataCommands", "ClientCommands",
                 "API", "HTTPSClient", "Kafka", "Node", "Raft", "PaymentTables", "Tables", "Training", "Generator",
                 "Detection",
                 arguments,

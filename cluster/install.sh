@@ -19,7 +19,8 @@ as_root() { if ((EUID == 0)); then "$@"; else command -v sudo >/dev/null && sudo
 # ensure_packages PACKAGE...
 ensure_packages() {
     if ! command -v dpkg-query >/dev/null; then
-        check_without_packages
+        # Packages have other names here. A build names the libraries that it lacks.
+        check_programs pkg-config
         return
     fi
     local package missing=()
@@ -51,11 +52,21 @@ check_programs() {
     postgres_programs >/dev/null || fail "PostgreSQL 15 or later is missing; install it with this system's package manager"
 }
 
-# For systems without dpkg, whose packages have other names: only checks that the programs and libraries are there.
-check_without_packages() {
-    check_programs pkg-config
-    pkg-config --exists libuv libpq openssl rdkafka zlib openblas libarchive expat liblz4 libzstd ||
-        fail "development files are missing; install those of libuv, libpq, OpenSSL, librdkafka, zlib, OpenBLAS, libarchive, Expat, LZ4, Snappy and zstd"
+# For each library that the program needs: its name, its name for pkg-config, and one of its headers.
+LIBRARIES=(libuv:libuv:uv.h libpq:libpq:libpq-fe.h OpenSSL:openssl:openssl/ssl.h librdkafka:rdkafka:librdkafka/rdkafka.h
+    zlib:zlib:zlib.h jemalloc:jemalloc:jemalloc/jemalloc.h OpenBLAS:openblas:cblas.h libarchive:libarchive:archive.h
+    Expat:expat:expat.h LZ4:liblz4:lz4.h Snappy:snappy:snappy-c.h zstd:libzstd:zstd.h)
+
+# Names all missing libraries at once. The build would fail at the first, which may be in its last minute.
+check_libraries() {
+    local compiler=${SWIFT%/*}/clang library name module header flags missing=()
+    [[ -x $compiler ]] || compiler=$(command -v clang cc | head -n 1) || fail "a C compiler is missing; install clang"
+    for library in "${LIBRARIES[@]}"; do
+        IFS=: read -r name module header <<<"$library"
+        read -ra flags <<<"$(pkg-config --cflags "$module" 2>/dev/null || true)"
+        "$compiler" -E "${flags[@]}" -x c - <<<"#include <$header>" >/dev/null 2>&1 || missing+=("$name")
+    done
+    ((${#missing[@]} == 0)) || fail "install the development files of these libraries first: ${missing[*]}"
 }
 
 # Sets SWIFT to a toolchain on the path or in one of the usual places.
@@ -81,19 +92,19 @@ find_swift() {
 
 # --- Building ---
 
-# The sources of the last build for cluster/up, and the program that it made.
-BUILT=$REPOSITORY/.build/redoubt.built
+# The file that names the sources of the chosen build, and the program that they made.
+build_record() { echo "$REPOSITORY/.build/$BUILD.built"; }
 
 hash_sources() { (cd "$REPOSITORY" && find Sources cluster console Package.* VERSION -type f -print0 | sort -z | xargs -0 sha256sum | sha256sum); }
 
-# build_program [OPTION...]: builds redoubt, or what the options say, and notes what it was built from. An edit during
-# the build counts as a change.
+# build_program [OPTION...]: makes the chosen build of redoubt, or of what the options say, and records its sources. An edit
+# during the build counts as a change.
 build_program() {
     local sources
     sources=$(hash_sources)
     (($# > 0)) || set -- --product redoubt
-    build "$@"
-    echo "$sources $(stat -c '%s %y' "$REPOSITORY/.build/release/redoubt")" >"$BUILT"
+    build --configuration "$BUILD" "$@"
+    echo "$sources $(stat -c '%s %y' "$REPOSITORY/.build/$BUILD/redoubt")" >"$(build_record)"
 }
 
 # strip_program FROM TO: for packages and images. It keeps what a node needs to log the reason and the place of a crash.
@@ -113,7 +124,11 @@ prepare_program() {
     install_packages
     if [[ -z ${REDOUBT_BINARY:-} ]] && ! is_built; then
         find_swift
-        say "Building redoubt (release); the first time takes 10 to 20 minutes on two cores"
+        if [[ $BUILD == debug ]]; then
+            say "Building redoubt without optimisation; the first time takes 4 to 9 minutes on two cores"
+        else
+            say "Building redoubt; the first time takes 10 to 20 minutes on two cores. cluster/up --quick takes half of that"
+        fi
         build_program
     fi
     [[ -x $BINARY ]] || fail "there is no $BINARY"
@@ -122,8 +137,8 @@ prepare_program() {
 # True if the program is there and its sources are as they were when it was built.
 is_built() {
     [[ -x $BINARY ]] || return 1
-    if [[ -r $BUILT ]]; then
-        [[ $(<"$BUILT") == "$(hash_sources) $(stat -c '%s %y' "$BINARY")" ]]
+    if [[ -r $(build_record) ]]; then
+        [[ $(<"$(build_record)") == "$(hash_sources) $(stat -c '%s %y' "$BINARY")" ]]
     else
         # It was built by hand.
         [[ -z $(find "$REPOSITORY"/{Sources,console,Package.swift} -newercm "$BINARY" -print -quit) ]]
@@ -134,6 +149,7 @@ is_built() {
 # prints goes to a log.
 build() {
     local log=$REPOSITORY/.build/build.log
+    check_libraries
     mkdir -p "${log%/*}"
     (cd "$REPOSITORY" && speed_up_compilers && "$SWIFT" build -c release --scratch-path "$(realpath .build)" "$@" 2>&1) | tee "$log" | show_progress && return
     grep -E ' error: |^error: ' "$log" | sort -u | head -n 20 >&2 || true

@@ -11,7 +11,20 @@ BASE=${REDOUBT_HOME:-$REPOSITORY/.redoubt}
 FOUNDERS=(1 2 3)
 NODES=("${FOUNDERS[@]}")
 if [[ -r $BASE/nodes ]]; then read -ra NODES <"$BASE/nodes"; fi
-BINARY=${REDOUBT_BINARY:-$REPOSITORY/.build/release/redoubt}
+
+# use_build debug|release: makes that build the program of the scripts, unless REDOUBT_BINARY names one.
+# shellcheck disable=SC2034 # for the scripts
+use_build() {
+    BUILD=$1
+    BINARY=${REDOUBT_BINARY:-$REPOSITORY/.build/$1/redoubt}
+}
+
+# A cluster keeps the build that cluster/up last gave it.
+if [[ -L $BASE/bin/redoubt && $(readlink "$BASE/bin/redoubt") == */.build/debug/redoubt ]]; then
+    use_build debug
+else
+    use_build release
+fi
 
 # The offset that a cluster was made with stays its own, whatever the environment says later.
 if [[ -r $BASE/port-offset ]]; then
@@ -36,6 +49,18 @@ say() {
 fail() {
     say "${FAILURE_PREFIX:-cluster}: $*" >&2
     exit 1
+}
+
+# offer_help ARGUMENT...: if one is --help or -h, prints the comment at the top of the script, and ends.
+offer_help() {
+    local word folder
+    for word in "$@"; do
+        [[ $word == --help || $word == -h ]] || continue
+        folder=$(dirname -- "$(realpath -- "$0")")
+        printf 'Usage: %s/' "${folder#"$REPOSITORY/"}"
+        sed -nE '1d; /^#/!q; s/^# ?//p' "$0"
+        exit 0
+    done
 }
 
 need_cluster() {

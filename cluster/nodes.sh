@@ -193,7 +193,7 @@ note_new_configuration() { if find_node "$1"; then OUTDATED[$1]=$1; fi; }
 restart_outdated() {
     local number
     ((${#OUTDATED[@]} > 0)) || return 0
-    say "Restarting nodes ${OUTDATED[*]}, one after the other: their configuration has changed."
+    say "Restarting nodes ${OUTDATED[*]}, one after the other: their program or configuration has changed."
     say "source $BASE/env again."
     for number in "${OUTDATED[@]}"; do
         "$BINARY" node --check --config "$(node_directory "$number")/node.yaml" >/dev/null
@@ -229,8 +229,11 @@ write_environment() {
         [[ ! -e $(node_directory "$number")/has-reader ]] ||
             readers+=("postgresql://redoubt_reader:$(<"$BASE/keys/reader.password")@${databases[-1]#*@}")
     done
+    link_program
     {
         echo "# For scripts and people: source it."
+        # Programs that read the assignments of this file without a shell would spoil their PATH with one for it.
+        printf '. %q\n' "$BASE/bin/path.sh"
         printf 'export REDOUBT_URLS=%q\n' "${urls[*]}"
         printf 'export REDOUBT_CACERT=%q\n' "$BASE/keys/ca.crt"
         printf 'export REDOUBT_TOKEN=%q\n' "$(<"$BASE/keys/operator.token")"
@@ -244,4 +247,12 @@ write_environment() {
             printf 'export REDOUBT_KAFKA_CONFIG=%q\n' "$(node_directory "${NODES[0]}")/node.yaml"
         fi
     } | write_private "$BASE/env"
+}
+
+# A link stays on a shell's PATH while the cluster moves to another build. A redoubt that is on the PATH already wins.
+link_program() {
+    mkdir -p "$BASE/bin"
+    [[ $BINARY -ef $BASE/bin/redoubt ]] || ln -sfT "$(realpath -sm -- "$BINARY")" "$BASE/bin/redoubt"
+    # shellcheck disable=SC2016 # The user's shell expands them.
+    printf 'case :$PATH: in *:%q:*) ;; *) PATH=$PATH:%q ;; esac\n' "$BASE/bin" "$BASE/bin" | write_private "$BASE/bin/path.sh"
 }

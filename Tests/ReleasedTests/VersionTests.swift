@@ -4,7 +4,12 @@ import Testing
 @Suite struct `The version` {
     @Test func `is what the program says`() async throws {
         let run = try await Program.run("redoubt", ["--version"])
-        #expect(String(decoding: run.output, as: UTF8.self) == (try Repository.text("VERSION")))
+        #if DEBUG
+            let expected = try Repository.text("VERSION").replacing("\n", with: " (unoptimised)\n")
+        #else
+            let expected = try Repository.text("VERSION")
+        #endif
+        #expect(String(decoding: run.output, as: UTF8.self) == expected)
     }
 
     @Test func `is the last release, or is marked as the development of a later one`() throws {

@@ -135,9 +135,8 @@ make_postgres_template() {
 # warnings about this repository's files for .ci/lint.
 build_for_tests() {
     find_swift
-    if [[ $1 == debug ]]; then
-        build --configuration debug --build-tests
-    elif [[ ${2:-} == --all ]]; then
+    use_build "$1"
+    if [[ $1 == debug || ${2:-} == --all ]]; then
         # With the plan of a build of redoubt alone it would also build the example programs of the dependencies.
         build_program --build-tests --disable-build-manifest-caching
     else

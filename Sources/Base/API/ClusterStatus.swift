@@ -26,6 +26,8 @@ public struct ClusterStatus: Codable, Equatable, Sendable {
     public var problems: [Problem]?
     /// The last one since the node started.
     public var repair: RepairStatus?
+    /// True if the node's program was built without optimisation, and else nil.
+    public var unoptimised: Bool?
 
     public init(
         version: String? = nil, clusterVersion: String? = nil, clusterID: String, node: UInt64,

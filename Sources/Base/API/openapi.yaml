@@ -4349,6 +4349,7 @@ components:
               detail: { type: string }
               takes_out_of_service: { type: boolean, description: The node is not ready and does not lead. }
         repair: { $ref: "#/components/schemas/Repair" }
+        unoptimised: { type: boolean, description: Only present if the node's program was built without optimisation. }
         leader: { type: integer, description: Absent while none is known. }
         term: { type: integer }
         first_index: { type: integer }

@@ -29,6 +29,7 @@ struct BenchBudgetCommand: AsyncParsableCommand {
 
     func run() async throws {
         let cluster = try throughput.cluster.client()
+        warnIfUnoptimised(nodes: await cluster.reports())
         let meter = try await BudgetMeter(cluster, try throughput.databases())
         var loads: [BudgetResult.Load] = []
         for name in watch ? ["watched"] : ["single", "batch"] {

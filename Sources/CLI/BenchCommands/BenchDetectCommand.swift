@@ -47,6 +47,7 @@ struct BenchDetectCommand: ParsableCommand {
     }
 
     func run() throws {
+        warnIfUnoptimised()
         let model = try model.map { try DetectionModel(decoding: Array(Data(contentsOf: URL(fileURLWithPath: $0)))) }
         let bench = DetectionBench(payments: payments, users: users, seed: seed, seconds: seconds, model: model)
         try format.print(bench.run(withCounters: counters, report: StandardError.line))

@@ -39,6 +39,7 @@ struct BenchFailoverCommand: AsyncParsableCommand {
                     + "Run this from the repository, or pass --cluster-directory.")
         }
         let cluster = try cluster.client()
+        warnIfUnoptimised(nodes: await cluster.reports())
         guard cluster.endpoints.count >= 3 else {
             throw ValidationError("A cluster that survives its leader has three nodes or more; name all of them.")
         }

@@ -49,6 +49,7 @@ struct BenchIngestCommand: AsyncParsableCommand {
     func run() async throws {
         if printRules { return print(SampleFields.rules, terminator: "") }
         let cluster = try throughput.cluster.client()
+        warnIfUnoptimised(nodes: await cluster.reports())
         let load = IngestLoad(cluster: try throughput.cluster.ingestClient(), hasFields: fields)
         let databases = try throughput.databases()
         // A database that cannot be reached ends the command before anything is posted.

@@ -40,6 +40,7 @@ package struct BenchStreamCommand: AsyncParsableCommand {
 
     package func run() async throws {
         let cluster = try throughput.cluster.client()
+        warnIfUnoptimised(nodes: await cluster.reports())
         let load = IngestLoad(cluster: try throughput.cluster.ingestClient())
         let databases = try throughput.databases()
         let connection = try kafka.connection()

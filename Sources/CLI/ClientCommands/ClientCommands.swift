@@ -1,9 +1,20 @@
 package import ArgumentParser
 
-/// The commands that look after a cluster through its API.
-package let clientCommands: [any ParsableCommand.Type] = [
-    ClusterCommand.self, VerifyCommand.self, ConsoleCommand.self, LabelCommand.self, RulesCommand.self,
-    CountersCommand.self, ListsCommand.self, BudgetCommand.self, ModelCommand.self, ApprovalsCommand.self,
-    TokenCommand.self,
-    KeysCommand.self, RetentionCommand.self, UsersCommand.self, AuditCommand.self,
+/// The commands that a team uses most.
+package let everydayCommands: [any ParsableCommand.Type] = [
+    ConsoleCommand.self, RulesCommand.self, ListsCommand.self, LabelCommand.self, ClusterCommand.self,
+]
+
+/// The commands that tune what becomes an alert.
+package let detectionCommands: [any ParsableCommand.Type] = [
+    ModelCommand.self, BudgetCommand.self, CountersCommand.self,
+]
+
+/// The commands that check a cluster's content.
+package let checkCommands: [any ParsableCommand.Type] = [VerifyCommand.self]
+
+/// The commands that control access and personal data.
+package let securityCommands: [any ParsableCommand.Type] = [
+    TokenCommand.self, ApprovalsCommand.self, AuditCommand.self, KeysCommand.self, RetentionCommand.self,
+    UsersCommand.self,
 ]

@@ -1,10 +1,11 @@
 package import ArgumentParser
 import BenchCommands
-import CVersion
 import ClientCommands
 import DataCommands
 import KafkaCommands
+import Node
 import NodeCommands
+import TrainingCommands
 
 package struct Redoubt: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
@@ -15,8 +16,16 @@ package struct Redoubt: AsyncParsableCommand {
 
               source .redoubt/env
             """,
-        version: String(String(cString: redoubt_version()).prefix { !$0.isNewline }),
-        subcommands: nodeCommands + clientCommands + dataCommands + [KafkaCommand.self, BenchCommand.self])
+        version: ThisProgram.description,
+        groupedSubcommands: [
+            CommandGroup(name: "Everyday", subcommands: everydayCommands),
+            CommandGroup(name: "Data", subcommands: dataCommands),
+            CommandGroup(name: "Detection", subcommands: detectionCommands + trainingCommands),
+            CommandGroup(name: "Installation", subcommands: nodeCommands),
+            CommandGroup(name: "Backup and recovery", subcommands: recoveryCommands + checkCommands),
+            CommandGroup(name: "Security and privacy", subcommands: securityCommands),
+            CommandGroup(name: "Testing", subcommands: [KafkaCommand.self, BenchCommand.self]),
+        ])
 
     package init() {}
 

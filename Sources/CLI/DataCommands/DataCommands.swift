@@ -2,5 +2,5 @@ package import ArgumentParser
 
 /// The commands that read and write files of payments.
 package let dataCommands: [any ParsableCommand.Type] = [
-    ReplayCommand.self, SimulateCommand.self, ImportCommand.self, ExportCommand.self,
+    ImportCommand.self, ExportCommand.self, ReplayCommand.self, SimulateCommand.self,
 ]

@@ -164,6 +164,7 @@ struct NodeBackend: GatewayBackend, NodePart {
         result.paused = coordinator.backups.isPaused == true ? true : nil
         let problems = problems(overview)
         result.problems = problems.isEmpty ? nil : problems
+        if !ThisProgram.isOptimised { result.unoptimised = true }
         result.repair = core.transfer.repair.status
         return result
     }

@@ -1,6 +1,5 @@
 import API
 import Basics
-import CVersion
 import Glibc
 import Logging
 
@@ -29,7 +28,7 @@ struct NodeDiagnosis: Sendable {
     var document: [UInt8] {
         var json = JSONWriter()
         json.object { json in
-            json.field("program", String(String(cString: redoubt_version()).prefix { !$0.isNewline }))
+            json.field("program", ThisProgram.description)
             json.field("processors", sysconf(Int32(_SC_NPROCESSORS_ONLN)))
             json.field("memory_bytes", sysconf(Int32(_SC_PHYS_PAGES)) * sysconf(Int32(_SC_PAGESIZE)))
             json.name("settings")

@@ -1,8 +1,8 @@
 import ArgumentParser
 import Foundation
-import NodeCommands
 import Testing
 import Training
+import TrainingCommands
 
 @Suite("Evaluation, training and simulation say what is wrong with what they are told")
 struct EvaluationCommandTests {

@@ -1,10 +1,10 @@
 import Detection
 import Foundation
 import Generator
-import NodeCommands
 import TestSupport
 import Testing
 import Training
+import TrainingCommands
 
 @Suite("The first weeks of a cluster") struct LifeEvaluationTests {
     private static let model = repositoryRoot.appending(path: "cluster/models/default.model")

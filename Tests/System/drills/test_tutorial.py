@@ -3,7 +3,7 @@
 import re
 
 from clusters import ClusterTest
-from programs import PROGRAM, REPOSITORY
+from programs import REPOSITORY
 
 PAGE = REPOSITORY / "docs/start/tutorial.md"
 BETWEEN = "--- next block ---"
@@ -12,10 +12,10 @@ BETWEEN = "--- next block ---"
 class Tutorial(ClusterTest):
     def test_every_command_works_and_prints_what_the_page_shows(self):
         cluster = self.cluster()
-        # The page's paths are those of a checkout. This one has the test's cluster and program in their places.
+        # The page's paths are those of a checkout. This one has the test's cluster in its place.
         checkout = cluster.home.parent / "checkout"
-        (checkout / ".build/release").mkdir(parents=True)
-        places = {"cluster": REPOSITORY / "cluster", ".redoubt": cluster.home, ".build/release/redoubt": PROGRAM}
+        checkout.mkdir()
+        places = {"cluster": REPOSITORY / "cluster", ".redoubt": cluster.home}
         for name, target in places.items():
             (checkout / name).symlink_to(target)
 

@@ -319,9 +319,10 @@ class TestPackedFiles(ClusterTest):
     def test_lintian_has_no_errors_or_warnings(self) -> None:
         options = ("--allow-root", "--tag-display-limit", "0", "--fail-on", "error,warning")
         self.assertNotRegex(run("lintian", *options, shared.package), "(?m)^[EW]:")
-        # The only override. The file has its reason.
+        # The file has the reasons for these two overrides.
         overrides = (shared.unpacked / "usr/share/lintian/overrides/redoubt").read_text()
-        self.assertEqual(re.findall("(?m)^[^#].*", overrides), ["redoubt: embedded-library libyaml [usr/bin/redoubt]"])
+        tags = re.findall(r"(?m)^redoubt: (.*) \[", overrides)
+        self.assertEqual(tags, ["embedded-library libyaml", "unstripped-binary-or-object"])
 
     def test_unit_is_confined(self) -> None:
         unit = shared.unpacked / "lib/systemd/system/redoubt.service"

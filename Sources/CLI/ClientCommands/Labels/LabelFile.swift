@@ -1,4 +1,5 @@
 package import API
+import Glibc
 package import PaymentTables
 import Tables
 
@@ -67,12 +68,22 @@ extension LabelFile {
             lines = 0
         }
         while position < bytes.count {
-            let end = bytes[position...].firstIndex(of: 0x0A).map { $0 + 1 } ?? bytes.count
+            let end = endOfLine(at: position, in: bytes)
             if lines == linesPerRequest || (lines > 0 && end - start > bytesPerRequest) { cut(position) }
             lines += 1
             position = end
         }
         if lines > 0 { cut(bytes.count) }
         return requests
+    }
+
+    /// The index after the next line feed. The C library searches, because this module is not optimised.
+    private static func endOfLine(at start: Int, in bytes: [UInt8]) -> Int {
+        bytes.withUnsafeBytes { bytes in
+            guard let base = bytes.baseAddress, let found = memchr(base + start, 0x0A, bytes.count - start) else {
+                return bytes.count
+            }
+            return base.distance(to: found) + 1
+        }
     }
 }

@@ -1,4 +1,5 @@
 package import Detection
+import NodeCommands
 
 extension DetectionModel {
     /// The model that is inside this program. Every training on a cluster's payments begins with it.
