@@ -103,7 +103,7 @@ build_program() {
     local sources
     sources=$(hash_sources)
     (($# > 0)) || set -- --product redoubt
-    build --configuration "$BUILD" "$@"
+    build "$@"
     echo "$sources $(stat -c '%s %y' "$REPOSITORY/.build/$BUILD/redoubt")" >"$(build_record)"
 }
 
@@ -145,15 +145,39 @@ is_built() {
     fi
 }
 
-# build OPTION...: swift build, in release mode unless an option says otherwise, with its progress in one line. All that it
-# prints goes to a log.
+# build OPTION...: swift build in the chosen configuration, with its progress in one line. All that it prints goes to a log.
 build() {
     local log=$REPOSITORY/.build/build.log
     check_libraries
     mkdir -p "${log%/*}"
-    (cd "$REPOSITORY" && speed_up_compilers && "$SWIFT" build -c release --scratch-path "$(realpath .build)" "$@" 2>&1) | tee "$log" | show_progress && return
+    (precompile_headers && run_swift_build "$@") 2>&1 | tee "$log" | show_progress && return
+    if grep -qE 'error: .*(precompiled|PCH|AST file)' "$log"; then
+        say "  This toolchain does not take the precompiled headers; building without them"
+        (run_swift_build "$@") 2>&1 | tee "$log" | show_progress && return
+    fi
     grep -E ' error: |^error: ' "$log" | sort -u | head -n 20 >&2 || true
     fail "the build failed; all that it printed is in $log"
+}
+
+run_swift_build() {
+    cd "$REPOSITORY" && speed_up_compilers && "$SWIFT" build -c "$BUILD" --scratch-path "$(realpath .build)" "$@"
+}
+
+# The BoringSSL of swift-nio-ssl has some 280 files of C++, and each parses the same standard headers: a tenth of the whole
+# build. This parses them once, with SwiftPM's options, and has clang use the result wherever it is asked for C++17. The
+# machine code is the same. A toolchain with other options refuses the result.
+precompile_headers() {
+    local folder=.build/headers level=-O2
+    [[ $BUILD == release ]] || level=-O0
+    cd "$REPOSITORY" && mkdir -p "$folder" || return
+    # A new date on this file would make SwiftPM compile all of BoringSSL again.
+    [[ -s $folder/standard.h ]] ||
+        printf '#include <%s>\n' algorithm array atomic iterator limits memory optional string_view utility >"$folder/standard.h"
+    echo '-std=c++17 -include-pch <CFGDIR>/standard.pch' >"$folder/standard.cfg"
+    if "${SWIFT%/*}/clang" -x c++-header -std=c++17 "$level" -fblocks -fPIC -D_GNU_SOURCE -D_POSIX_C_SOURCE=200112L -w \
+        -fpch-instantiate-templates "$(realpath "$folder/standard.h")" -o "$folder/standard.pch"; then
+        export CCC_OVERRIDE_OPTIONS="# s/^-std=c..17\$/--config=$folder/standard.cfg/"
+    fi
 }
 
 # Through the environment, which SwiftPM does not compare, so that a plain `swift build` goes on with the same build. The
