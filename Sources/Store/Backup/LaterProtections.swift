@@ -8,7 +8,7 @@ internal import RaftLog
 /// A restore repeats the holds, because without them it would open customers to erasure and retention. It only names
 /// releases and policies: either may be the mistake that the restore is to undo.
 struct LaterProtections {
-    /// Those that were still in force at the end of the log.
+    /// The holds that were still in force at the end of the log.
     private(set) var holds: [(time: Int64, author: String, userKeys: [UInt64], sealedUser: [UInt8], reason: String)] =
         []
     private var releases: Set<[UInt64]> = []

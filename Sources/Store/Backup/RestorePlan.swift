@@ -75,7 +75,9 @@ package struct RestorePlan: Sendable {
                 full = earlier
             }
         }
-        (self.archive, self.full, self.snapshotPath) = (archive, full, snapshotPath)
+        self.archive = archive
+        self.full = full
+        self.snapshotPath = snapshotPath
         last = LogIndex(full.index)
         recorded = (last, full.digest)
         let position = try findLastEntry(goal)
@@ -133,7 +135,8 @@ package struct RestorePlan: Sendable {
     private mutating func findLastEntry(_ goal: RestoreGoal) throws -> ChainPosition {
         forks.term = try LedgerSnapshot.header(path: snapshotPath, clusterID: archive.clusterID).term
         try pass(fork: ForkDetector.fork(before: full, among: timeline.fulls), for: goal)
-        var (position, time) = (full.log, full.timeMicroseconds)
+        var position = full.log
+        var time = full.timeMicroseconds
         let lastName = try archive.lastLogName(after: position) ?? ""
         while position.nextName <= lastName, goal != .entry(last) {
             let file: LogFile
@@ -148,7 +151,8 @@ package struct RestorePlan: Sendable {
                     return position
                 }
                 try pass(fork: forks.fork(at: entry), for: goal)
-                (last, time) = (entry.index, entry.timeMicroseconds ?? time)
+                last = entry.index
+                time = entry.timeMicroseconds ?? time
             }
             position = file.end
         }

@@ -182,7 +182,9 @@ class SignOn(unittest.TestCase):
         reason = "document.querySelector('#login-error').textContent"
         first.until(lambda: any("the shift is over" in tab.evaluate(reason) for tab in tabs), "the login ends")
         for tab in tabs:
-            tab.evaluate("void import('./lib/api.js').then(api => api.get('/rules')).then(() => window.isAnswered = true)")
+            tab.evaluate(
+                "void import('./lib/api.js').then(api => api.get('/rules')).then(() => window.isAnswered = true)"
+            )
         first.until(lambda: all(map(asks, tabs)), "both tabs ask for a login")
         self.now.refusal = None
         first.click("button", "single sign-on")

@@ -24,7 +24,9 @@ class FirstStart(ClusterTest):
         self.assertEqual(os.listdir(cluster.home), ["extra.yaml"])
 
     def test_everyday_commands_come_first(self):
-        self.assertEqual(re.findall(r"(?m)^(.*)SUBCOMMANDS:\n +(\w+)", run(PROGRAM, "--help"))[0], ("EVERYDAY ", "console"))
+        self.assertEqual(
+            re.findall(r"(?m)^(.*)SUBCOMMANDS:\n +(\w+)", run(PROGRAM, "--help"))[0], ("EVERYDAY ", "console")
+        )
 
     def checkout(self):
         """The scripts without sources, and a cluster that names no program."""

@@ -12,7 +12,7 @@ package struct Comparison: Codable, Equatable, Sendable {
     }
 
     package let piece: Piece
-    /// Of the members that have answered, by their numbers.
+    /// The digests of the members that have answered, by their numbers.
     package let digests: [UInt64: String]
     /// The digest of more than half of all voters, if there is one.
     package let majority: String?
