@@ -160,7 +160,13 @@ build() {
 }
 
 run_swift_build() {
-    cd "$REPOSITORY" && speed_up_compilers && "$SWIFT" build -c "$BUILD" --scratch-path "$(realpath .build)" "$@"
+    cd "$REPOSITORY" && speed_up_compilers || return
+    # An unoptimised build compiles file by file, so that a change costs little. The first one has nothing to keep, and
+    # saves a third by compiling whole modules. A module returns to single files with its first change.
+    if [[ $BUILD == debug && ! -e .build/debug.yaml ]]; then
+        ADDITIONAL_SWIFT_DRIVER_FLAGS+=" -wmo -num-threads 2 -no-emit-module-separately-wmo"
+    fi
+    "$SWIFT" build -c "$BUILD" --scratch-path "$(realpath .build)" "$@"
 }
 
 # The BoringSSL of swift-nio-ssl has some 280 files of C++, and each parses the same standard headers: a tenth of the whole
@@ -181,12 +187,13 @@ precompile_headers() {
 }
 
 # Through the environment, which SwiftPM does not compare, so that a plain `swift build` goes on with the same build. The
-# compilers' output is the same: they only allocate with jemalloc, and do not check their own intermediate code.
+# compilers' output is the same: they only allocate with jemalloc, do not check their own intermediate code, and do not
+# index the system's modules for editors.
 speed_up_compilers() {
     local allocator
     allocator=$(pkg-config --variable=libdir jemalloc)/libjemalloc.so
     if [[ -r $allocator ]]; then export LD_PRELOAD=$allocator MALLOC_CONF=thp:always; fi
-    export ADDITIONAL_SWIFT_DRIVER_FLAGS="-Xfrontend -sil-verify-none -Xfrontend -disable-llvm-verify"
+    export ADDITIONAL_SWIFT_DRIVER_FLAGS="-Xfrontend -sil-verify-none -Xfrontend -disable-llvm-verify -index-ignore-system-modules"
 }
 
 # Shows the last step of a build and the time since its beginning: in place on a terminal, else with a line every 30 s.
