@@ -260,19 +260,20 @@ let package = Package(
                 .product(name: "NIOCore", package: "swift-nio"),
             ]),
         .module(
-            "CLI/BenchCommands",
-            [
-                "KafkaCommands", "DataCommands", "ClientCommands", "API", "HTTPSClient", "Node", "Kafka", "LedgerStore",
-                "Coordinator", "Ledger", "Training", "Generator", "Detection", "Postgres", "Security", "Basics",
-                arguments,
-                .product(name: "NIOCore", package: "swift-nio"),
-            ]),
-        .module(
             "CLI/NodeCommands",
             [
                 "ClientCommands", "API", "Node", "Backup", "LedgerStore", "Ledger", "Raft", "Security", "Basics",
                 "CScripts", arguments,
             ], settings: unoptimised),
+        .module(
+            "CLI/BenchCommands",
+            [
+                "KafkaCommands", "DataCommands", "ClientCommands", "API", "HTTPSClient", "NodeCommands", "Kafka",
+                "LedgerStore",
+                "Coordinator", "Ledger", "Training", "Generator", "Detection", "Postgres", "Security", "Basics",
+                arguments,
+                .product(name: "NIOCore", package: "swift-nio"),
+            ]),
         .module(
             "CLI/TrainingCommands",
             [

@@ -95,7 +95,7 @@ find_swift() {
 # The file that names the sources of the chosen build, and the program that they made.
 build_record() { echo "$REPOSITORY/.build/$BUILD.built"; }
 
-hash_sources() { (cd "$REPOSITORY" && find Sources cluster console Package.* VERSION -type f -print0 | sort -z | xargs -0 sha256sum | sha256sum); }
+hash_sources() { (cd "$REPOSITORY" && find Sources cluster console Package.swift VERSION -type f -print0 | sort -z | xargs -0 sha256sum | sha256sum); }
 
 # build_program [OPTION...]: makes the chosen build of redoubt, or of what the options say, and records its sources. An edit
 # during the build counts as a change.
@@ -125,9 +125,9 @@ prepare_program() {
     if [[ -z ${REDOUBT_BINARY:-} ]] && ! is_built; then
         find_swift
         if [[ $BUILD == debug ]]; then
-            say "Building redoubt without optimisation; the first time takes 4 to 9 minutes on two cores"
+            say "Building redoubt without optimisation; the first time takes about 5 minutes on two cores"
         else
-            say "Building redoubt; the first time takes 10 to 20 minutes on two cores. cluster/up --quick takes half of that"
+            say "Building redoubt; the first time takes 10 to 20 minutes on two cores. With --quick it takes about 5"
         fi
         build_program
     fi

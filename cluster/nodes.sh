@@ -193,8 +193,7 @@ note_new_configuration() { if find_node "$1"; then OUTDATED[$1]=$1; fi; }
 restart_outdated() {
     local number
     ((${#OUTDATED[@]} > 0)) || return 0
-    say "Restarting nodes ${OUTDATED[*]}, one after the other: their program or configuration has changed."
-    say "source $BASE/env again."
+    say "Restarting the nodes whose program or configuration has changed, one after the other: ${OUTDATED[*]}"
     for number in "${OUTDATED[@]}"; do
         "$BINARY" node --check --config "$(node_directory "$number")/node.yaml" >/dev/null
         stop_node "$number"
@@ -249,10 +248,14 @@ write_environment() {
     } | write_private "$BASE/env"
 }
 
-# A link stays on a shell's PATH while the cluster moves to another build. A redoubt that is on the PATH already wins.
+# A link stays on a shell's PATH while the cluster moves to another build. This checkout's build comes before an
+# installed redoubt. A program in REDOUBT_BINARY comes last, so that a script's own choice of another one holds.
 link_program() {
+    # shellcheck disable=SC2016 # The user's shell expands it.
+    local first='PATH=%q:$PATH\n' last='PATH=$PATH:%q\n' format
+    if [[ -n ${REDOUBT_BINARY:-} ]]; then format=$last; else format=$first; fi
     mkdir -p "$BASE/bin"
     [[ $BINARY -ef $BASE/bin/redoubt ]] || ln -sfT "$(realpath -sm -- "$BINARY")" "$BASE/bin/redoubt"
-    # shellcheck disable=SC2016 # The user's shell expands them.
-    printf 'case :$PATH: in *:%q:*) ;; *) PATH=$PATH:%q ;; esac\n' "$BASE/bin" "$BASE/bin" | write_private "$BASE/bin/path.sh"
+    # shellcheck disable=SC2059
+    printf "$format" "$BASE/bin" | write_private "$BASE/bin/path.sh"
 }

@@ -3,6 +3,7 @@ import ClientCommands
 import DataCommands
 import Foundation
 import HTTPSClient
+import NodeCommands
 import Postgres
 
 struct BenchBudgetCommand: AsyncParsableCommand {

@@ -2,6 +2,7 @@ import ArgumentParser
 import ClientCommands
 import Detection
 import Foundation
+import NodeCommands
 
 struct BenchDetectCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -6,6 +6,7 @@ import DataCommands
 import Glibc
 import HTTPSClient
 import NIOCore
+import NodeCommands
 
 struct BenchFailoverCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -2,6 +2,7 @@ import ArgumentParser
 import ClientCommands
 import DataCommands
 import Glibc
+import NodeCommands
 
 struct BenchIngestCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

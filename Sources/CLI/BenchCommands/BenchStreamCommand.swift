@@ -3,6 +3,7 @@ import ClientCommands
 import DataCommands
 import Kafka
 package import KafkaCommands
+import NodeCommands
 
 package struct BenchStreamCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(

@@ -4,6 +4,7 @@ import ClientCommands
 import DataCommands
 import Detection
 import Foundation
+import NodeCommands
 import PaymentTables
 import Services
 import Training
@@ -128,6 +129,7 @@ struct EvaluateCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
+        warnIfUnoptimised()
         let program = try rules.program()
         if let life {
             try format.print(

@@ -7,6 +7,7 @@ import Detection
 import Foundation
 import Generator
 import Ledger
+import NodeCommands
 import Training
 
 struct TrainCommand: AsyncParsableCommand {
@@ -107,6 +108,7 @@ struct TrainCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
+        warnIfUnoptimised()
         var progress = ProgressLine()
         let began = ContinuousClock.now
         let model = try train(&progress)

@@ -63,10 +63,13 @@ class FirstStart(ClusterTest):
         self.assertEqual(screen.count("{"), 1, "only the payment to try is JSON")
         payment = re.search(r"(?s)Try a payment:\n(.*?)\n\n", screen)[1]
         self.assertIn('"decision":"approve"', cluster.run("bash", "-ec", payment))
+        installed = f"PATH={checkout}/.build/release:$PATH; source {cluster.home}/env; command -v redoubt"
+        self.assertEqual(cluster.run("bash", "-ec", installed), f"{cluster.home}/bin/redoubt\n")
         cluster.run(checkout / "cluster/restart", 2)
         self.assertEqual(builds(), {"debug"})
 
         stored = cluster.redoubt("verify")["transactions"]
-        cluster.run(checkout / "cluster/up")
+        (cluster.home / "extra.yaml").touch()
+        self.assertIn("only goes into new nodes", cluster.run(checkout / "cluster/up"))
         self.assertEqual(builds(), {"release"})
         self.assertEqual(cluster.redoubt("verify")["transactions"], stored)
