@@ -159,16 +159,14 @@ let package = Package(
             "Store/Coordinator",
             [
                 "API", "Raft", "RaftLog", "Replica", "LedgerStore", "Ledger", "Detection", "Postgres", "Security",
-                "PeerTransport",
-                "Basics", deque, logging,
+                "PeerTransport", "Basics", deque, logging,
             ]),
         // Snapshots, scrubbing and repair.
         .module(
             "Store/StateTransfer",
             [
                 "API", "Coordinator", "LedgerStore", "Ledger", "Replica", "PeerTransport", "RaftLog", "Raft",
-                "Postgres",
-                "Basics", logging, metrics,
+                "Postgres", "Basics", logging, metrics,
             ], settings: unoptimised),
         // One type for each feature, between the routes and the coordinator.
         .module(
@@ -211,10 +209,8 @@ let package = Package(
             "Server/Gateway",
             [
                 "KafkaIngest", "Deliveries", "Kafka", "Services", "Coordinator", "LedgerStore", "Ledger", "Raft",
-                "Detection",
-                "Security", "Basics",
-                "PaymentTables", "Tables",
-                "HTTPSClient", "API", "CAPIDescription", "CConsole", "CZlib", logging,
+                "Detection", "Security", "Basics", "PaymentTables", "Tables", "HTTPSClient", "API", "CAPIDescription",
+                "CConsole", "CZlib", logging,
                 .product(name: "CoreMetrics", package: "swift-metrics"),
                 .product(name: "HTTPTypes", package: "swift-http-types"),
                 .product(name: "NIOCore", package: "swift-nio"),
@@ -228,9 +224,9 @@ let package = Package(
             "Server/Node",
             [
                 "API", "Gateway", "Deliveries", "KafkaIngest", "Kafka", "Services", "Coordinator", "LedgerStore",
-                "Ledger", "StateTransfer", "CVersion", "CCrashReport",
-                "Backup", "Replica", "Identity", "RaftLog", "HTTPSClient", "Postgres",
-                "PeerTransport", "EventLoop", "Raft", "Basics", "Detection", "Security", logging, metrics,
+                "Ledger", "StateTransfer", "CVersion", "CCrashReport", "Backup", "Replica", "Identity", "RaftLog",
+                "HTTPSClient", "Postgres", "PeerTransport", "EventLoop", "Raft", "Basics", "Detection", "Security",
+                logging, metrics,
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
                 signals,
                 .product(name: "Yams", package: "Yams"),
@@ -239,8 +235,8 @@ let package = Package(
         .module(
             "CLI/ClientCommands",
             [
-                "API", "HTTPSClient", "PaymentTables", "Tables", "Detection", "Security", "Basics",
-                "CArchive", arguments,
+                "API", "HTTPSClient", "PaymentTables", "Tables", "Detection", "Security", "Basics", "CArchive",
+                arguments,
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
@@ -248,8 +244,8 @@ let package = Package(
         .module(
             "CLI/DataCommands",
             [
-                "ClientCommands", "API", "HTTPSClient", "Ledger", "Training", "Generator", "Detection",
-                "PaymentTables", "Tables", "Postgres", "Security", "Basics", arguments, signals,
+                "ClientCommands", "API", "HTTPSClient", "Ledger", "Training", "Generator", "Detection", "PaymentTables",
+                "Tables", "Postgres", "Security", "Basics", arguments, signals,
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),
             ]),
@@ -269,17 +265,15 @@ let package = Package(
             "CLI/BenchCommands",
             [
                 "KafkaCommands", "DataCommands", "ClientCommands", "API", "HTTPSClient", "NodeCommands", "Kafka",
-                "LedgerStore",
-                "Coordinator", "Ledger", "Training", "Generator", "Detection", "Postgres", "Security", "Basics",
-                arguments,
+                "LedgerStore", "Coordinator", "Ledger", "Training", "Generator", "Detection", "Postgres", "Security",
+                "Basics", arguments,
                 .product(name: "NIOCore", package: "swift-nio"),
             ]),
         .module(
             "CLI/TrainingCommands",
             [
                 "NodeCommands", "DataCommands", "ClientCommands", "API", "Node", "Services", "LedgerStore", "Ledger",
-                "Training",
-                "Generator", "Detection", "PaymentTables", "Tables", "Security", "Basics", arguments,
+                "Training", "Generator", "Detection", "PaymentTables", "Tables", "Security", "Basics", arguments,
             ]),
         .module(
             "CLI/Commands",
@@ -388,15 +382,13 @@ let package = Package(
             "Server/KafkaIngest",
             [
                 "API", "Kafka", "Coordinator", "LedgerStore", "Ledger", "Raft", "Detection", "Security", "Basics",
-                "CRdkafka",
-                logging,
+                "CRdkafka", logging,
             ]),
         .tests(
             "Server/Gateway",
             [
                 "SocketFixture", "API", "Deliveries", "Services", "Coordinator", "LedgerStore", "Ledger", "Raft",
-                "Detection",
-                "Security", "HTTPSClient", "ClientCommands", "Basics", logging,
+                "Detection", "Security", "HTTPSClient", "ClientCommands", "Basics", logging,
                 .product(name: "CoreMetrics", package: "swift-metrics"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOEmbedded", package: "swift-nio"),
@@ -424,16 +416,14 @@ let package = Package(
             [
                 "NodeCommands", "BenchCommands", "TrainingCommands", "KafkaCommands", "DataCommands", "ClientCommands",
                 "API", "HTTPSClient", "Kafka", "Node", "Raft", "PaymentTables", "Tables", "Training", "Generator",
-                "Detection",
-                arguments,
+                "Detection", arguments,
                 .product(name: "NIOCore", package: "swift-nio"),
             ]),
         .tests(
             "Store/LedgerStore",
             [
                 "API", "Ledger", "Detection", "Postgres", "PostgresFixture", "LedgerFixture", "ModelFixture", "Raft",
-                "Backup",
-                "RaftLog", "Security", "Basics", "LedgerSimulator", "RaftSimulator", logging,
+                "Backup", "RaftLog", "Security", "Basics", "LedgerSimulator", "RaftSimulator", logging,
             ]),
         // Waiting for conditions, seeds, and directories.
         .support("TestSupport"),
