@@ -151,8 +151,8 @@ package struct LifeEvaluation {
         judge.stage(event, observation, history: history)
         let judged = judge.judgeStaged(&budgets, AlertTerms(options.limit, at: event.occurredAtMicroseconds))[0]
         let (decision, outcome) = (judged.decision.decision, judged.assessment.choice?.outcome)
-        profiles.fold(event, observation.token, decision)
-        profiles.counters.note(decision, of: event)
+        profiles.fold(event, observation.token, judged.assessment.ruling)
+        profiles.counters.note(judged.assessment.ruling, of: event)
         let isFound = decision.isAlert && payment.isFraud
         if decision.isAlert {
             reviews.append((number, event.occurredAtMicroseconds + Int64(options.verdictHours) * 3_600_000_000))

@@ -45,7 +45,8 @@ public struct Reason: Sendable, Equatable {
 
 /// The result for one payment.
 public struct Assessment: Sendable, Equatable {
-    public let decision: Decision
+    public let ruling: Ruling
+    public var decision: Decision { ruling.decision }
     /// 0...1: the calibrated probability of fraud, or without a model the rules' points.
     public let score: Float
     /// Never empty: there is a reason for the case that no rule fired, and one for a missing model.
@@ -78,10 +79,10 @@ public struct Assessment: Sendable, Equatable {
     }
 
     public init(
-        decision: Decision, score: Float, reasons: [Reason], scores: Scores? = nil, shadowHits: [ShadowHit] = [],
+        ruling: Ruling, score: Float, reasons: [Reason], scores: Scores? = nil, shadowHits: [ShadowHit] = [],
         choice: AlertChoice? = nil, fired: FiredRules = FiredRules()
     ) {
-        self.decision = decision
+        self.ruling = ruling
         self.score = score
         self.reasons = reasons
         self.scores = scores

@@ -31,10 +31,11 @@ public struct LabelledPayment: Sendable, Equatable {
 /// An entry of history, as in the log.
 public enum HistoryItem: Sendable {
     /// Each payment has its own number, which labels refer to.
-    case payment(PaymentEvent, number: Int, decision: Decision = .approve)
+    case payment(PaymentEvent, number: Int, ruling: Ruling = .approve)
     /// An event of another kind, which only counters see.
-    case other(PaymentEvent, Decision)
-    case outcome(PaymentOutcome, code: String?, of: PaymentEvent, Decision)
+    case other(PaymentEvent, Ruling)
+    /// The outcome of the payment with this number; nil for another event.
+    case outcome(OutcomeEvent, number: Int?)
     /// The label of the payment with this number.
     case label(LabelEvent, number: Int)
 }
@@ -119,16 +120,15 @@ public struct HistoryReplay: Sendable {
         var items = 0
         while let item = try source.next() {
             switch item {
-            case .payment(let event, let number, let decision):
+            case .payment(let event, let number, let ruling):
                 var observation = profiles.observe(event)
                 observation.counts = profiles.counters.take(event)
                 let history = profiles[user: event.userKey]?.sequence ?? TokenSequence()
                 payment(Visit(number: number, event: event, observation: observation, history: history))
-                profiles.fold(event, observation.token, decision)
-                if profiles.counters.readDecisions { profiles.counters.note(decision, of: event) }
-            case .other(let event, let decision): profiles.counters.fold(event, decision)
-            case .outcome(let outcome, let code, let event, let decision):
-                profiles.fold(outcome, code: code, of: event, decision)
+                profiles.fold(event, observation.token, ruling)
+                if profiles.counters.readDecisions { profiles.counters.note(ruling, of: event) }
+            case .other(let event, let ruling): profiles.counters.fold(event, ruling)
+            case .outcome(let event, _): profiles.fold(event)
             case .label(let event, let number):
                 label(event, number)
                 if event.isNews { profiles.fold(event) }

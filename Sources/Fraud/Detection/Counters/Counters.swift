@@ -70,27 +70,23 @@ public struct Counters: Sendable {
         return counts
     }
 
-    public mutating func note(_ decision: Decision, of event: PaymentEvent) {
-        replace(nil, by: RuleContext(event, decision: decision), in: .decision)
+    public mutating func note(_ ruling: Ruling, of event: PaymentEvent) {
+        replace(nil, by: RuleContext(PaymentFacts(event, ruling)), in: .decision)
     }
 
     /// Counts an event that was judged, with the same effect as `take` and `note`.
-    public mutating func fold(_ event: PaymentEvent, _ decision: Decision) {
-        forEachContribution(of: RuleContext(event, decision: decision)) { _, entry, _, own in entry.counter.add(own) }
+    public mutating func fold(_ event: PaymentEvent, _ ruling: Ruling) {
+        forEachContribution(of: RuleContext(PaymentFacts(event, ruling))) { _, entry, _, own in entry.counter.add(own) }
     }
 
     public mutating func fold(_ label: LabelEvent) {
-        replace(
-            RuleContext(label.payment, label: label.previous), by: RuleContext(label.payment, label: label.verdict),
-            in: .label)
+        replace(RuleContext(label.before), by: RuleContext(label.after), in: .label)
     }
 
-    /// The event was counted without an outcome.
-    public mutating func fold(_ outcome: PaymentOutcome, code: String?, of event: PaymentEvent, _ decision: Decision) {
-        replace(
-            RuleContext(event, decision: decision),
-            by: RuleContext(event.with(outcome, code: code), decision: decision),
-            in: .outcome)
+    /// An outcome may bring fields, which any counter may read.
+    public mutating func fold(_ outcome: OutcomeEvent) {
+        let bringsTexts = outcome.before.event.texts != outcome.after.event.texts
+        replace(RuleContext(outcome.before), by: RuleContext(outcome.after), in: bringsTexts ? [] : .outcome)
     }
 
     /// Finds all keys first, so that the counters wait for their memory together.

@@ -43,8 +43,8 @@ public struct FillPart: Sendable, Equatable {
 public struct SettledEvent: Sendable {
     fileprivate let context: RuleContext
 
-    public init(_ event: PaymentEvent, _ decision: Decision, label: Verdict?) {
-        context = RuleContext(event, decision: decision, label: label)
+    public init(_ event: PaymentEvent, _ ruling: Ruling, label: Verdict?) {
+        context = RuleContext(PaymentFacts(event, ruling, verdict: label))
     }
 }
 

@@ -161,7 +161,7 @@ struct Moment {
 
 /// A payment's label: a dispute, an issuer's warning, an analyst's verdict. Labels may arrive in any order.
 public struct LabelEvent: Sendable, Equatable {
-    /// The payment as it was folded.
+    /// The payment as it was folded. From version 0.4 on with the outcome and the fields that were reported since.
     public let payment: PaymentEvent
     /// Nil: the label is taken back, and the payment has none.
     public let verdict: Verdict?
@@ -169,22 +169,22 @@ public struct LabelEvent: Sendable, Equatable {
     public let previous: Verdict?
     /// When the verdict was given: microseconds since 1970 UTC.
     public let labelledAtMicroseconds: Int64
-    /// See `Decision.course`. Without a verdict it decides whether the payment is a part of its user's habits.
-    public let course: Decision
+    /// The payment's. Before version 0.4 see `Decision.course`.
+    public let ruling: Ruling
 
     /// False for a label that only gives a verdict a later time.
     public var isNews: Bool { verdict != previous }
 
     public init(
         payment: PaymentEvent, verdict: Verdict?, previous: Verdict? = nil, labelledAtMicroseconds: Int64,
-        course: Decision = .approve
+        ruling: Ruling = .approve
     ) {
         precondition(
             PaymentEvent.occurredAtRange ~= labelledAtMicroseconds, "a time outside the years 1970 to 9999")
         self.payment = payment
         self.verdict = verdict
         self.previous = previous
-        self.course = course
+        self.ruling = ruling
         self.labelledAtMicroseconds = labelledAtMicroseconds
     }
 }

@@ -40,9 +40,9 @@ extension Profiles {
     // MARK: Payments
 
     /// Adds a payment in place. `token` comes from its observation.
-    public mutating func fold(_ event: PaymentEvent, _ token: Token? = nil, _ decision: Decision = .approve) {
+    public mutating func fold(_ event: PaymentEvent, _ token: Token? = nil, _ ruling: Ruling = .approve) {
         var undo: Undo?
-        learn(event, foldAttempt(event, token ?? observe(event).token, &undo), decision)
+        learn(event, foldAttempt(event, token ?? observe(event).token, &undo), ruling.decision)
     }
 
     /// As `fold`, but can be undone.
@@ -63,7 +63,8 @@ extension Profiles {
     }
 
     /// - Parameter decisions: one for each attempt.
-    public mutating func learn(_ lessons: inout Lessons, _ decisions: [Decision]) {
+    public mutating func learn(_ lessons: inout Lessons, _ rulings: [Ruling]) {
+        let decisions = rulings.map(\.decision)
         for (attempt, decision) in zip(lessons.attempts, decisions) { learn(attempt.event, attempt.waits, decision) }
         lessons.attempts.removeAll(keepingCapacity: true)
         lessons.keys.removeAll(keepingCapacity: true)
@@ -157,7 +158,7 @@ extension Profiles {
         undo.merchant = merchants.change(payment.merchantKey, default: MerchantProfile(), undoably: undoably) {
             $0.state.fold(label, isExplained: ratio >= UserProfile.explainingRatio)
         }
-        let isHabit = label.verdict == nil ? payment.goesThrough(label.course) : !isFraud
+        let isHabit = label.verdict == nil ? payment.goesThrough(label.ruling.decision) : !isFraud
         let (changesFrauds, clears) = (isFraud || label.previous == .fraud, isHabit && isMereAttempt(payment))
         // Only the label that is taken back had made a stopped payment a habit.
         let forgets =
@@ -176,10 +177,9 @@ extension Profiles {
 
     /// Adds an outcome that was reported after its payment, to the counters too. A challenged payment goes through now.
     @discardableResult
-    public mutating func fold(_ outcome: PaymentOutcome, code: String?, of event: PaymentEvent, _ decision: Decision)
-        -> Undo
-    {
-        counters.fold(outcome, code: code, of: event, decision)
+    public mutating func fold(_ report: OutcomeEvent) -> Undo {
+        counters.fold(report)
+        let (event, outcome, decision) = (report.before.event, report.after.event.outcome, report.after.ruling.decision)
         var undo = Undo()
         guard event.kind == .payment, event.mayTeach, decision != .block else { return undo }
         if outcome == .declined, decision != .challenge, var merchant = merchants[event.merchantKey],

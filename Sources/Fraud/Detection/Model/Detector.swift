@@ -94,7 +94,9 @@ public final class Detector {
     ///
     /// - Parameter terms: those on which the budget chooses the payments for review. Nil: the model's threshold does, and
     ///   the rules' points.
-    public func assessStaged(_ budget: inout AlertBudget, _ terms: AlertTerms?, _ body: (Assessment) -> Void) {
+    public func assessStaged(
+        _ budget: inout AlertBudget, _ terms: AlertTerms?, mode: Ruling.Mode = .enforced, _ body: (Assessment) -> Void
+    ) {
         scoreRows()
         staged.withUnsafeBufferPointer { staged in
             for position in staged.indices {
@@ -178,7 +180,8 @@ public final class Detector {
         if reasons.isEmpty { reasons = nothingFired }
         if let doubt = payment.pointee.doubt { reasons.append(doubt) }
         return Assessment(
-            decision: decision, score: scores?.probability ?? Float(outcome.points), reasons: reasons, scores: scores,
+            ruling: Ruling(decision), score: scores?.probability ?? Float(outcome.points), reasons: reasons,
+            scores: scores,
             shadowHits: outcome.shadowHits, choice: choice, fired: outcome.fired)
     }
 

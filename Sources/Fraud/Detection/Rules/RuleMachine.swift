@@ -239,6 +239,8 @@ public struct RuleContext: Sendable {
         self.lists = lists
     }
 
+    init(_ facts: PaymentFacts) { self.init(facts.event, decision: facts.ruling.decision, label: facts.verdict) }
+
     /// For counters.
     init(_ event: PaymentEvent, decision: Decision? = nil, label: Verdict? = nil) {
         self.init(event: event, features: FeatureVector(), lists: ValueLists())
