@@ -95,7 +95,8 @@ struct LearnCommand: AsyncParsableCommand {
                 let time = isPossible ? label.labelledAtMicroseconds : label.payment.occurredAtMicroseconds
                 now = max(now, time)
                 samples.label(number, label.verdict, atMicroseconds: time)
-            })
+            },
+            course: { samples.setCourse($0, of: $1) })
         return (samples, min(now, limit))
     }
 }

@@ -83,6 +83,7 @@ package struct LifeEvaluation {
     /// Alerted payments, and when their verdicts come.
     private var reviews: ArraySlice<(number: Int, time: Int64)> = []
     private var isLabelled: [Bool] = []
+    private var rulings: [Ruling] = []
     private var day = Figures()
     private var result = Result()
 
@@ -96,6 +97,7 @@ package struct LifeEvaluation {
         self.options.learner.trainer.prior = .shipped
         if case .perThousand(let alerts) = options.limit { self.options.learner.alertShare = Double(alerts) / 1_000 }
         let id = ModelID(try DetectionModel(decoding: model).header.id)!
+        change(.upgrade(.latest, isNew: false), at: 0)
         change(.putModel(id: id, artifact: model), at: 0)
         change(.activateModel(id), at: 0)
     }
@@ -150,19 +152,23 @@ package struct LifeEvaluation {
         judge.adopt(registry)
         judge.stage(event, observation, history: history)
         let judged = judge.judgeStaged(&budgets, AlertTerms(options.limit, at: event.occurredAtMicroseconds))[0]
-        let (decision, outcome) = (judged.decision.decision, judged.assessment.choice?.outcome)
-        profiles.fold(event, observation.token, judged.assessment.ruling)
-        profiles.counters.note(judged.assessment.ruling, of: event)
-        let isFound = decision.isAlert && payment.isFraud
-        if decision.isAlert {
+        let ruling = judged.assessment.ruling
+        let decision = ruling.decision
+        let outcome = judged.assessment.choice?.outcome
+        rulings.append(ruling)
+        profiles.fold(event, observation.token, ruling)
+        profiles.counters.note(ruling, of: event)
+        let isFound = ruling.isAlert && payment.isFraud
+        if ruling.isAlert {
             reviews.append((number, event.occurredAtMicroseconds + Int64(options.verdictHours) * 3_600_000_000))
         }
         guard payment.isPayment else { return }
         samples.append(
-            HistoryReplay.Visit(number: number, event: event, observation: observation, history: history))
+            HistoryReplay.Visit(
+                number: number, event: event, observation: observation, history: history, ruling: ruling))
         let euros = event.amountEuros
         let figures = Figures(
-            payments: 1, reviewed: decision == .review ? 1 : 0, clear: outcome == .clear ? 1 : 0,
+            payments: 1, reviewed: ruling.decisionForAlerts == .review ? 1 : 0, clear: outcome == .clear ? 1 : 0,
             heldBack: outcome == .heldBack ? 1 : 0, blocked: decision == .block ? 1 : 0,
             frauds: payment.isFraud ? 1 : 0, found: isFound ? 1 : 0,
             fraudEuros: payment.isFraud ? euros : 0, foundEuros: isFound ? euros : 0,
@@ -177,7 +183,8 @@ package struct LifeEvaluation {
     private mutating func label(_ number: Int, _ payment: LabelledPayment, at time: Int64) {
         guard !isLabelled[number] else { return }
         isLabelled[number] = true
-        let label = LabelEvent(payment: payment.event, verdict: payment.verdict, labelledAtMicroseconds: time)
+        let label = LabelEvent(
+            payment: payment.event, verdict: payment.verdict, labelledAtMicroseconds: time, ruling: rulings[number])
         profiles.fold(label)
         profiles.counters.fold(label)
         samples.label(number, payment.verdict, atMicroseconds: time)

@@ -1,6 +1,6 @@
 /// What became of a payment. Profiles, counters, cases, figures and training all read this, and never the decision or
 /// the outcome alone.
-public enum Course: UInt8, Sendable, CaseIterable {
+public enum Course: UInt8, Sendable, CaseIterable, BitwiseCopyable {
     case wentThrough
     /// Redoubt blocked it.
     case stopped

@@ -19,7 +19,7 @@ public struct Ruling: Sendable, Equatable {
             switch self {
             case .observed: "the cluster only observes, so the answer was approve"
             case .imported: "imported, so this decision had no effect"
-            case .challengeWithAlert: "challenged, and also sent to review"
+            case .challengeWithAlert: "challenged, and suspicious enough for a review"
             case .noAlert: "declined and no part of an attack, so it needs no verdict"
             case .attack: "it may be part of an attack, so it needs a verdict even if it is declined"
             }
@@ -71,7 +71,9 @@ public struct Ruling: Sendable, Equatable {
     /// What the application is told to do.
     public var answer: Decision { has(.observed) ? .approve : decision }
     /// Whether analysts get the payment, unless it is imported.
-    public var isAlert: Bool { decision.isAlert ? !has(.noAlert) : has(.challengeWithAlert) }
+    public var isAlert: Bool { (decision.isAlert || has(.challengeWithAlert)) && !has(.noAlert) }
+    /// For figures that know only decisions, and take reviews and blocks for the alerts.
+    public var decisionForAlerts: Decision { isAlert == decision.isAlert ? decision : isAlert ? .review : .approve }
     /// The decision that its alert has: `block` if the payment was stopped and needs no verdict, else `review`.
     public var alertDecision: Decision { answer == .block ? .block : .review }
 }

@@ -76,7 +76,8 @@ public struct GeneratedBusiness {
             stage.watch(&day)
             all += day + scenes(on: midnight)
         }
-        return all.filter { $0.occurredAtMicroseconds < start + hours(24 * Double(days)) }.map { reported($0) }
+        let end = start + hours(24 * Double(days))
+        return withDeclines(all).filter { $0.occurredAtMicroseconds < end }.map { reported($0) }
             .sorted { $0.occurredAtMicroseconds < $1.occurredAtMicroseconds }
     }
 
@@ -169,13 +170,24 @@ public struct GeneratedBusiness {
         return payments
     }
 
+    /// Issuers refuse stolen cards more often. Some businesses send only the attempts that went through.
+    private mutating func withDeclines(_ payments: [GeneratedPayment]) -> [GeneratedPayment] {
+        guard random.chance(0.6) else { return payments }
+        let share = random.wide(0.02...0.3)
+        let fraudShare = share * random.uniform(1.0...2.5)
+        let testShare = random.uniform(0.5...0.95)
+        return payments.flatMap { payment -> [GeneratedPayment] in
+            let chance = payment.pattern == .cardTesting ? testShare : payment.isFraud ? fraudShare : share
+            return !payment.isRefused && random.chance(chance) ? stage.decline(payment) : [payment]
+        }
+    }
+
     /// As this business sends it.
     private mutating func reported(_ payment: GeneratedPayment) -> GeneratedPayment {
         var payment = payment
         if devices != .ids { payment.device = devices == .none ? nil : payment.device.map { $0 % 61 % 23 } }
         if !hasAddresses { payment.address = nil }
         if !hasCountries { payment.country = 0 }
-        if random.chance(0.02) { payment.isRefused = true }
         if let labelTime { payment.labelledAtMicroseconds = payment.occurredAtMicroseconds + labelTime }
         return payment
     }

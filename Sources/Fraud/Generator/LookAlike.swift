@@ -14,6 +14,8 @@ public enum LookAlike: String, CaseIterable, Sendable {
     case holiday
     /// A second order, for what was forgotten.
     case afterthought
+    /// The same order again, after a decline.
+    case retry
 }
 
 extension Stage {
@@ -59,6 +61,9 @@ extension Stage {
             let customer = regular()
             pay(customer, 1, to: shop, at: start)
             pay(customer, 0.6, to: shop, at: start + minutes(random.wide(2...90)))
+        case .retry:
+            pay(regular(), 1, at: start)
+            scene = decline(scene[0])
         }
         for place in scene.indices { scene[place].lookAlike = lookAlike }
         return exchange(&scene, with: [])

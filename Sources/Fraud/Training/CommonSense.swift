@@ -8,8 +8,11 @@ enum CommonSense {
         [
             .ratioToMean, .amountZ, .ratioToMax, .meanRatio24h, .meanRatio7d, .highCount1d, .highCount3d, .highCount7d,
             .highCount14d, .highShare7d, .highShare14d, .count1h, .smallCount1h, .repeats1h, .merchantFraudShare1d,
-            .merchantFraudShare7d, .merchantFraudShare30d, .userFrauds28d, .userLinkedFrauds,
-        ] + Origin.allCases.flatMap { [$0[.surge], $0[.strangerShare], $0[.fraudShare], $0[.linkedFrauds]] }
+            .merchantFraudShare7d, .merchantFraudShare30d, .userFrauds28d, .userLinkedFrauds, .declinedOrders24h,
+        ]
+        + Origin.allCases.flatMap {
+            [$0[.surge], $0[.strangerShare], $0[.fraudShare], $0[.linkedFrauds], $0.declineShare]
+        }
     /// and neither does less of these.
     private static let falling: [Feature] = [
         .amountRank, .lastAmountRank, .newUserRank, .newPayeeRank, .newMerchantRank, .quickRepeatRank, .newDeviceRank,

@@ -96,7 +96,14 @@ public struct HistoryReplay: Sendable {
         /// The user's payments before this one.
         public let history: TokenSequence
 
-        package init(number: Int, event: PaymentEvent, observation: Observation, history: TokenSequence) {
+        /// As far as it was known after the decision.
+        public let course: Course
+
+        package init(
+            number: Int, event: PaymentEvent, observation: Observation, history: TokenSequence,
+            ruling: Ruling = .approve
+        ) {
+            course = Course(ruling, event.outcome)
             self.number = number
             self.event = event
             self.observation = observation
@@ -115,7 +122,8 @@ public struct HistoryReplay: Sendable {
     /// Reads the source to its end. `progress` is called from time to time.
     public mutating func run(
         _ source: inout some HistorySource, progress: (Double?) -> Void = { _ in }, payment: (Visit) -> Void,
-        label: (LabelEvent, _ number: Int) -> Void = { _, _ in }
+        label: (LabelEvent, _ number: Int) -> Void = { _, _ in },
+        course: (Course, _ number: Int) -> Void = { _, _ in }
     ) throws(TrainingError) {
         var items = 0
         while let item = try source.next() {
@@ -124,11 +132,13 @@ public struct HistoryReplay: Sendable {
                 var observation = profiles.observe(event)
                 observation.counts = profiles.counters.take(event)
                 let history = profiles[user: event.userKey]?.sequence ?? TokenSequence()
-                payment(Visit(number: number, event: event, observation: observation, history: history))
+                payment(Visit(number: number, event: event, observation: observation, history: history, ruling: ruling))
                 profiles.fold(event, observation.token, ruling)
                 if profiles.counters.readDecisions { profiles.counters.note(ruling, of: event) }
             case .other(let event, let ruling): profiles.counters.fold(event, ruling)
-            case .outcome(let event, _): profiles.fold(event)
+            case .outcome(let event, let number):
+                if let number { course(event.after.course, number) }
+                profiles.fold(event)
             case .label(let event, let number):
                 label(event, number)
                 if event.isNews { profiles.fold(event) }

@@ -74,7 +74,8 @@ public struct HistoryTraining: Sendable {
                     samples.append(visit, number: firstNumber + visit.number)
                 }
             },
-            label: { label, number in samples.label(firstNumber + number, label.verdict) })
+            label: { label, number in samples.label(firstNumber + number, label.verdict) },
+            course: { course, number in samples.setCourse(course, of: firstNumber + number) })
         samples.presumeGenuine(before: last - Int64(options.presumedAfterDays) * CalendarDay.microseconds)
     }
 }

@@ -97,9 +97,9 @@ public struct ModelTrainer: Sendable {
         // More genuine payments would only cost time.
         let (rows, weights) = samples.chosenRows(maximum: min(options.fusionRows, 400 * frauds))
         let labels: [UInt8] = rows.map { samples.labels[$0] == .fraud ? 1 : 0 }
-        // Many frauds say more than other businesses and common sense do.
+        // Many frauds say more than other businesses and common sense do. But a rule's points never lower a score.
         var freer = options
-        freer.fusion.directions = [:]
+        freer.fusion.directions = [FusionColumns.rulesScore: 1]
         let trainer = hasFewFrauds || options.isPortable ? self : ModelTrainer(freer)
         let prior = options.prior?.fusion.scaled(by: hasFewFrauds ? 1 : 0.3).widened(
             to: FusionColumns.count + 2 * samples.own.count)

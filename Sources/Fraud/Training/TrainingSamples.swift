@@ -13,6 +13,7 @@ public struct TrainingSamples: Sendable {
     package private(set) var labels: [TrainingSequence.Label] = []
     /// When the label became known; for payments without one, `Int64.max`.
     private var labelTimes: [Int64] = []
+    private var courses: [Course] = []
     /// Each user's payments before the window.
     private var contexts: [UInt64: TokenSequence] = [:]
     private var rowByNumber: [Int: Int] = [:]
@@ -38,7 +39,7 @@ public struct TrainingSamples: Sendable {
     public mutating func append(_ visit: HistoryReplay.Visit, number: Int? = nil) {
         rowByNumber[number ?? visit.number] = count
         if contexts[visit.event.userKey] == nil { contexts[visit.event.userKey] = visit.history }
-        visit.observation.features.withUnsafeValues { table.append(row: $0) }
+        visit.observation.modelFeatures.withUnsafeValues { table.append(row: $0) }
         tokens.append(visit.observation.token)
         users.append(visit.event.customerKey(number: count))
         times.append(visit.event.occurredAtMicroseconds)
@@ -49,7 +50,16 @@ public struct TrainingSamples: Sendable {
         points.append(Float(rules.evaluate(context, phase: .beforeModel).points))
         labels.append(.unknown)
         labelTimes.append(.max)
+        courses.append(visit.course)
     }
+
+    /// An outcome has come.
+    public mutating func setCourse(_ course: Course, of number: Int) {
+        if let row = rowByNumber[number] { courses[row] = course }
+    }
+
+    /// Only a payment that went through can get a chargeback, so only there the lack of a label says something.
+    private func mayBeGenuine(_ row: Int) -> Bool { labels[row] == .unknown && courses[row] == .wentThrough }
 
     /// Labels a payment, or takes its label back. Labels of payments outside the window are ignored.
     public mutating func label(_ number: Int, _ verdict: Verdict?, atMicroseconds time: Int64 = 0) {
@@ -110,7 +120,7 @@ public struct TrainingSamples: Sendable {
 
     /// Unlabelled payments before `time` count as genuine, because most frauds would have been reported by now.
     public mutating func presumeGenuine(before time: Int64) {
-        for row in labels.indices where labels[row] == .unknown && times[row] < time { labels[row] = .genuine }
+        for row in labels.indices where mayBeGenuine(row) && times[row] < time { labels[row] = .genuine }
     }
 
     private static let patience = 14 * CalendarDay.microseconds
@@ -122,7 +132,7 @@ public struct TrainingSamples: Sendable {
         let delays = labels.indices.filter { labels[$0] == .fraud }.map { labelTimes[$0] - times[$0] }
         guard !delays.isEmpty else { return }
         var random = SeededRandom(seed: 1)
-        for row in labels.indices where labels[row] == .unknown {
+        for row in labels.indices where mayBeGenuine(row) {
             let delay = max(delays[random.next(below: delays.count)], delays[random.next(below: delays.count)])
             if delay <= now - times[row] { labels[row] = .genuine }
         }

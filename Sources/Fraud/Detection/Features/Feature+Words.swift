@@ -52,7 +52,16 @@ extension Feature {
         single
         + Origin.allCases.flatMap { origin in
             ofOrigins.map { ("\(origin)_\($0.name)", $0.unit, "\($0.subject) the \(origin.noun)") }
-        }
+        } + ofDeclines
+
+    private static let ofDeclines: [Description] = [
+        ("retries", .number, "failed attempts of the same order before this one"),
+        ("declines_1h", .number, "declined attempts of the user within the hour before"),
+        ("declined_orders_24h", .number, "other orders of the user that ended with a decline within 24 hours"),
+        ("device_decline_share", .share, "share of declines among the earlier attempts from the device"),
+        ("ip_decline_share", .share, "share of declines among the earlier attempts from the IP address"),
+        ("network_decline_share", .share, "share of declines among the earlier attempts from the network"),
+    ]
 
     private static let ofOrigins: [Description] = [
         ("payments", .number, "earlier attempts from"),

@@ -140,14 +140,19 @@ public enum Feature: UInt8, CaseIterable, Sendable {
     case networkPayments, networkKnownHours, networkUsers, networkPace, networkStrangers, networkStrangersOfDay
     case networkStrangerShare, networkSurge, networkFrauds, networkFraudShare, networkLinkedFrauds
 
-    public static var count: Int { Int(networkLinkedFrauds.rawValue) + 1 }
+    // Since version 0.4. For the first three see `Retries`.
+    case retries, declines1h, declinedOrders24h
+    case deviceDeclineShare, ipDeclineShare, networkDeclineShare
+
+    public static var count: Int { Int(networkDeclineShare.rawValue) + 1 }
 
     /// How many there are in a version.
     public static func count(in version: ClusterVersion) -> Int {
         switch version {
         case .v0_1: Int(amountRank.rawValue)
         case .v0_2: Int(newUserRank.rawValue)
-        case .v0_3, .v0_4: count
+        case .v0_3: Int(retries.rawValue)
+        case .v0_4: count
         }
     }
 }
@@ -158,7 +163,7 @@ public struct FeatureVector: Sendable {
     /// Means unknown. Known values are higher, except for `amountZ` and `merchantAmountZ`, which are 0 if unknown.
     public static let unknown: Float = -1
 
-    private var values: InlineArray<110, Float>
+    private var values: InlineArray<116, Float>
 
     /// All zero.
     public init() { values = InlineArray(repeating: 0) }
@@ -186,8 +191,13 @@ public struct FeatureVector: Sendable {
 
 /// What the profiles know about a payment before it is folded.
 public struct Observation: Sendable {
+    /// For rules: every attempt counts.
     public let features: FeatureVector
-    public let token: Token
+    /// For models: an order counts once, however often it was tried. See `Retries`.
+    public var modelFeatures: FeatureVector { withoutRetries?.value ?? features }
+    /// Nil for most payments, which follow no retry.
+    var withoutRetries: Shared<FeatureVector>?
+    public internal(set) var token: Token
     public var counts = Counts()
     /// The profile has all of the customer's payments of the hour before, and of the day before.
     var coversHour = true

@@ -5,13 +5,14 @@ public import Basics
 /// Labels arrive late, out of order, and never for all payments, and an unlabelled payment is not necessarily genuine.
 /// So the profile does not depend on the present time. Labels count on the day of their payment, and the windows of the
 /// fraud shares end with the merchant's latest labelled payment, which may be long ago
-/// (`Feature.merchantLabelAgeDays`). A share is frauds among all payments of those days. If every payment is labelled
+/// (`Feature.merchantLabelAgeDays`). A share is frauds among the payments of those days that went through.
+/// If every payment is labelled
 /// after a week, it is the share of a week ago. If only frauds are labelled, it is a lower bound.
 ///
 /// A run consists of the latest frauds, by payment time, without a known genuine payment in between. A run also ends
 /// after a pause of `runPauseDays`, because some clusters never label a payment as genuine.
 ///
-/// A profile always takes `byteCount` bytes (1.1 KB). It holds 64 days of counts and the last 64 labelled payments by
+/// A profile always takes `byteCount` bytes (1.6 KB). It holds 64 days of counts and the last 64 labelled payments by
 /// payment time. Labels of older payments change only the daily counts.
 public struct MerchantProfile: Sendable {
     public static let maximumLabelled = 64
@@ -83,6 +84,9 @@ extension MerchantProfile: ByteCodable {
 }
 
 extension MerchantState {
+    /// The highest bit of the number of labels says that the additions of version 0.4 follow them.
+    private static let hasAdditions: UInt8 = 128
+
     func encode(into writer: inout ProfileWriter) {
         writer.write(count)
         writer.write(firstAt)
@@ -93,8 +97,15 @@ extension MerchantState {
         writer.write(hourCount)
         writer.write(previousHourCount)
         days.encode(into: &writer)
-        writer.write(UInt8(labelled.count))
+        writer.write(UInt8(labelled.count) | (additions == nil ? 0 : Self.hasAdditions))
         for position in 0..<labelled.count { writer.write(labelled[position].rawValue) }
+        guard let additions else { return }
+        writer.write(additions.attempts)
+        writer.write(additions.allLabelsThrough)
+        for slot in 0..<64 {
+            writer.write(days.declined[slot])
+            writer.write(days.stopped[slot])
+        }
     }
 
     init(from reader: inout ByteReader) throws(MalformedBytes) {
@@ -110,12 +121,22 @@ extension MerchantState {
         hourCount = try reader.read()
         previousHourCount = try reader.read()
         days = try MerchantDays(from: &reader)
-        for _ in 0..<(try reader.readCount(atMost: MerchantProfile.maximumLabelled)) {
+        let labels = try reader.read(UInt8.self)
+        guard labels & ~Self.hasAdditions <= MerchantProfile.maximumLabelled else {
+            throw MalformedBytes(offset: reader.offset - 1, reason: "too many labelled payments")
+        }
+        for _ in 0..<labels & ~Self.hasAdditions {
             let payment = MerchantLabel(rawValue: try reader.read())
             guard PaymentEvent.occurredAtRange ~= payment.at, payment.rawValue >= labelled.last?.rawValue ?? 0 else {
                 throw MalformedBytes(offset: reader.offset - 8, reason: "a labelled payment out of range or order")
             }
             labelled.appendDroppingFirst(payment)
+        }
+        guard labels & Self.hasAdditions != 0 else { return }
+        additions = try Additions(attempts: reader.readPayments(), allLabelsThrough: reader.readTime())
+        for slot in 0..<64 {
+            days.declined[slot] = try reader.read()
+            days.stopped[slot] = try reader.read()
         }
     }
 }

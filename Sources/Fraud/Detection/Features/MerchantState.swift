@@ -1,6 +1,17 @@
 /// The content of a `MerchantProfile`. It has a fixed size. `MerchantPatch` must restore all that a payment changes.
 struct MerchantState: Sendable {
+    /// What version 0.4 keeps beside the days.
+    struct Additions: Sendable {
+        /// The attempts that the usual amount comes from.
+        var attempts: Int64
+        /// Earlier versions counted every label, whatever became of its payment. This is the latest such payment.
+        let allLabelsThrough: Int64
+    }
+
+    /// The payments that went through.
     var count: Int64 = 0
+    /// Nil until version 0.4 changes the profile.
+    var additions: Additions?
     var firstAt: Int64 = 0
     var lastAt: Int64 = 0
     /// Mean and mean absolute deviation of log2(amount in euros).
@@ -38,6 +49,9 @@ struct MerchantDays: DayRing, Sendable {
     var counts = InlineArray<64, UInt32>(repeating: 0)
     var highs = InlineArray<64, UInt16>(repeating: 0)
     var frauds = InlineArray<64, UInt16>(repeating: 0)
+    /// The attempts that did not go through, from version 0.4 on. Waiting ones count as stopped.
+    var declined = InlineArray<64, UInt32>(repeating: 0)
+    var stopped = InlineArray<64, UInt32>(repeating: 0)
 
     mutating func add(day: Int32, isHigh: Bool) {
         guard advance(to: day) else { return }
@@ -62,6 +76,8 @@ struct MerchantDays: DayRing, Sendable {
         counts[slot] = 0
         highs[slot] = 0
         frauds[slot] = 0
+        declined[slot] = 0
+        stopped[slot] = 0
     }
 
     struct Total {
@@ -89,12 +105,26 @@ struct MerchantDays: DayRing, Sendable {
         ]
     }
 
-    /// The 1, 7, 28 and 30 days up to `last`, inclusive.
-    func labelled(until last: Int32) -> InlineArray<4, Total> {
-        let one = total(last, last)
-        let week = one + total(last - 6, last - 1)
-        let four = week + total(last - 27, last - 7)
-        return [one, week, four, four + total(last - 29, last - 28)]
+    /// The payments that went through in the 1, 7, 28 and 30 days up to `last`, inclusive.
+    func labelled(until last: Int32, today: Int32) -> InlineArray<4, Total> {
+        func paid(_ first: Int32, _ last: Int32) -> Total {
+            var paid = total(first, last)
+            paid.count -= Float(sum(of: declined, first, last) + sum(of: stopped, first, min(last, today - 1)))
+            return paid
+        }
+        let one = paid(last, last)
+        let week = one + paid(last - 6, last - 1)
+        let four = week + paid(last - 27, last - 7)
+        return [one, week, four, four + paid(last - 29, last - 28)]
+    }
+
+    @inline(__always)
+    func sum(of ring: borrowing InlineArray<64, UInt32>, _ first: Int32, _ last: Int32) -> Int64 {
+        withUnsafeBytes(of: ring) { bytes in
+            let counts = bytes.assumingMemoryBound(to: UInt32.self)
+            let days = stride(from: max(first, latest - 63), through: min(last, latest), by: 1)
+            return days.reduce(0) { $0 + Int64(counts[Self.slot(of: $1)]) }
+        }
     }
 
     /// The sum of the stored days from `first` to `last`.
@@ -129,7 +159,7 @@ extension MerchantState {
     private static let memory: Int64 = 200
 
     /// Forgets times after `last`, which version 0.1 let in.
-    private mutating func forget(after last: Int64) {
+    mutating func forget(after last: Int64) {
         guard lastAt > last || labelled.last?.at ?? 0 > last else { return }
         (hour, hourCount, previousHourCount) = (0, 0, 0)
         lastAt = min(lastAt, last)
@@ -146,15 +176,14 @@ extension MerchantState {
         days.add(day: moment.day, isHigh: isHigh)
     }
 
-    /// The merchant has been paid.
-    mutating func learn(_ event: PaymentEvent, itsAmount: Bool = true) {
-        if itsAmount { foldAmount(event.amountEuros) }
-        firstAt = count == 0 ? event.occurredAtMicroseconds : min(firstAt, event.occurredAtMicroseconds)
+    /// - Parameter earlier: how many payments it has learned from before.
+    mutating func learn(_ event: PaymentEvent, itsAmount: Bool, after earlier: Int64) {
+        if itsAmount { foldAmount(event.amountEuros, after: earlier) }
+        firstAt = earlier == 0 ? event.occurredAtMicroseconds : min(firstAt, event.occurredAtMicroseconds)
         lastAt = max(lastAt, event.occurredAtMicroseconds)
-        count += 1
     }
 
-    private mutating func foldAmount(_ euros: Double) {
+    private mutating func foldAmount(_ euros: Double, after count: Int64) {
         let log = Mathematics.log2(max(euros, 0.01))
         guard count > 0 else {
             meanLog = log
@@ -183,17 +212,18 @@ extension MerchantState {
     }
 
     /// Applies a label after removing the effect of the payment's previous one.
-    mutating func fold(_ label: LabelEvent, isExplained: Bool) {
-        forget(after: label.payment.endOfTime)
-        let at = label.payment.occurredAtMicroseconds
+    mutating func foldLabel(of payment: PaymentEvent, from previous: Verdict?, to verdict: Verdict?, isExplained: Bool)
+    {
+        forget(after: payment.endOfTime)
+        let at = payment.occurredAtMicroseconds
         let day = Moment(at).day
-        if let previous = label.previous {
+        if let previous {
             if previous == .fraud { days.removeFraud(day: day) }
             let known = labelled.firstIndex { $0.at == at && $0.isFraud == (previous == .fraud) }
             if let known { labelled.remove(at: known) }
         }
-        guard label.verdict != nil else { return }
-        let isFraud = label.verdict == .fraud
+        guard verdict != nil else { return }
+        let isFraud = verdict == .fraud
         if isFraud { days.addFraud(day: day) }
         let entry = MerchantLabel(at: at, isFraud: isFraud, isExplained: isFraud && isExplained)
         var position = labelled.count
@@ -207,7 +237,8 @@ extension MerchantState {
 extension MerchantState {
     /// The merchant's features for a payment that is not folded yet.
     func observe(_ moment: Moment, euros: Float, into features: inout FeatureVector) {
-        features[.merchantPayments] = Float(count)
+        let undecided = isEstablished ? days.sum(of: days.stopped, moment.day, days.latest) : 0
+        features[.merchantPayments] = Float(count + undecided)
         features[.merchantAgeDays] = count > 0 ? max(moment.days(since: firstAt), 0) : FeatureVector.unknown
         features[.merchantCount1h] = paymentsWithinHour(moment) + 1
         let windows = days.windows(at: moment)
@@ -238,7 +269,7 @@ extension MerchantState {
             ] { features[feature] = FeatureVector.unknown }
             return
         }
-        let windows = days.labelled(until: Moment(latest.at).day)
+        let windows = days.labelled(until: Moment(latest.at).day, today: isEstablished ? moment.day : .max)
         features[.merchantFraudShare1d] = UserState.share(windows[0].fraud, windows[0].count)
         features[.merchantFraudShare7d] = UserState.share(windows[1].fraud, windows[1].count)
         features[.merchantFraudShare30d] = UserState.share(windows[3].fraud, windows[3].count)

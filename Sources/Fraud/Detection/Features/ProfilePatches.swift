@@ -7,55 +7,62 @@ struct UserPatch: Sendable {
     private let estimates: (Double, Double, Double, Double, Double)
     private let hours: InlineArray<8, UInt16>
     private let days: UserDays
+    private let knowsCourses: Bool
+    private let settled: Box<Habits>?
     private let digest: UInt64
     private let oldestToken: Token
-    /// The payment's place in `recent`; negative if it is too old for one.
-    private let place: Int
     /// Nil while there is room.
-    private let oldest: UserState.Recent?
+    private let oldest: Attempt?
     private let tags: (device: UInt64, merchant: UInt32, currency: UInt32, country: UInt16)
-    private let device: Displaced<UserState.Device>?
+    private let device: Displaced<Habits.Device>?
     private let merchant: Displaced<UInt32>?
-    private let currency: Displaced<UserState.Currency>?
-    private let country: Displaced<UserState.Country>?
+    private let currency: Displaced<Habits.Currency>?
+    private let country: Displaced<Habits.Country>?
 
-    /// Nil if the payment makes the profile forget times.
+    /// Nil if the payment is late, or makes the profile forget times.
     init?(_ state: inout UserState, before event: PaymentEvent) {
-        guard state.lastAt <= event.endOfTime else { return nil }
+        guard state.lastAt <= event.occurredAtMicroseconds else { return nil }
         key = event.userKey
-        numbers = (state.count, state.firstAt, state.lastAt, state.gapCount, state.channels)
-        estimates = (state.meanEuros, state.meanLog, state.deviationLog, state.largestEuros, state.meanGapLog)
-        hours = state.hours
+        knowsCourses = state.knowsCourses
+        settled = state.settled
+        numbers = (state.habits.count, state.firstAt, state.lastAt, state.gapCount, state.habits.channels)
+        estimates = (
+            state.habits.meanEuros, state.habits.meanLog, state.habits.deviationLog, state.habits.largestEuros,
+            state.meanGapLog
+        )
+        hours = state.habits.hours
         days = state.days
         digest = state.sequence.digest
         oldestToken = state.sequence.length == TokenSequence.maximumLength ? state.sequence[0] : Token.zero
-        place = state.place(of: event.occurredAtMicroseconds) - (state.recent.isFull ? 1 : 0)
         oldest = state.recent.isFull ? state.recent[0] : nil
         let own = (
             device: event.deviceKey, merchant: UserState.merchantMark(event.merchantKey),
             currency: event.currency.rawValue, country: event.country.rawValue
         )
         tags = own
-        device = state.devices.displaced { $0.key == own.device }
-        merchant = state.merchants.displaced { $0 == own.merchant }
-        currency = state.currencies.displaced { $0.tag == own.currency }
-        country = state.countries.displaced { $0.tag == own.country }
+        device = state.habits.devices.displaced { $0.key == own.device }
+        merchant = state.habits.merchants.displaced { $0 == own.merchant }
+        currency = state.habits.currencies.displaced { $0.tag == own.currency }
+        country = state.habits.countries.displaced { $0.tag == own.country }
     }
 
     func restore(_ state: inout UserState) {
-        (state.count, state.firstAt, state.lastAt, state.gapCount, state.channels) = numbers
-        (state.meanEuros, state.meanLog, state.deviationLog, state.largestEuros, state.meanGapLog) = estimates
-        state.hours = hours
+        (state.habits.count, state.firstAt, state.lastAt, state.gapCount, state.habits.channels) = numbers
+        (
+            state.habits.meanEuros, state.habits.meanLog, state.habits.deviationLog, state.habits.largestEuros,
+            state.meanGapLog
+        ) = estimates
+        state.habits.hours = hours
         state.days = days
         state.sequence.removeLast(restoring: oldestToken, digest: digest)
-        if place >= 0 {
-            state.recent.remove(at: place)
-            if let oldest { state.recent.insertDroppingFirst(oldest, at: 0) }
-        }
-        state.devices.restore(device) { $0.key == tags.device }
-        state.merchants.restore(merchant) { $0 == tags.merchant }
-        state.currencies.restore(currency) { $0.tag == tags.currency }
-        state.countries.restore(country) { $0.tag == tags.country }
+        state.knowsCourses = knowsCourses
+        state.settled = settled
+        state.recent.remove(at: state.recent.count - 1)
+        if let oldest { state.recent.insertDroppingFirst(oldest, at: 0) }
+        state.habits.devices.restore(device) { $0.key == tags.device }
+        state.habits.merchants.restore(merchant) { $0 == tags.merchant }
+        state.habits.currencies.restore(currency) { $0.tag == tags.currency }
+        state.habits.countries.restore(country) { $0.tag == tags.country }
     }
 }
 
@@ -64,7 +71,8 @@ struct MerchantPatch: Sendable {
     private let numbers: (Int64, Int64, Int64, Double, Double)
     private let hours: (Int32, UInt32, UInt32)
     private let slot: Int
-    private let ofDay: (count: UInt32, highs: UInt16)
+    private let ofDay: (count: UInt32, highs: UInt16, declined: UInt32, stopped: UInt32)
+    private let additions: MerchantState.Additions?
 
     /// Nil if the payment begins a new day, or makes the profile forget times.
     init?(_ state: inout MerchantState, before event: PaymentEvent) {
@@ -75,7 +83,8 @@ struct MerchantPatch: Sendable {
         numbers = (state.count, state.firstAt, state.lastAt, state.meanLog, state.deviationLog)
         hours = (state.hour, state.hourCount, state.previousHourCount)
         self.slot = slot
-        ofDay = (state.days.counts[slot], state.days.highs[slot])
+        ofDay = (state.days.counts[slot], state.days.highs[slot], state.days.declined[slot], state.days.stopped[slot])
+        additions = state.additions
     }
 
     func restore(_ state: inout MerchantState) {
@@ -83,6 +92,9 @@ struct MerchantPatch: Sendable {
         (state.hour, state.hourCount, state.previousHourCount) = hours
         state.days.counts[slot] = ofDay.count
         state.days.highs[slot] = ofDay.highs
+        state.days.declined[slot] = ofDay.declined
+        state.days.stopped[slot] = ofDay.stopped
+        state.additions = additions
     }
 }
 

@@ -3,20 +3,30 @@ import Basics
 /// Attempts that wait for their decisions before they may teach their profiles. Judging several at once costs less.
 public struct Lessons: Sendable {
     fileprivate var attempts: [(event: PaymentEvent, waits: Profiles.Waiting)] = []
-    /// Those of users and merchants that wait.
+    /// The users and merchants whose features depend on these decisions.
     fileprivate var keys: [UInt64] = []
+    /// From this time on the features of every merchant do: see `MerchantState+Courses`.
+    fileprivate var nextDayMicroseconds = Int64.max
+    /// After a turn of the memory a merchant's next write makes a copy, which must not lack a lesson.
+    fileprivate var merchantsTurn: UInt128?
 
     public init() {}
 
-    /// Whether the decisions are needed before this event is observed.
-    public func areDue(before event: borrowing PaymentEvent) -> Bool {
+    /// Whether the decisions are needed before this event, or a label of it, is folded.
+    public func areDue(before event: borrowing PaymentEvent, in profiles: borrowing Profiles) -> Bool {
+        guard !attempts.isEmpty else { return false }
         let (user, merchant) = (event.userKey, event.merchantKey)
+        if event.occurredAtMicroseconds >= nextDayMicroseconds { return true }
+        if profiles.merchants.turnMark != merchantsTurn { return true }
         return attempts.count >= 64 || keys.contains { $0 == user || $0 == merchant }
     }
 }
 
-/// How payments, labels and outcomes change the profiles. From version 0.3 on every payment counts as an attempt, and
-/// only one that goes through teaches what is usual.
+/// How payments, labels and outcomes change the profiles.
+///
+/// Every payment counts as an attempt, for the pace and for comparisons with other customers. That part reads only the
+/// payment and its token. All that depends on the payment's `Course` or label can be revised exactly, so a fact has the
+/// same effect whether it comes with its payment or later.
 extension Profiles {
     /// Reverts one fold.
     public struct Undo: Sendable {
@@ -31,18 +41,14 @@ extension Profiles {
         var norms: Norms?
     }
 
-    fileprivate typealias Waiting = (user: Bool, merchant: Bool)
-
-    /// A merchant with so many payments learns before the decision. Otherwise a shop's payments would each have to wait
-    /// for the one before, and a few amounts hardly move its mean.
-    private static let establishedMerchant: Int64 = 8
+    typealias Waiting = (user: Bool, merchant: Bool)
 
     // MARK: Payments
 
     /// Adds a payment in place. `token` comes from its observation.
     public mutating func fold(_ event: PaymentEvent, _ token: Token? = nil, _ ruling: Ruling = .approve) {
         var undo: Undo?
-        learn(event, foldAttempt(event, token ?? observe(event).token, &undo), ruling.decision)
+        learn(event, foldAttempt(event, token ?? observe(event).token, &undo), ruling)
     }
 
     /// As `fold`, but can be undone.
@@ -57,68 +63,83 @@ extension Profiles {
         _ event: PaymentEvent, _ token: Token, _ lessons: inout Lessons, _ undo: inout Undo?
     ) {
         let waits = foldAttempt(event, token, &undo)
+        let nextDay = Int64(Moment(event.occurredAtMicroseconds).day + 1) * Limits.dayMicroseconds
+        lessons.nextDayMicroseconds = min(lessons.nextDayMicroseconds, nextDay)
+        if lessons.attempts.isEmpty { lessons.merchantsTurn = merchants.turnMark }
         lessons.attempts.append((event, waits))
         if waits.user { lessons.keys.append(event.userKey) }
         if waits.merchant { lessons.keys.append(event.merchantKey) }
     }
 
-    /// - Parameter decisions: one for each attempt.
+    /// - Parameter rulings: one for each attempt.
     public mutating func learn(_ lessons: inout Lessons, _ rulings: [Ruling]) {
-        let decisions = rulings.map(\.decision)
-        for (attempt, decision) in zip(lessons.attempts, decisions) { learn(attempt.event, attempt.waits, decision) }
+        for (attempt, ruling) in zip(lessons.attempts, rulings) { learn(attempt.event, attempt.waits, ruling) }
         lessons.attempts.removeAll(keepingCapacity: true)
         lessons.keys.removeAll(keepingCapacity: true)
+        lessons.nextDayMicroseconds = .max
     }
 
-    private mutating func learn(_ event: PaymentEvent, _ waits: Waiting, _ decision: Decision) {
-        guard event.goesThrough(decision) else { return }
-        if waits.user { users.amend(event.userKey) { $0.state.learn(event) } }
-        if waits.merchant { merchants.amend(event.merchantKey) { $0.state.learn(event) } }
+    private mutating func learn(_ event: PaymentEvent, _ waits: Waiting, _ ruling: Ruling) {
+        guard event.kind == .payment else { return }
+        guard version >= .v0_4 else { return learnBefore0_4(event, waits, ruling.decision) }
+        let facts = PaymentFacts(event, ruling)
+        if waits.user { users.amend(event.userKey) { $0.state.conclude(facts) } }
+        merchants.amend(event.merchantKey) { $0.state.move(event, from: event.courseBeforeDecision, to: facts.course) }
     }
 
     private mutating func foldAttempt(_ event: PaymentEvent, _ token: Token, _ undo: inout Undo?) -> Waiting {
         guard event.kind == .payment else { return (false, false) }
-        let (version, euros, undoably) = (version, event.amountEuros, undo != nil)
-        let mayTeach = version < .v0_3 || event.mayTeach
-        var waits: Waiting = (version >= .v0_3 && mayTeach && event.userKey != 0, false)
-        var (isHigh, isNewPayee, isCrowd) = (false, false, false)
-        var leaving: Contribution?
-        if event.userKey != 0 {
-            let copiesUser = undoably && !patchUser(before: event, &undo)
-            let change = users.change(event.userKey, default: UserProfile(), undoably: copiesUser) { user in
-                (isHigh, leaving) = (user.state.isHigh(euros: euros), user.state.overflow(by: event, euros: euros))
-                user.state.foldAttempt(event, euros: euros, isHigh: isHigh, token: token, version)
-                if version < .v0_3 { user.state.learn(event) }
-            }
-            undo?.user = change
-        }
-        if version >= .v0_3, event.deviceKey != 0 || event.ipKey != 0 {
-            var change = undoably ? origins.beginUndo() : nil
-            isCrowd = origins.fold(
-                event, isVouchedFor: token.hasKnownDevice,
-                isProbe: { [amounts] in !mayTeach || amounts?.rank(euros: 3 * euros) ?? 0 >= 0.9 }, &change)
-            undo?.origins = change
-        }
-        let copies = undoably && !patchMerchant(before: event, &undo)
+        guard version >= .v0_4 else { return foldAttemptBefore0_4(event, token, &undo) }
+        let isHigh = foldUser(event, token, &undo)
+        let isCrowd = foldOrigins(event, token, &undo)
+        var waits: Waiting = (event.userKey != 0, false)
+        var isNewPayee = false
+        let copies = undo != nil && !patchMerchant(before: event, &undo)
         let change = merchants.change(event.merchantKey, default: MerchantProfile(), undoably: copies) { merchant in
-            merchant.state.foldAttempt(event, isHigh: isHigh)
-            isNewPayee = merchant.count == 0
-            waits.merchant = version >= .v0_3 && mayTeach && merchant.count < Self.establishedMerchant
-            if mayTeach, !waits.merchant { merchant.state.learn(event, itsAmount: !isCrowd) }
+            merchant.state.foldAttempt(event, isHigh: isHigh, isCrowd: isCrowd)
+            isNewPayee = merchant.state.additions?.attempts == 1
+            let day = Moment(event.occurredAtMicroseconds).day
+            waits.merchant = !merchant.state.isEstablished || !merchant.state.days.holds(day)
         }
         undo?.merchant = change
-        if mayTeach, !isCrowd {
-            let change = amounts?.add(euros: euros)
+        if event.amountMinor > 0, !isCrowd {
+            let change = amounts?.add(euros: event.amountEuros)
             undo?.amount = change
             undo?.norms = norms
-            if version >= .v0_3 { norms.fold(token, isNewPayee: isNewPayee) }
+            norms.fold(token, isNewPayee: isNewPayee)
         }
-        if version >= .v0_3 { foldOverflow(leaving, at: event.occurredAtMicroseconds, &undo) }
         return waits
     }
 
+    /// True if the amount was high for the customer.
+    private mutating func foldUser(_ event: PaymentEvent, _ token: Token, _ undo: inout Undo?) -> Bool {
+        var isHigh = false
+        var leaving: Contribution?
+        if event.userKey != 0 {
+            let copies = undo != nil && !patchUser(before: event, &undo)
+            let change = users.change(event.userKey, default: UserProfile(), undoably: copies) { user in
+                isHigh = user.count >= UserProfile.highMinimumHistory && token.isAtLeast(UserProfile.highRatio)
+                leaving = user.state.overflow(by: event, euros: event.amountEuros)
+                user.state.foldAttempt(event, token)
+            }
+            undo?.user = change
+        }
+        foldOverflow(leaving, at: event.occurredAtMicroseconds, &undo)
+        return isHigh
+    }
+
+    /// True if the payment is part of a crowd.
+    private mutating func foldOrigins(_ event: PaymentEvent, _ token: Token, _ undo: inout Undo?) -> Bool {
+        guard event.deviceKey != 0 || event.ipKey != 0 else { return false }
+        var change = undo == nil ? nil : origins.beginUndo()
+        defer { undo?.origins = change }
+        return origins.fold(
+            event, in: version, isVouchedFor: token.hasKnownDevice,
+            isProbe: { [amounts] in amounts?.rank(euros: 3 * event.amountEuros) ?? 0 >= 0.9 }, &change)
+    }
+
     /// False if no patch can undo the payment, as when the profile enters the young generation.
-    private mutating func patchUser(before event: PaymentEvent, _ undo: inout Undo?) -> Bool {
+    mutating func patchUser(before event: PaymentEvent, _ undo: inout Undo?) -> Bool {
         guard let place = users.young.find(event.userKey).position,
             let patch = UserPatch(&users.young.values[place].state, before: event)
         else { return false }
@@ -126,7 +147,7 @@ extension Profiles {
         return true
     }
 
-    private mutating func patchMerchant(before event: PaymentEvent, _ undo: inout Undo?) -> Bool {
+    mutating func patchMerchant(before event: PaymentEvent, _ undo: inout Undo?) -> Bool {
         guard let place = merchants.young.find(event.merchantKey).position,
             let patch = MerchantPatch(&merchants.young.values[place].state, before: event)
         else { return false }
@@ -134,7 +155,7 @@ extension Profiles {
         return true
     }
 
-    private mutating func foldOverflow(_ payment: Contribution?, at time: Int64, _ undo: inout Undo?) {
+    mutating func foldOverflow(_ payment: Contribution?, at time: Int64, _ undo: inout Undo?) {
         guard payment != nil || overflow.isBehind(time) else { return }
         var changes = undo == nil ? nil : overflow.beginUndo()
         overflow.advance(to: time)
@@ -150,55 +171,41 @@ extension Profiles {
     public mutating func foldUndoably(_ label: LabelEvent) -> Undo { fold(label, undoably: true) }
 
     private mutating func fold(_ label: LabelEvent, undoably: Bool) -> Undo {
-        let (payment, isFraud, learns) = (label.payment, label.verdict == .fraud, version >= .v0_3)
+        guard version >= .v0_4 else { return foldBefore0_4(label, undoably: undoably) }
+        return revise(from: label.before, to: label.after, undoably: undoably)
+    }
+
+    /// Adds an outcome that was reported after its payment, to the counters too.
+    @discardableResult
+    public mutating func fold(_ outcome: OutcomeEvent) -> Undo {
+        counters.fold(outcome)
+        guard version >= .v0_4 else { return foldBefore0_4(outcome) }
+        return revise(from: outcome.before, to: outcome.after, undoably: true)
+    }
+
+    /// Either the course changes, or the verdict.
+    private mutating func revise(from before: PaymentFacts, to after: PaymentFacts, undoably: Bool) -> Undo {
+        let payment = after.event
+        let changesCourse = before.course != after.course
+        let changesFrauds = (before.verdict == .fraud) != (after.verdict == .fraud)
         var undo = Undo()
-        guard payment.kind == .payment else { return undo }
-        // An amount that is unusual for the user is no strong sign against the merchant.
-        let ratio = users[payment.userKey]?.state.ratio(euros: payment.amountEuros) ?? 0
+        guard payment.kind == .payment, changesCourse || before.verdict != after.verdict else { return undo }
+        let isExplained = users[payment.userKey]?.state.explainsFraud(before) ?? false
         undo.merchant = merchants.change(payment.merchantKey, default: MerchantProfile(), undoably: undoably) {
-            $0.state.fold(label, isExplained: ratio >= UserProfile.explainingRatio)
+            $0.state.revise(from: before, to: after, isExplained: isExplained)
         }
-        let isHabit = label.verdict == nil ? payment.goesThrough(label.ruling.decision) : !isFraud
-        let (changesFrauds, clears) = (isFraud || label.previous == .fraud, isHabit && isMereAttempt(payment))
-        // Only the label that is taken back had made a stopped payment a habit.
-        let forgets =
-            isFraud || !isHabit && users[payment.userKey]?.state.place(of: payment, isMereAttempt: false) != nil
-        if changesFrauds || clears || forgets, users[payment.userKey] != nil {
-            undo.user = users.change(payment.userKey, default: UserProfile(), undoably: undoably) { user in
-                user.state.fold(label)
-                if clears { user.state.learn(payment) } else if forgets, learns { user.state.unlearn(payment) }
+        if changesCourse || changesFrauds || before.isHabit != after.isHabit, users[payment.userKey] != nil {
+            undo.user = users.change(payment.userKey, default: UserProfile(), undoably: undoably) {
+                $0.state.revise(from: before, to: after)
             }
         }
-        guard changesFrauds, learns else { return undo }
         undo.origins = undoably ? origins.beginUndo() : nil
-        origins.fold(payment, isFraud: isFraud, &undo.origins)
-        return undo
-    }
-
-    /// Adds an outcome that was reported after its payment, to the counters too. A challenged payment goes through now.
-    @discardableResult
-    public mutating func fold(_ report: OutcomeEvent) -> Undo {
-        counters.fold(report)
-        let (event, outcome, decision) = (report.before.event, report.after.event.outcome, report.after.ruling.decision)
-        var undo = Undo()
-        guard event.kind == .payment, event.mayTeach, decision != .block else { return undo }
-        if outcome == .declined, decision != .challenge, var merchant = merchants[event.merchantKey],
-            1..<Self.establishedMerchant ~= merchant.count
-        {
-            merchant.state.count -= 1
-            undo.merchant = merchants.set(event.merchantKey, merchant)
+        if changesFrauds {
+            origins.fold(payment, isFraud: after.verdict == .fraud, in: version, &undo.origins)
+        } else if changesCourse, after.course == .declined {
+            origins.foldDecline(payment, &undo.origins)
         }
-        guard var user = users[event.userKey] else { return undo }
-        let isFraud = user.state.frauds.firstIndex { $0 == event.occurredAtMicroseconds } != nil
-        guard outcome == .declined || isMereAttempt(event) && !isFraud else { return undo }
-        if outcome == .declined { user.state.unlearn(event) } else { user.state.learn(event) }
-        undo.user = users.set(event.userKey, user)
         return undo
-    }
-
-    /// Whether the payment could teach its user's profile, and has not.
-    private func isMereAttempt(_ event: PaymentEvent) -> Bool {
-        event.mayTeach && users[event.userKey]?.state.place(of: event, isMereAttempt: true) != nil
     }
 
     /// Reverts the latest undoable fold that was not reverted yet.
@@ -216,21 +223,4 @@ extension Profiles {
 
 extension Profiles.Undo {
     public static var empty: Self { Self() }
-}
-
-extension PaymentEvent {
-    /// An amount of nothing is the check of a card.
-    fileprivate var mayTeach: Bool { amountMinor > 0 && outcome != .declined }
-
-    fileprivate func goesThrough(_ decision: Decision) -> Bool {
-        decision != .block && (decision != .challenge || outcome == .authorised)
-    }
-}
-
-extension Decision {
-    /// What the decision amounts to with an outcome that was reported later.
-    public func course(after outcome: PaymentOutcome?) -> Decision {
-        if outcome == .declined { return .block }
-        return self == .challenge && outcome == .authorised ? .approve : self
-    }
 }

@@ -2,8 +2,8 @@ public import Basics
 
 /// The profiles of a limited number of users, merchants and origins. `GenerationalMap` defines which are forgotten.
 ///
-/// A user takes at most `UserProfile.byteCount` + `overheadBytes` bytes (2.3 KB), a merchant
-/// `MerchantProfile.byteCount` + `overheadBytes` (1.5 KB). A profile in both generations counts twice. `bench detect`
+/// A user takes at most `UserProfile.byteCount` + `overheadBytes` bytes (2.8 KB), a merchant
+/// `MerchantProfile.byteCount` + `overheadBytes` (2 KB). A profile in both generations counts twice. `bench detect`
 /// measures the memory.
 public struct Profiles: Sendable {
     /// The maximum of additional bytes per user or merchant: the header, the map's entry, and the allocator's rounding.
@@ -74,6 +74,23 @@ public struct Profiles: Sendable {
 
     /// For callers that have already looked up the profiles.
     public func observe(_ event: PaymentEvent, user: UserProfile?, merchant: MerchantProfile?) -> Observation {
+        let retries = user?.state.retries(before: event) ?? Retries()
+        var (observation, repeatsAtOrigin) = observe(event, user, merchant, retries, withoutRetries: false)
+        // For a customer with more payments in a day than a profile holds, a few retries make no difference.
+        let hidesAttempts = retries.hidesAttempts && observation.coversDay
+        guard event.kind == .payment, hidesAttempts || repeatsAtOrigin else { return observation }
+        let rest = hidesAttempts ? user.flatMap(retries.removed) : user
+        let once = observe(event, rest, merchant, retries, withoutRetries: true).observation
+        observation.withoutRetries = Shared(once.features)
+        observation.token = once.token
+        return observation
+    }
+
+    private func observe(
+        _ event: PaymentEvent, _ user: UserProfile?, _ merchant: MerchantProfile?, _ retries: Retries,
+        withoutRetries: Bool
+    ) -> (observation: Observation, repeatsAtOrigin: Bool) {
+        var repeatsAtOrigin = false
         var features = FeatureVector()
         for position in Feature.count(in: .v0_2)..<Feature.count {
             features[position: position] = FeatureVector.unknown
@@ -96,7 +113,9 @@ public struct Profiles: Sendable {
         features[.amountRank] = amounts?.rank(euros: event.amountEuros) ?? FeatureVector.unknown
         let token = Token(features, novelty)
         if version >= .v0_3 {
-            origins.observe(event, isVouchedFor: token.hasKnownDevice, into: &features)
+            repeatsAtOrigin = origins.observe(
+                event, isVouchedFor: token.hasKnownDevice, withoutRetries: withoutRetries, into: &features)
+            retries.observe(into: &features)
             features[.userLinkedFrauds] = user.map { linkedFrauds(of: $0, event) } ?? 0
             observeNorms(token, novelty, into: &features)
             let last = 0..<86_400 ~= features[.gapSeconds] ? Double(features[.lastAmount]) : nil
@@ -105,11 +124,11 @@ public struct Profiles: Sendable {
         if event.kind != .payment { Self.dropComparisons(of: event, from: &features) }
         var observation = Observation(features: features, token: token)
         (observation.coversHour, observation.coversDay) = covers
-        return observation
+        return (observation, repeatsAtOrigin)
     }
 
     private func linkedFrauds(of user: UserProfile, _ event: PaymentEvent) -> Float {
-        user.state.devices.withElements { devices in
+        user.state.habits.devices.withElements { devices in
             devices.reduce(0) {
                 $1.key == event.deviceKey ? $0 : $0 + origins.frauds(onDevice: $1.key, at: event.occurredAtMicroseconds)
             }

@@ -87,6 +87,9 @@ extension Token {
 
     subscript(field: TokenField) -> Int8 { self[field.rawValue] }
 
+    /// Whether the amount was about this many times the customer's usual one, or more.
+    func isAtLeast(_ ratio: Double) -> Bool { Double(self[.amountRatio]) >= 16 * Mathematics.log2(ratio) }
+
     private mutating func set(_ field: TokenField, _ value: Float) {
         self[field.rawValue] = TokenField.quantised(value)
     }

@@ -42,22 +42,22 @@ extension UserState {
     func observe(_ event: PaymentEvent, _ moment: Moment, euros: Float, into features: inout FeatureVector)
         -> UserNovelty
     {
-        let mean = Float(max(meanEuros, 0.01))
+        let mean = Float(max(habits.meanEuros, 0.01))
         let day = observeWindows(event, moment, euros: euros, mean: mean, into: &features)
         features[.userFrauds28d] = knownFrauds(until: moment.microseconds)
-        guard count > 0 else {
+        guard habits.count > 0 else {
             Self.observeNoHabits(event, into: &features)
             return UserNovelty()
         }
-        (features[.userPayments], features[.usualAmount]) = (Float(count), mean)
+        (features[.userPayments], features[.usualAmount]) = (Float(habits.count), mean)
         features[.userAgeDays] = max(moment.days(since: firstAt), 0)
         features[.ratioToMean] = min(euros / mean, 1e9)
-        features[.ratioToMax] = min(euros / Float(max(largestEuros, 0.01)), 1e9)
+        features[.ratioToMax] = min(euros / Float(max(habits.largestEuros, 0.01)), 1e9)
         let log = Mathematics.log2(max(euros, 0.01))
-        features[.amountZ] = Self.z(log, mean: meanLog, deviation: deviationLog)
+        features[.amountZ] = Self.z(log, mean: habits.meanLog, deviation: habits.deviationLog)
         observeHour(moment, into: &features)
         // Only the channel 0 is known of users who paid before version 0.2.
-        features[.channelIsNew] = channels == 1 || channels & (1 << min(event.channel, 7)) != 0 ? 0 : 1
+        features[.channelIsNew] = habits.channels == 1 || habits.channels & (1 << min(event.channel, 7)) != 0 ? 0 : 1
         var novelty = observeTags(event, moment, into: &features)
         novelty.hasYoungCountry = day.hasNewCountry
         return novelty
@@ -129,13 +129,15 @@ extension UserState {
     }
 
     /// From the remembered payments of the 24 hours before `moment`, at most 32.
-    private func recentDay(_ recent: UnsafeBufferPointer<Recent>, _ event: PaymentEvent, _ moment: Moment, small: Float)
+    private func recentDay(
+        _ recent: UnsafeBufferPointer<Attempt>, _ event: PaymentEvent, _ moment: Moment, small: Float
+    )
         -> RecentDay
     {
         var day = RecentDay()
         let mark = Self.merchantMark(event.merchantKey)
         let isPayment = event.kind == .payment
-        if !isPayment { day.distinctMerchants = 0 } else if !hasPaid(mark) { day.newMerchants = 1 }
+        if !isPayment { day.distinctMerchants = 0 } else if !habits.hasPaid(mark) { day.newMerchants = 1 }
         let end = place(of: moment.microseconds)
         if end > 0 {
             day.gapSeconds = Float(moment.microseconds - recent[end - 1].at) / 1e6
@@ -148,8 +150,8 @@ extension UserState {
             guard age < Limits.dayMicroseconds else { break }
             day.count += 1
             day.sum += payment.euros
-            if payment.has(Recent.isNewMerchant) { day.newMerchants += 1 }
-            if payment.has(Recent.isNewCountry) { day.hasNewCountry = true }
+            if payment.has(Attempt.isNewMerchant) { day.newMerchants += 1 }
+            if payment.has(Attempt.isNewCountry) { day.hasNewCountry = true }
             if payment.merchant != mark || !isPayment,
                 !recent[position + 1..<end].contains(where: { $0.merchant == payment.merchant })
             {
@@ -169,9 +171,11 @@ extension UserState {
     private func observeHour(_ moment: Moment, into features: inout FeatureVector) {
         let slot = moment.hourOfDay / 3
         var all: Float = 0
-        for each in 0..<8 { all += Float(hours[each]) }
+        for each in 0..<8 { all += Float(habits.hours[each]) }
         // The neighbours count half, so this covers about six hours.
-        let here = Float(hours[slot]) + 0.5 * (Float(hours[(slot + 7) & 7]) + Float(hours[(slot + 1) & 7]))
+        let here =
+            Float(habits.hours[slot]) + 0.5
+            * (Float(habits.hours[(slot + 7) & 7]) + Float(habits.hours[(slot + 1) & 7]))
         features[.hourShare] = Self.share(here, all)
     }
 
@@ -188,18 +192,20 @@ extension UserState {
     {
         var novelty = UserNovelty()
         let mark = Self.merchantMark(event.merchantKey)
-        novelty.merchant = UserNovelty.rank(merchants.firstIndex { $0 == mark }, of: merchants.count)
+        novelty.merchant = UserNovelty.rank(habits.merchants.firstIndex { $0 == mark }, of: habits.merchants.count)
         features[.merchantIsNew] = novelty.merchant == 3 ? 1 : 0
         let currency = event.currency.rawValue
-        novelty.currency = UserNovelty.rank(currencies.firstIndex { $0.tag == currency }, of: currencies.count)
+        novelty.currency = UserNovelty.rank(
+            habits.currencies.firstIndex { $0.tag == currency }, of: habits.currencies.count)
         features[.currencyIsNew] = novelty.currency == 3 ? 1 : 0
         features[.currencyChanged] = novelty.currency == 1 ? 0 : 1
-        if event.country == .unknown || countries.isEmpty {
+        if event.country == .unknown || habits.countries.isEmpty {
             features[.countryIsNew] = FeatureVector.unknown
             features[.countryChanged] = FeatureVector.unknown
         } else {
             let tag = event.country.rawValue
-            novelty.country = UserNovelty.rank(countries.firstIndex { $0.tag == tag }, of: countries.count)
+            novelty.country = UserNovelty.rank(
+                habits.countries.firstIndex { $0.tag == tag }, of: habits.countries.count)
             features[.countryIsNew] = novelty.country == 3 ? 1 : 0
             features[.countryChanged] = novelty.country == 1 ? 0 : 1
         }
@@ -210,11 +216,11 @@ extension UserState {
 
     private func hoursSinceOtherCountry(_ event: PaymentEvent, _ moment: Moment) -> Float {
         guard event.country != .unknown else { return FeatureVector.unknown }
-        var position = countries.count - 1
+        var position = habits.countries.count - 1
         while position >= 0 {
             // A payment elsewhere may also have a later time than this one.
-            if countries[position].tag != event.country.rawValue {
-                return moment.hours(since: countries[position].at).magnitude
+            if habits.countries[position].tag != event.country.rawValue {
+                return moment.hours(since: habits.countries[position].at).magnitude
             }
             position -= 1
         }
@@ -230,16 +236,16 @@ extension UserState {
             }
             return
         }
-        let known = devices.firstIndex { $0.key == event.deviceKey }
-        features[.deviceAgeHours] = known.map { max(moment.hours(since: devices[$0].firstAt), 0) } ?? 0
-        guard !devices.isEmpty else {
+        let known = habits.devices.firstIndex { $0.key == event.deviceKey }
+        features[.deviceAgeHours] = known.map { max(moment.hours(since: habits.devices[$0].firstAt), 0) } ?? 0
+        guard !habits.devices.isEmpty else {
             features[.deviceIsNew] = FeatureVector.unknown
             features[.deviceChanged] = FeatureVector.unknown
             return
         }
-        novelty.device = UserNovelty.rank(known, of: devices.count)
-        if let first = known.map({ devices[$0].firstAt }) {
-            novelty.hasOlderDevice = devices.firstIndex { $0.firstAt < first } != nil
+        novelty.device = UserNovelty.rank(known, of: habits.devices.count)
+        if let first = known.map({ habits.devices[$0].firstAt }) {
+            novelty.hasOlderDevice = habits.devices.firstIndex { $0.firstAt < first } != nil
         }
         features[.deviceIsNew] = novelty.device == 3 ? 1 : 0
         features[.deviceChanged] = novelty.device == 1 ? 0 : 1

@@ -77,7 +77,7 @@ public struct BoostedTrees: Sendable, Equatable {
 
     /// For the columns of today, if it knows the first `features` features only.
     func widened(from features: Int) -> BoostedTrees {
-        let trees = trees.moved(columnCount: FusionColumns.count) {
+        let trees = trees.moved(columnCount: columnCount - features + Feature.count) {
             $0 < features ? $0 : $0 - features + Feature.count
         }
         return BoostedTrees(trees: trees, base: base)

@@ -1,4 +1,4 @@
-import Basics
+public import Basics
 
 /// Judges payments with rules, isolation forest, transformer, their fusion, and rules that use the model's scores.
 ///
@@ -12,6 +12,7 @@ public final class Detector {
     // Behind one reference. Otherwise every use would retain all parts of the value.
     private let heldModel: Shared<DetectionModel>?
 
+    private let version: ClusterVersion
     private let cache: TransformerCache
     private var staged: [Staged] = []
     /// The staged payments' inputs for the fusion.
@@ -37,7 +38,11 @@ public final class Detector {
 
     /// - Parameter model: nil: only rules decide, and every assessment has a reason for that.
     /// - Parameter cacheCapacity: the number of users in the transformer's cache; at least 1.
-    public init(model: DetectionModel?, rules: RuleProgram, lists: ValueLists, cacheCapacity: Int) {
+    public init(
+        model: DetectionModel?, rules: RuleProgram, lists: ValueLists, cacheCapacity: Int,
+        version: ClusterVersion = .latest
+    ) {
+        self.version = version
         heldModel = model.map(Shared.init)
         self.rules = rules
         self.lists = lists
@@ -78,7 +83,7 @@ public final class Detector {
             ? 0
             : cache.logit(
                 for: event.userKey, history: history, token: observation.token, by: heldModel.value.transformer)
-        observation.features.withUnsafeValues { rows.append(contentsOf: $0) }
+        observation.modelFeatures.withUnsafeValues { rows.append(contentsOf: $0) }
         rows.append(Float(outcome.points))
         rows.append(0)
         rows.append(logit)
@@ -101,7 +106,8 @@ public final class Detector {
         staged.withUnsafeBufferPointer { staged in
             for position in staged.indices {
                 let payment = staged.baseAddress! + position
-                body(judge(payment, at: position, &budget, terms?.turn(of: payment.pointee.event, at: position)))
+                let turn = terms?.turn(of: payment.pointee.event, at: position)
+                body(judge(payment, at: position, &budget, turn, mode))
             }
         }
         staged.removeAll(keepingCapacity: true)
@@ -136,12 +142,10 @@ public final class Detector {
         }
     }
 
-    /// Rules with a decision come first, then the model, whose input includes the rules' points. A challenge gives
-    /// way to a block.
-    ///
     /// The payment comes by its address, because it is large.
     private func judge(
-        _ payment: UnsafePointer<Staged>, at position: Int, _ budget: inout AlertBudget, _ turn: AlertBudget.Turn?
+        _ payment: UnsafePointer<Staged>, at position: Int, _ budget: inout AlertBudget, _ turn: AlertBudget.Turn?,
+        _ mode: Ruling.Mode
     ) -> Assessment {
         let event = payment.pointee.event
         var outcome = payment.pointee.outcome
@@ -154,20 +158,29 @@ public final class Detector {
         }
         let draw = Self.draw(event)
         let opinion = opinion(outcome, probability: scores?.probability, draw: draw, isCeiling: turn?.isCeiling == true)
-        var decision = outcome.decision ?? opinion.decision
-        if decision == .challenge, opinion.decision == .block { decision = .block }
-        var (choice, isSample): (AlertChoice?, Bool) = (nil, false)
-        if let turn, outcome.decision == nil, decision != .block {
-            let picked = budget.choose(opinion.rank, opinion.suspicion, draw: draw, turn)
-            (choice, isSample, decision) = (picked.choice, picked.isSample, picked.choice.isChosen ? .review : .approve)
-        } else if let turn {
-            budget.note(decision, turn)
+        var (demands, hearsScores) = demands(of: outcome, opinion.decision)
+        let knowsDeclines = version >= .v0_4 && event.kind == .payment
+        var isAttack: Bool {
+            payment.pointee.observation.modelFeatures.showsAttack || rules.detectsAttack(among: outcome.fired)
         }
+        let needsNoVerdict = knowsDeclines && event.outcome == .declined && !isAttack
+        var (choice, isSample): (AlertChoice?, Bool) = (nil, false)
+        if hearsScores, opinion.decision == .block { demands.block = true }
+        if hearsScores, !demands.block, !demands.review, !needsNoVerdict {
+            if let picked = turn.map({ budget.choose(opinion.rank, opinion.suspicion, draw: draw, $0) }) {
+                choice = picked.choice
+                isSample = picked.isSample
+            }
+            demands.review = choice?.isChosen ?? (opinion.decision == .review)
+        }
+        var ruling = Self.ruling(demands, mode, needsNoVerdict: needsNoVerdict)
+        if knowsDeclines, ruling.isAlert, ruling.alertDecision == .review, isAttack { ruling = ruling.with(.attack) }
+        if choice == nil, let turn { budget.note(ruling.decisionForAlerts, turn) }
         var reasons = scores == nil ? reasonsWithoutModel(outcome, event) : outcome.reasons
         if isSample { reasons.append(Self.sample) }
         let isHeldBack = choice?.outcome == .heldBack
         if let scores, let heldModel, let explainer,
-            decision.isAlert || choice == nil && scores.probability >= heldModel.value.thresholds.review
+            ruling.isAlert || choice == nil && scores.probability >= heldModel.value.thresholds.review
         {
             reasons += rows.withUnsafeBufferPointer { rows in
                 explainer.reasons(
@@ -179,10 +192,32 @@ public final class Detector {
         if isHeldBack { reasons.append(Self.heldBack) }
         if reasons.isEmpty { reasons = nothingFired }
         if let doubt = payment.pointee.doubt { reasons.append(doubt) }
+        for note in ruling.notes { reasons.append(note.reason) }
         return Assessment(
-            ruling: Ruling(decision), score: scores?.probability ?? Float(outcome.points), reasons: reasons,
+            ruling: ruling, score: scores?.probability ?? Float(outcome.points), reasons: reasons,
             scores: scores,
             shadowHits: outcome.shadowHits, choice: choice, fired: outcome.fired)
+    }
+
+    /// What the rules ask for, and whether model and points may add to it.
+    private func demands(of outcome: RuleOutcome, _ byScores: Decision) -> (Demands, hearsScores: Bool) {
+        if rules.version >= 2 {
+            let demands = Demands(block: outcome.blocks, challenge: outcome.challenges, review: outcome.reviews)
+            return (demands, !outcome.isApproved)
+        }
+        // In version 1 the rule with the highest rank decides. A challenge gives way if model or points would block.
+        var demands = Demands()
+        guard let decision = outcome.decision else { return (demands, true) }
+        let pointsBlock = version >= .v0_4 && rules.decision(points: outcome.points) == .block
+        demands.add(decision == .challenge && (byScores == .block || pointsBlock) ? byScores : decision)
+        return (demands, false)
+    }
+
+    private static func ruling(_ demands: Demands, _ mode: Ruling.Mode, needsNoVerdict: Bool) -> Ruling {
+        var ruling = demands.ruling
+        if mode == .observed { ruling = ruling.with(.observed) }
+        if mode == .imported, demands.block || demands.challenge { ruling = ruling.with(.imported) }
+        return needsNoVerdict && ruling.isAlert && ruling.alertDecision == .review ? ruling.with(.noAlert) : ruling
     }
 
     private func scores(at position: Int) -> Assessment.Scores? {
@@ -209,12 +244,15 @@ public final class Detector {
             if decision == .approve { decision = .review }
             if !isCeiling { ranked = max(probability, 0.5) }
             // In a business with busy customers many weak rules fire together all day.
-            if probability >= thresholds.doubtful || outcome.reasons.contains(where: { $0.points >= rules.blockPoints })
-            {
-                suspicion = .clear
-            }
+            if probability >= thresholds.doubtful || hasBlockingRule(outcome) { suspicion = .clear }
         }
         return (decision, AlertRank(probability: ranked), suspicion)
+    }
+
+    /// Whether the points of one rule alone would block. The reasons have room for only some of the rules.
+    private func hasBlockingRule(_ outcome: RuleOutcome) -> Bool {
+        guard version >= .v0_4 else { return outcome.reasons.contains { $0.points >= rules.blockPoints } }
+        return outcome.fired.rules(of: rules).contains { $0.mode == .live && $0.points >= rules.blockPoints }
     }
 
     private func reasonsWithoutModel(_ outcome: RuleOutcome, _ event: PaymentEvent) -> [Reason] {

@@ -3,7 +3,7 @@ package struct Finding: Sendable, Equatable {
     /// What it is about. A payment has at most one finding for each topic.
     package enum Topic: Sendable, CaseIterable {
         case amount, highPayments, pace, novelty, timeOfDay, merchantFrauds, merchant, customerFrauds, customer
-        case crowd, originFrauds
+        case crowd, originFrauds, declines
     }
 
     package let topic: Topic
@@ -26,7 +26,7 @@ package struct Findings {
         _ event: PaymentEvent, _ observation: Observation, history: TokenSequence, said: Set<Feature> = []
     ) {
         self.event = event
-        features = observation.features
+        features = observation.modelFeatures
         series = PaymentSeries(observation, history)
         self.said = said
     }
@@ -35,7 +35,7 @@ package struct Findings {
     package var all: [Finding] {
         [
             amount, highPayments, pace, novelty, timeOfDay, merchantFrauds, merchant, customerFrauds, customer,
-            strangers, originFrauds,
+            strangers, originFrauds, declines,
         ].compactMap(\.self).sorted { $0.strength > $1.strength }
     }
 
@@ -335,6 +335,8 @@ extension Feature {
         case .userLinkedFrauds, .deviceFrauds, .deviceFraudShare, .deviceLinkedFrauds, .ipFrauds, .ipFraudShare,
             .ipLinkedFrauds, .networkFrauds, .networkFraudShare, .networkLinkedFrauds:
             .originFrauds
+        case .retries, .declines1h, .declinedOrders24h, .deviceDeclineShare, .ipDeclineShare, .networkDeclineShare:
+            .declines
         }
     }
 }

@@ -10,8 +10,8 @@ struct PaymentSeries {
     init(_ observation: Observation, _ history: TokenSequence) {
         tokens = [observation.token]
         // Payments that arrive out of order have gaps that overlap. The count includes each payment once.
-        let most = min(Double(observation.features[.count24h]), Double(history.length + 1))
-        var gap = Double(observation.features[.gapSeconds])
+        let most = min(Double(observation.modelFeatures[.count24h]), Double(history.length + 1))
+        var gap = Double(observation.modelFeatures[.gapSeconds])
         while Double(tokens.count + 1) <= most, 0...3600 ~= gap {
             let token = history[history.length - tokens.count]
             tokens.append(token)

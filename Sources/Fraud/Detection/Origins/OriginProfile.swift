@@ -13,6 +13,7 @@ public enum Origin: Int, CaseIterable, Sendable {
     package subscript(measure: Measure) -> Feature { Feature(rawValue: UInt8(firstFeature + measure.rawValue))! }
 
     var firstFeature: Int { Int(Feature.devicePayments.rawValue) + rawValue * (Measure.linkedFrauds.rawValue + 1) }
+    package var declineShare: Feature { Feature(rawValue: Feature.deviceDeclineShare.rawValue + UInt8(rawValue))! }
     var noun: String { self == .ip ? "IP address" : "\(self)" }
 }
 
@@ -67,6 +68,8 @@ struct OriginProfile: BitwiseCopyable, Sendable {
     /// Marks of the last customers, the latest first; zero is free.
     private var users = InlineArray<12, UInt32>(repeating: 0)
 
+    var declines = OriginDeclines()
+
     /// All guests have one mark.
     static let guest: UInt32 = 1
     static func mark(ofUser key: UInt64) -> UInt32 { key == 0 ? guest : max(UInt32(truncatingIfNeeded: key), 2) }
@@ -98,6 +101,24 @@ struct OriginProfile: BitwiseCopyable, Sendable {
         max(pace.strangersOfWeek - pace.strangers, 0) / min(max(hours(at: time), 24), 168)
     }
 
+    var declineShare: Float { payments == 0 ? 0 : min(Float(declines.count) / Float(payments), 1) }
+
+    /// As it would be without the declined attempts that the event repeats.
+    func withoutRetries(before event: borrowing PaymentEvent) -> OriginProfile {
+        let retries = declines.retries(before: event)
+        guard retries > 0 else { return self }
+        guard retries < payments || frauds > 0 else { return OriginProfile() }
+        // Each attempt of a guest has counted as a stranger.
+        let one = Pace.of(stranger: event.userKey == 0).faded(by: (lastAt - declines.orderSince) / 2)
+        var rest = self
+        rest.payments -= min(retries, payments)
+        rest.pace.all = max(pace.all - Float(retries) * one.all, 0)
+        rest.pace.strangers = max(pace.strangers - Float(retries) * one.strangers, 0)
+        rest.pace.strangersOfDay = max(pace.strangersOfDay - Float(retries) * one.strangersOfDay, 0)
+        rest.declines.removeOrder()
+        return rest
+    }
+
     mutating func addAttempt(at time: Int64, isStranger: Bool, becomesUsual: Bool) {
         var own = Pace.of(stranger: isStranger)
         if !becomesUsual { own.strangersOfWeek = 0 }
@@ -123,6 +144,7 @@ struct OriginProfile: BitwiseCopyable, Sendable {
             kept[count] = mark
             count += 1
         }
+        if marks.contains(where: has) { declines.forgetOrder() }
         users = kept
         return count > 0
     }
@@ -131,14 +153,24 @@ struct OriginProfile: BitwiseCopyable, Sendable {
         (frauds, lastFraudAt) = (min(frauds(at: time), .max - 1) + 1, max(lastFraudAt, time))
     }
 
-    mutating func removeFraud() { frauds -= min(frauds, 1) }
+    mutating func removeFraud(in version: ClusterVersion) {
+        frauds -= min(frauds, 1)
+        if frauds == 0, version >= .v0_4 { lastFraudAt = 0 }
+    }
 }
 
 extension OriginProfile: ByteCodable {
     static let minimumByteCount = 52 + 4 * maximumUsers
 
+    /// In the place of the first time, which is never negative. The declines follow.
+    private static let hasDeclines: Int64 = -1
+
     func encode(into writer: inout ByteWriter) {
-        ProfileWriter.append(to: &writer, atMost: Self.minimumByteCount) { writer in
+        ProfileWriter.append(to: &writer, atMost: Self.minimumByteCount + 8 + OriginDeclines.byteCount) { writer in
+            if declines != OriginDeclines() {
+                writer.write(Self.hasDeclines)
+                declines.encode(into: &writer)
+            }
             for time in [firstAt, lastAt, lastFraudAt] { writer.write(time) }
             for count in [payments, arrivals, frauds] { writer.write(count) }
             for sum in [pace.all, pace.strangers, pace.strangersOfDay, pace.strangersOfWeek] { writer.write(sum) }
@@ -147,6 +179,11 @@ extension OriginProfile: ByteCodable {
     }
 
     init(from reader: inout ByteReader) throws(MalformedBytes) {
+        var ahead = reader
+        if try ahead.read(Int64.self) == Self.hasDeclines {
+            reader = ahead
+            declines = try OriginDeclines(from: &reader)
+        }
         (firstAt, lastAt, lastFraudAt) = try (reader.readTime(), reader.readTime(), reader.readTime())
         (payments, arrivals, frauds) = try (reader.read(), reader.read(), reader.read())
         pace = try Pace(

@@ -47,13 +47,19 @@ struct Origins: Sendable {
     func frauds(onDevice key: UInt64, at time: Int64) -> Float { Float(maps[0][key]?.frauds(at: time) ?? 0) }
 
     /// - Parameter isVouchedFor: the customer is known to use the payment's device.
-    func observe(_ event: borrowing PaymentEvent, isVouchedFor: Bool, into features: inout FeatureVector) {
+    /// - Returns: whether the event repeats declined attempts.
+    func observe(
+        _ event: borrowing PaymentEvent, isVouchedFor: Bool, withoutRetries: Bool, into features: inout FeatureVector
+    ) -> Bool {
+        var isRetry = false
         let (time, mark) = (event.timeUpToArrival, OriginProfile.mark(ofUser: event.userKey))
         Self.forEach(of: event) { origin, key in
             func set(_ measure: Origin.Measure, _ value: Float) {
                 features[position: origin.firstFeature + measure.rawValue] = value
             }
-            let profile = maps[origin.rawValue][key] ?? OriginProfile()
+            var profile = maps[origin.rawValue][key] ?? OriginProfile()
+            if profile.declines.retries(before: event) > 0 { isRetry = true }
+            if withoutRetries { profile = profile.withoutRetries(before: event) }
             let pace = profile.pace(at: time) + .of(stranger: !isVouchedFor && !profile.has(mark))
             var (users, linked): (Float, Float) = (1, 0)
             profile.forEachUser { other in
@@ -69,11 +75,15 @@ struct Origins: Sendable {
             set(.strangers, pace.strangers)
             set(.strangersOfDay, pace.strangersOfDay)
             set(.strangerShare, min(pace.strangers / pace.all, 1))
-            set(.surge, Self.surge(of: origin, profile, pace, beside: everybody, at: time))
+            // Strangers who are nearly all declined never become usual, however long they come.
+            let surge = Self.surge(of: origin, profile, pace, beside: everybody, at: time)
+            set(.surge, profile.declineShare >= 0.75 ? pace.strangers : surge)
             set(.frauds, frauds)
             set(.fraudShare, min(frauds / Float(max(profile.arrivals, 1)), 1))
             set(.linkedFrauds, linked)
+            features[origin.declineShare] = profile.declineShare
         }
+        return isRetry
     }
 
     /// The strangers of the hour, as a multiple of one more than are to be expected.
@@ -92,8 +102,11 @@ struct Origins: Sendable {
     func beginUndo() -> Undo { Undo(everybody: everybody) }
 
     /// Counts an attempt. True if it is part of a crowd.
-    /// - Parameter isProbe: it is declined or tiny. A crowd of those never becomes usual, however long it goes on.
-    mutating func fold(_ event: borrowing PaymentEvent, isVouchedFor: Bool, isProbe: () -> Bool, _ undo: inout Undo?)
+    /// - Parameter isProbe: it is tiny. A crowd of those never becomes usual, however long it goes on.
+    mutating func fold(
+        _ event: borrowing PaymentEvent, in version: ClusterVersion, isVouchedFor: Bool, isProbe: () -> Bool,
+        _ undo: inout Undo?
+    )
         -> Bool
     {
         let (time, mark) = (event.timeUpToArrival, OriginProfile.mark(ofUser: event.userKey))
@@ -109,6 +122,7 @@ struct Origins: Sendable {
                 }
                 profile.addAttempt(at: time, isStranger: isStrangerHere, becomesUsual: !(isCrowd && isProbe()))
                 profile.add(user: mark)
+                if version >= .v0_4 { profile.declines.addAttempt(event) }
             }
             undo?.maps[origin.rawValue] = change
         }
@@ -116,14 +130,25 @@ struct Origins: Sendable {
         return isCrowd
     }
 
+    /// A decline was reported after its payment.
+    mutating func foldDecline(_ payment: PaymentEvent, _ undo: inout Undo?) {
+        Self.forEach(of: payment) { origin, key in
+            guard maps[origin.rawValue][key] != nil else { return }
+            let change = maps[origin.rawValue].change(key, default: OriginProfile(), undoably: undo != nil) {
+                $0.declines.addDecline(payment)
+            }
+            undo?.maps[origin.rawValue] = change
+        }
+    }
+
     /// The payment has become a known fraud, or has ceased to be one.
-    mutating func fold(_ payment: PaymentEvent, isFraud: Bool, _ undo: inout Undo?) {
+    mutating func fold(_ payment: PaymentEvent, isFraud: Bool, in version: ClusterVersion, _ undo: inout Undo?) {
         let mark = OriginProfile.mark(ofUser: payment.userKey)
         Self.forEach(of: payment) { origin, key in
             let change = maps[origin.rawValue].change(key, default: OriginProfile(), undoably: undo != nil) {
                 // An erasure finds the profile by the mark.
                 if $0.payments == 0 { $0.add(user: mark) }
-                if isFraud { $0.addFraud(at: payment.occurredAtMicroseconds) } else { $0.removeFraud() }
+                if isFraud { $0.addFraud(at: payment.occurredAtMicroseconds) } else { $0.removeFraud(in: version) }
             }
             undo?.maps[origin.rawValue] = change
         }

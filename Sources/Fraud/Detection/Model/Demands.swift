@@ -1,0 +1,24 @@
+/// What rules and scores ask for, and the table that makes one ruling of it. docs/analyse/rules.md prints the table.
+///
+/// A decision answers two questions: what the application does, and whether a person looks. Each demand can only make an
+/// answer stricter, so a further rule never weakens protection unless it approves.
+struct Demands: Equatable {
+    var block = false
+    var challenge = false
+    var review = false
+
+    var ruling: Ruling {
+        if block { return .block }
+        if challenge { return review ? Ruling.challenge.with(.challengeWithAlert) : .challenge }
+        return review ? .review : .approve
+    }
+
+    mutating func add(_ decision: Decision) {
+        switch decision {
+        case .approve: break
+        case .review: review = true
+        case .block: block = true
+        case .challenge: challenge = true
+        }
+    }
+}
