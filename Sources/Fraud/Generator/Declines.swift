@@ -7,11 +7,11 @@ extension Stage {
     /// lowers the amount, to find the card's limit. A tester of cards goes on to the next one.
     mutating func decline(_ payment: GeneratedPayment) -> [GeneratedPayment] {
         var attempt = payment
-        attempt.isRefused = true
+        attempt.isDeclined = true
         var attempts = [attempt]
         let persistence = payment.pattern == .cardTesting ? 0 : random.uniform(0.5...1)
         let success = random.uniform(0.1...0.8)
-        while attempt.isRefused, attempts.count < 12, random.chance(persistence) {
+        while attempt.isDeclined, attempts.count < 12, random.chance(persistence) {
             let pause = minutes(random.chance(0.9) ? random.wide(0.3...10) : random.wide(10...900))
             attempt.occurredAtMicroseconds += pause
             attempt.labelledAtMicroseconds? += pause
@@ -19,11 +19,11 @@ extension Stage {
                 attempt.amountMinor = max(1, Int64(Double(attempt.amountMinor) * random.uniform(0.3...1)))
             }
             if !payment.isFraud { attempt.lookAlike = .retry }
-            attempt.isRefused = !random.chance(success)
+            attempt.isDeclined = !random.chance(success)
             attempts.append(attempt)
         }
         // Nobody disputes what was never paid.
-        for position in attempts.indices where attempts[position].isRefused {
+        for position in attempts.indices where attempts[position].isDeclined {
             attempts[position].labelledAtMicroseconds = nil
         }
         return attempts

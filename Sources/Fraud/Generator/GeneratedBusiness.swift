@@ -162,7 +162,7 @@ public struct GeneratedBusiness {
         for (attack, rate) in attacks {
             for _ in each(rate) {
                 var scene = stage.play(attack, on: midnight)
-                if random.chance(0.25) { for place in scene.indices { scene[place].isRefused = true } }
+                if random.chance(0.25) { for place in scene.indices { scene[place].ruling = .block } }
                 payments += scene
             }
         }
@@ -178,7 +178,7 @@ public struct GeneratedBusiness {
         let testShare = random.uniform(0.5...0.95)
         return payments.flatMap { payment -> [GeneratedPayment] in
             let chance = payment.pattern == .cardTesting ? testShare : payment.isFraud ? fraudShare : share
-            return !payment.isRefused && random.chance(chance) ? stage.decline(payment) : [payment]
+            return payment.ruling == .approve && random.chance(chance) ? stage.decline(payment) : [payment]
         }
     }
 

@@ -26,8 +26,9 @@ public struct GeneratedPayment: Sendable, Equatable {
     public internal(set) var labelledAtMicroseconds: Int64?
     /// For a genuine payment that resembles an attack.
     public internal(set) var lookAlike: LookAlike?
-    /// It did not go through.
-    var isRefused = false
+    var isDeclined = false
+    /// What the business decided. It blocks some attacks by means of its own.
+    public internal(set) var ruling = Ruling.approve
 
     public var isFraud: Bool { pattern != nil }
     public var userID: String { "user-\(user)" }
@@ -45,7 +46,7 @@ public struct GeneratedPayment: Sendable, Equatable {
             country: GeneratedCountry.all[country].tag, channel: channel.rawValue,
             occurredAtMicroseconds: occurredAtMicroseconds)
         if let address { (event.ipKey, event.networkKey) = (Self.key(address, 4), Self.key(address >> 8, 5)) }
-        if isRefused { event.outcome = .declined }
+        if isDeclined { event.outcome = .declined }
         return event
     }
 

@@ -63,6 +63,7 @@ public struct GeneratedStream: Sendable, Equatable {
 
     public struct Payment: Sendable {
         public let event: PaymentEvent
+        public let ruling: Ruling
         public let pattern: FraudPattern?
         /// Nil: never.
         public let labelledAtMicroseconds: Int64?
@@ -77,7 +78,7 @@ public struct GeneratedStream: Sendable, Equatable {
     private func payments(_ generated: [GeneratedPayment]) -> [Payment] {
         generated.map { payment in
             Payment(
-                event: event(of: payment), pattern: payment.pattern,
+                event: event(of: payment), ruling: payment.ruling, pattern: payment.pattern,
                 labelledAtMicroseconds: payment.labelledAtMicroseconds.map { $0 + hours(Double(delayHours)) })
         }
     }

@@ -16,7 +16,10 @@ public struct LabelledPayment: Sendable, Equatable {
     /// When the label arrives; nil: never.
     public var labelledAtMicroseconds: Int64?
 
-    public init(event: PaymentEvent, isFraud: Bool, labelledAtMicroseconds: Int64?) {
+    public let ruling: Ruling
+
+    public init(event: PaymentEvent, isFraud: Bool, labelledAtMicroseconds: Int64?, ruling: Ruling = .approve) {
+        self.ruling = ruling
         self.event = event
         self.isFraud = isFraud
         self.labelledAtMicroseconds = labelledAtMicroseconds
@@ -76,13 +79,15 @@ public struct RecordedHistory: HistorySource {
             {
                 nextLabel += 1
                 let label = LabelEvent(
-                    payment: payment.event, verdict: payment.verdict, labelledAtMicroseconds: time)
+                    payment: payment.event, verdict: payment.verdict, labelledAtMicroseconds: time,
+                    ruling: payment.ruling)
                 return .label(label, number: position)
             }
         }
         defer { nextPayment += 1 }
         let event = payments[nextPayment].event
-        return event.kind == .payment ? .payment(event, number: nextPayment) : .other(event, .approve)
+        let ruling = payments[nextPayment].ruling
+        return event.kind == .payment ? .payment(event, number: nextPayment, ruling: ruling) : .other(event, ruling)
     }
 }
 

@@ -7,7 +7,15 @@ struct Demands: Equatable {
     var challenge = false
     var review = false
 
-    var ruling: Ruling {
+    func ruling(_ mode: Ruling.Mode) -> Ruling {
+        switch mode {
+        case .enforced: ruling
+        case .observed: ruling.with(.observed)
+        case .imported: block || challenge ? ruling.with(.imported) : ruling
+        }
+    }
+
+    private var ruling: Ruling {
         if block { return .block }
         if challenge { return review ? Ruling.challenge.with(.challengeWithAlert) : .challenge }
         return review ? .review : .approve

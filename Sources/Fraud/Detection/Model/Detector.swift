@@ -173,7 +173,9 @@ public final class Detector {
             }
             demands.review = choice?.isChosen ?? (opinion.decision == .review)
         }
-        var ruling = Self.ruling(demands, mode, needsNoVerdict: needsNoVerdict)
+        var ruling = demands.ruling(mode)
+        let wouldWait = ruling.isAlert ? ruling.alertDecision == .review : hearsScores && opinion.decision == .review
+        if needsNoVerdict, wouldWait { ruling = ruling.with(.noAlert) }
         if knowsDeclines, ruling.isAlert, ruling.alertDecision == .review, isAttack { ruling = ruling.with(.attack) }
         if choice == nil, let turn { budget.note(ruling.decisionForAlerts, turn) }
         var reasons = scores == nil ? reasonsWithoutModel(outcome, event) : outcome.reasons
@@ -211,13 +213,6 @@ public final class Detector {
         let pointsBlock = version >= .v0_4 && rules.decision(points: outcome.points) == .block
         demands.add(decision == .challenge && (byScores == .block || pointsBlock) ? byScores : decision)
         return (demands, false)
-    }
-
-    private static func ruling(_ demands: Demands, _ mode: Ruling.Mode, needsNoVerdict: Bool) -> Ruling {
-        var ruling = demands.ruling
-        if mode == .observed { ruling = ruling.with(.observed) }
-        if mode == .imported, demands.block || demands.challenge { ruling = ruling.with(.imported) }
-        return needsNoVerdict && ruling.isAlert && ruling.alertDecision == .review ? ruling.with(.noAlert) : ruling
     }
 
     private func scores(at position: Int) -> Assessment.Scores? {

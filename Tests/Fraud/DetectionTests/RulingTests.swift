@@ -1,0 +1,118 @@
+import Basics
+import Detection
+import Foundation
+import TestSupport
+import Testing
+
+@Suite("What the application does, and whether a person looks")
+struct RulingTests {
+    private static let shipped = try! DetectionModel(
+        decoding: Array(Data(contentsOf: repositoryRoot.appending(path: "cluster/models/default.model"))))
+
+    /// - Parameter rules: each without its id and its braces.
+    private func detector(_ rules: [String], version: Int = 2, model: DetectionModel? = nil) throws -> Detector {
+        let list = rules.enumerated().map { "{id: r\($0), \($1)}" }.joined(separator: ", ")
+        let program = try RuleProgram(yaml: "version: \(version)\nrules: [\(list)]")
+        return Detector(model: model, rules: program, lists: ValueLists(), cacheCapacity: 10)
+    }
+
+    private func ruling(
+        by detector: Detector, of payment: PaymentEvent = event(), after profiles: Profiles = Profiles(capacity: 10),
+        mode: Ruling.Mode = .enforced, terms: AlertTerms? = nil
+    ) -> Ruling {
+        var (profiles, budget, result) = (profiles, AlertBudget(), Ruling.approve)
+        _ = profiles.stage(payment) { detector.stage(payment, $0, history: $1) }
+        detector.assessStaged(&budget, terms, mode: mode) { assessment in
+            result = assessment.ruling
+            #expect(result == Ruling(result.decision) { assessment.reasons.contains($0.reason) })
+        }
+        return result
+    }
+
+    /// Whatever the payment, the model alone would decide this.
+    private func model(that decision: String) -> DetectionModel {
+        let always = Float.leastNormalMagnitude
+        return Self.shipped.with(
+            DecisionThresholds(review: decision == "approve" ? 2 : always, block: decision == "block" ? always : 2))
+    }
+
+    @Test func `follows the manual's table`() throws {
+        let page = try String(contentsOf: repositoryRoot.appending(path: "docs/analyse/rules.md"), encoding: .utf8)
+        let rows = page.components(separatedBy: "\n").drop { !$0.hasPrefix("| Rules that fire |") }
+            .prefix { $0.hasPrefix("|") }.dropFirst(2).map { $0.split(separator: "|") }
+        #expect(rows.count == 6)
+        for cells in rows {
+            let fired = Decision.allCases.map(\.name).filter { cells[0].contains("`\($0)`") }
+            let rules = fired.map { "when: 'true', decision: \($0)" }
+            for (cell, (scores, points)) in zip(cells[1...], [("approve", 0.1), ("review", 0.6), ("block", 0.9)]) {
+                let byPoints = try detector(rules + ["when: 'true', points: \(points)"])
+                for result in [ruling(by: try detector(rules, model: model(that: scores))), ruling(by: byPoints)] {
+                    #expect(
+                        cell == " `\(result.decision.name)`\(result.isAlert ? ", alert" : "") ", "\(fired), \(scores)")
+                }
+            }
+        }
+    }
+
+    @Test(arguments: UInt64(1)...8)
+    func `a further rule that does not approve never makes a decision milder or removes an alert`(seed: UInt64) throws {
+        var random = SeededRandom(seed)
+        func rule(_ decisions: [String]) -> String {
+            let conditions = ["'true'", "amount > 40", "device_is_new", "count_1h > 1", "model.probability > 0.05"]
+            let effects = decisions.map { "decision: \($0)" } + ["0.02", "0.3", "0.6", "0.9"].map { "points: \($0)" }
+            let effect = effects[random.below(effects.count)]
+            return "when: \(conditions[random.below(5)]), \(effect), priority: \(random.below(3))"
+        }
+        let strictness: [Decision: Int] = [.approve: 0, .review: 0, .challenge: 1, .block: 2]
+        var profiles = Profiles(capacity: 100)
+        var stricter = 0
+        for number in Int64(0)..<150 {
+            var payment = event(
+                user: UInt64(random.below(9)), amount: 20_00 << (random.below(5) == 0 ? random.below(9) : 0),
+                device: UInt64(random.below(4)), atSeconds: number * 2_000)
+            if random.below(6) == 0 { payment.outcome = .declined }
+            // An approval that reads the score would follow the further rule's points.
+            let rules = (0..<random.below(4)).map { _ in rule(["approve", "review", "challenge", "block"]) }
+                .filter { !($0.contains("approve") && $0.contains("model")) }
+            let model = random.below(4) == 0 ? nil : Self.shipped
+            let terms = random.below(2) == 0 ? nil : AlertTerms(.standard, at: payment.occurredAtMicroseconds)
+            let more = rules + [rule(["review", "challenge", "block"])]
+            let before = ruling(by: try detector(rules, model: model), of: payment, after: profiles, terms: terms)
+            let after = ruling(by: try detector(more, model: model), of: payment, after: profiles, terms: terms)
+            #expect(strictness[after.decision]! >= strictness[before.decision]!, "\(more)")
+            #expect(after.isAlert || !before.isAlert, "\(more)")
+            if after != before { stricter += 1 }
+            profiles.fold(payment)
+        }
+        #expect(stricter >= 15)
+    }
+
+    @Test func `a text of version 1 keeps its meaning`() throws {
+        func decision(_ effects: [String], _ scores: String) throws -> Ruling {
+            ruling(by: try detector(effects.map { "when: 'true', \($0)" }, version: 1, model: model(that: scores)))
+        }
+        #expect(try decision(["decision: review"], "block") == .review)
+        #expect(try decision(["decision: review, priority: 1", "decision: block"], "approve") == .review)
+        #expect(try decision(["decision: challenge"], "review") == .challenge)
+        #expect(try decision(["decision: challenge"], "block") == .block)
+        #expect(try decision(["decision: challenge", "points: 0.95"], "approve") == .review)
+    }
+
+    @Test func `a declined attempt is an alert only in an attack`() throws {
+        let suspicious = try detector([], model: model(that: "review"))
+        let attempt = event(device: 5, atSeconds: 60).declined
+        #expect(ruling(by: suspicious, of: attempt) == .approve.with(.noAlert))
+        #expect(ruling(by: try detector(["when: amount > 1, decision: review"]), of: attempt) == .review.with(.noAlert))
+        let meant = try detector(["when: outcome == declined, decision: review"])
+        #expect(ruling(by: meant, of: attempt) == .review.with(.attack))
+        var crowd = Profiles(capacity: 100)
+        for user in UInt64(2)...4 { crowd.fold(event(user: user, device: 5).declined) }
+        #expect(ruling(by: suspicious, of: attempt, after: crowd) == .review.with(.attack))
+    }
+
+    @Test func `an observed block approves, and waits for a verdict`() throws {
+        let result = ruling(by: try detector(["when: 'true', decision: block"]), mode: .observed)
+        #expect([result.answer, result.decision, result.alertDecision] == [.approve, .block, .review])
+        #expect(result.isAlert)
+    }
+}
