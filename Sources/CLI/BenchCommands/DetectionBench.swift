@@ -108,10 +108,10 @@ struct DetectionBench {
             var alerts = 0
             var (lessons, undo) = (Lessons(), Profiles.Undo?.none)
             func decide() {
-                var decisions: [Decision] = []
-                detector.assessStaged { decisions.append($0.decision) }
-                profiles.learn(&lessons, decisions)
-                alerts += decisions.count(where: \.isAlert)
+                var rulings: [Ruling] = []
+                detector.assessStaged { rulings.append($0.ruling) }
+                profiles.learn(&lessons, rulings)
+                alerts += rulings.count(where: \.isAlert)
             }
             let start = (BenchClock.processor(), BenchClock.wall())
             for (position, event) in events.enumerated() {

@@ -71,13 +71,13 @@ struct StoredHistory: HistorySource {
             let event = try opener.event(of: transaction)
             let number = eventsRead
             eventsRead += 1
-            guard event.kind == .payment else { return .other(event, transaction.decision) }
+            guard event.kind == .payment else { return .other(event, transaction.ruling) }
             numbers[transaction.id] = number
-            return .payment(event, number: number, decision: transaction.decision)
+            return .payment(event, number: number, ruling: transaction.ruling)
         case .label(let label):
             return .label(try opener.event(of: label), number: numbers[label.id] ?? -1)
         case .outcome(let new, _):
-            return .outcome(new.report.outcome, code: new.report.code, of: try opener.event(of: new), new.decision)
+            return .outcome(try opener.event(of: new), number: numbers[new.report.id])
         case .change, .fill: return nil
         }
     }

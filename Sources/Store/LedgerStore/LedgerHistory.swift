@@ -20,7 +20,8 @@ public struct HistoryTransaction: Sendable, Equatable {
     /// Microseconds since 1970 UTC.
     public let acceptedAtMicroseconds: Int64
     public let userKey: UInt64
-    public let decision: Decision
+    public let ruling: Ruling
+    public var decision: Decision { ruling.decision }
     /// 0...1.
     public let score: Float
     public let judging: StoredScores
@@ -232,8 +233,9 @@ public final class LedgerHistory {
     private func transactions(_ range: [PostgresParameter]) throws(PostgresError) -> [Ranked] {
         let result = try connection.query(
             """
-            SELECT id, log_index, accepted_at, user_key, decision, score, body, model_id, rules_score, forest_score,
-                transformer_score, probability, shadow_model_id, shadow_probability, shadow_decision, position
+            SELECT id, log_index, accepted_at, user_key, \(LedgerStore.ruling), score, body, model_id, rules_score,
+                forest_score, transformer_score, probability, shadow_model_id, shadow_probability, shadow_decision,
+                position
             FROM (SELECT * FROM transactions WHERE log_index > $1 AND log_index <= $2 LIMIT $3) t
             ORDER BY log_index, position
             """, range)
@@ -243,7 +245,7 @@ public final class LedgerHistory {
                 logIndex: try result.index(row, 1),
                 acceptedAtMicroseconds: try result.timestamp(row, 2),
                 userKey: try result.bits(row, 3),
-                decision: try result.decision(row, 4),
+                ruling: try result.ruling(row, 4),
                 score: try result.float4(row, 5), judging: try StoredScores(result, row, 7),
                 body: try result.bytea(row, 6))
             return (.transaction(transaction), ImportPosition.rank(ofPayment: try result.int4(row, 15)))
@@ -280,14 +282,14 @@ public final class LedgerHistory {
     private func outcomes(_ range: [PostgresParameter]) throws(PostgresError) -> [Ranked] {
         let result = try connection.query(
             """
-            SELECT t.id, o.outcome, o.code, t.user_key, t.decision, t.body, o.log_index
+            SELECT t.id, o.outcome, o.code, t.user_key, \(LedgerStore.ruling), t.body, o.log_index
             FROM outcomes o, \(LedgerStore.transaction(withID: "o.transaction_id"))
             WHERE o.log_index > $1 AND o.log_index <= $2 ORDER BY o.log_index, o.position LIMIT $3
             """, range)
         return try result.mapRows { (row) throws(PostgresError) -> Ranked in
             let outcome = try LedgerOutcome(
                 result.outcome(row, 1, of: result.id(row, 0))!, userKey: result.bits(row, 3),
-                decision: result.decision(row, 4), body: result.bytea(row, 5))
+                ruling: result.ruling(row, 4), body: result.bytea(row, 5))
             return (.outcome(outcome, try result.index(row, 6)), 0)
         }
     }

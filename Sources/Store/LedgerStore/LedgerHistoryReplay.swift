@@ -39,10 +39,10 @@ public struct LedgerHistoryReplay {
     }
 
     /// Takes the next thing in. A payment is shown to `body` before it is folded: the profiles and the registry are
-    /// then as they were when it was judged. `body` returns the decision that profiles and counters are to count.
+    /// then as they were when it was judged. `body` returns the ruling that profiles and counters are to count.
     public mutating func take(
         _ item: LedgerHistoryItem, of history: LedgerHistory,
-        _ body: (Moment, borrowing LedgerHistoryReplay) throws -> Decision
+        _ body: (Moment, borrowing LedgerHistoryReplay) throws -> Ruling
     ) throws {
         switch item {
         case .transaction(let transaction):
@@ -50,19 +50,19 @@ public struct LedgerHistoryReplay {
             var observation = profiles.observe(event)
             observation.counts = profiles.counters.take(event)
             let tokens = profiles[user: event.userKey]?.sequence ?? TokenSequence()
-            let decision = try body(
+            let ruling = try body(
                 Moment(transaction: transaction, event: event, observation: observation, history: tokens), self)
-            profiles.fold(event, observation.token, decision)
+            profiles.fold(event, observation.token, ruling)
             hasPayments = true
             guard profiles.counters.readDecisions else { return }
-            profiles.counters.note(decision, of: event)
+            profiles.counters.note(ruling, of: event)
         case .label(let label):
             let event = try opener.event(of: label)
             guard event.isNews else { return }
             profiles.fold(event)
             profiles.counters.fold(event)
         case .outcome(let new, _):
-            profiles.fold(new.report.outcome, code: new.report.code, of: try opener.event(of: new), new.decision)
+            profiles.fold(try opener.event(of: new))
         case .fill(let step, _):
             guard trial == nil else { return }
             let parts = try profiles.counters.order(at: step.from).parts(of: history.payments(of: step), sealer)
@@ -93,8 +93,10 @@ public struct HistoryOpener {
         bodies = BodyReader(sealer: sealer, merchantNames: merchantNames, readsTexts: readsTexts)
     }
 
-    public mutating func event(of outcome: LedgerOutcome) throws(LedgerError) -> PaymentEvent {
-        try bodies.event(outcome.report.id, outcome.userKey, outcome.body, group: 0)
+    public mutating func event(of outcome: LedgerOutcome) throws(LedgerError) -> OutcomeEvent {
+        let event = try bodies.event(outcome.report.id, outcome.userKey, outcome.body, group: 0)
+        return OutcomeEvent(
+            PaymentFacts(event, outcome.ruling), becomes: event.with(outcome.report.outcome, code: outcome.report.code))
     }
 
     public mutating func event(of transaction: HistoryTransaction) throws(LedgerError) -> PaymentEvent {
@@ -106,6 +108,7 @@ public struct HistoryOpener {
     public mutating func event(of label: HistoryLabel) throws(LedgerError) -> LabelEvent {
         LabelEvent(
             payment: try bodies.event(label.id, label.userKey, label.body, group: 0), verdict: label.verdict,
-            previous: label.previous, labelledAtMicroseconds: label.labelledAtMicroseconds, course: label.course)
+            previous: label.previous, labelledAtMicroseconds: label.labelledAtMicroseconds, ruling: Ruling(label.course)
+        )
     }
 }

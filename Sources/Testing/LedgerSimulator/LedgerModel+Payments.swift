@@ -54,7 +54,7 @@ extension LedgerModel {
         if let reference = record.reference { references[reference] = (record.id, record.fingerprint) }
         payments[record.id] = Payment(
             fingerprint: record.fingerprint, user: record.userKey, occurredAt: record.occurredAtMicroseconds,
-            takenAt: observed.at, alert: raisesAlert && row.decision.isAlert ? .new : nil, outcome: event?.outcome)
+            takenAt: observed.at, alert: raisesAlert && row.ruling.isAlert ? .new : nil, outcome: event?.outcome)
         paymentCount += 1
         if event?.kind == .payment { paymentsOfUsers[record.userKey, default: 0] += 1 }
         noteChange()

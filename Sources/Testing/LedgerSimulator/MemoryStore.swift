@@ -13,7 +13,7 @@ package struct MemoryStore: Equatable, Sendable {
         let userKey: UInt64
         let occurredAt: Int64
         var body: [UInt8]
-        let decision: Decision
+        let ruling: Ruling
         let reference: IdempotencyKey?
         let index: LogIndex
         var label: LedgerLabel?
@@ -55,10 +55,10 @@ package struct MemoryStore: Equatable, Sendable {
         for id in ids {
             guard let row = payments[id] else { continue }
             known.payments[id] = KnownPayment(
-                userKey: row.userKey, body: row.body, judged: JudgedPayment(isFlagged: row.decision.isAlert),
+                userKey: row.userKey, body: row.body, judged: JudgedPayment(isFlagged: row.ruling.isFlagged),
                 verdict: row.label?.verdict, alert: row.alert)
             known.payments[id]?.sources = row.sources
-            known.payments[id]?.decision = row.decision
+            known.payments[id]?.ruling = row.ruling
             known.payments[id]?.outcome = row.outcomes.values.first
             known.labelledAtMicroseconds[id] = row.label?.labelledAtMicroseconds
         }
@@ -77,7 +77,7 @@ package struct MemoryStore: Equatable, Sendable {
         let settled = rows.filter { $1.index < began }.map { id, row in
             SettledPayment(
                 id: id, userKey: row.userKey, body: row.body, acceptedAtMicroseconds: row.occurredAt,
-                decision: row.decision,
+                ruling: row.ruling,
                 verdict: row.labels.filter { $0.key < began }.max { $0.key < $1.key }?.value.verdict,
                 outcome: row.outcomes.first { $0.key < began }?.value)
         }
@@ -125,8 +125,8 @@ package struct MemoryStore: Equatable, Sendable {
                 "exactly once: the reference of \(record.id) is stored a second time")
             payments[record.id] = Payment(
                 fingerprint: record.fingerprint, userKey: record.userKey, occurredAt: record.occurredAtMicroseconds,
-                body: record.body, decision: record.decision, reference: record.reference, index: applied,
-                alert: record.decision.isAlert && raisesAlerts ? .new : nil)
+                body: record.body, ruling: record.ruling, reference: record.reference, index: applied,
+                alert: record.ruling.isAlert && raisesAlerts ? .new : nil)
         }
     }
 

@@ -127,7 +127,7 @@ import Testing
                 let assessment = judge.judgeStaged(&budgets, replay.registry.alertTerms(at: time))[0].assessment
                 again.append((moment.transaction.id, assessment.decision, assessment.score))
                 stored.append((moment.transaction.id, moment.transaction.decision, moment.transaction.score))
-                return assessment.decision
+                return assessment.ruling
             }
         }
         #expect(indexes == indexes.sorted())

@@ -237,7 +237,7 @@ import Testing
         let report = OutcomeReport(id: TransactionID(rawValue: 1), outcome: .declined, code: "05")
         let step = FillStep(from: Filling(revision: 3), through: .init(occurredAtMicroseconds: newYear, id: 9))
         let commands: [Command] = [
-            .outcomes(timeMicroseconds: 1, [LedgerOutcome(report, userKey: 2, decision: .challenge, body: [3])]),
+            .outcomes(timeMicroseconds: 1, [LedgerOutcome(report, userKey: 2, ruling: .challenge, body: [3])]),
             .change(timeMicroseconds: 1, author: "", CounterFill(step, parts: [], afterErasures: 4)),
         ]
         let body = TransactionBody.encode(

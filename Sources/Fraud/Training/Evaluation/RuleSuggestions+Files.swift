@@ -11,7 +11,7 @@ extension RuleSuggestions {
         )
         let detector = Detector(model: model, rules: rules, lists: ValueLists(), cacheCapacity: 10_000)
         var budget = AlertBudget()
-        var decisions: [Decision] = []
+        var rulings: [Ruling] = []
         var done = 0
 
         // The first replay makes the decisions.
@@ -33,16 +33,16 @@ extension RuleSuggestions {
                 guard time < end else { return }
                 var observation = profiles.observe(event)
                 observation.counts = profiles.counters.take(event)
-                if number == decisions.count {
+                if number == rulings.count {
                     detector.stage(
                         event, observation, history: profiles[user: event.userKey]?.sequence ?? TokenSequence())
-                    detector.assessStaged(&budget, AlertTerms(.standard, at: time)) { decisions.append($0.decision) }
+                    detector.assessStaged(&budget, AlertTerms(.standard, at: time)) { rulings.append($0.ruling) }
                 }
-                if event.kind == .payment, decisions[number] == .approve {
+                if event.kind == .payment, rulings[number].decision == .approve {
                     visit(event, observation, time, payments[number].isFraud)
                 }
-                profiles.fold(event, observation.token, decisions[number])
-                if profiles.counters.readDecisions { profiles.counters.note(decisions[number], of: event) }
+                profiles.fold(event, observation.token, rulings[number])
+                if profiles.counters.readDecisions { profiles.counters.note(rulings[number], of: event) }
                 done += 1
                 if done.isMultiple(of: 1 << 14) { progress(Double(done) / Double(3 * payments.count)) }
             }

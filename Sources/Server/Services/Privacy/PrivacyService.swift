@@ -209,7 +209,7 @@ public struct PrivacyService: LedgerService {
             let page = try await coordinator.payments.transactions(query)
             export.payments = page.records
             export.labels = try await coordinator.reading { try await store.labels(of: page.records.map(\.id)) }
-            for payment in page.records where payment.decision.decision.isAlert {
+            for payment in page.records where payment.decision.ruling.isAlert {
                 if let alert = try await AlertService(coordinator).alert(payment.id, consistency: .local) {
                     export.alerts.append(alert)
                 }

@@ -198,11 +198,11 @@ public final class BacktestService: LedgerService {
                 let time = moment.transaction.acceptedAtMicroseconds
                 let terms = replay.registry.alertTerms(at: time)
                 // What a budget chooses depends on the payments before.
-                guard range.contains(time) || terms != nil else { return moment.transaction.decision }
+                guard range.contains(time) || terms != nil else { return moment.transaction.ruling }
                 judge.adopt(replay.registry)
                 judge.stage(moment.event, moment.observation, history: moment.history)
-                let assessment = judge.judgeStaged(&budgets, terms)[0].assessment
-                guard range.contains(time) else { return assessment.decision }
+                let assessment = judge.judgeStaged(&budgets, terms, mode: moment.transaction.ruling.mode)[0].assessment
+                guard range.contains(time) else { return assessment.ruling }
                 let (stored, rulesThen) = (moment.transaction, replay.registry.program)
                 let fired = assessment.fired.rules(of: rules ?? rulesThen)
                 // The reasons have the deciding rule first, but room for only some.
@@ -216,7 +216,7 @@ public final class BacktestService: LedgerService {
                     id: stored.id.rawValue, atMicroseconds: time, decision: stored.decision, score: stored.score,
                     rules: rulesThen)
                 try effects.note(assessment, of: moment.event, past) { try history.reasonCodes(of: stored.id) }
-                return assessment.decision
+                return assessment.ruling
             }
         }
         try note(processed)

@@ -104,7 +104,7 @@ public final class SuggestionService: LedgerService {
                     if stored.decision == .approve, period.contains(stored.acceptedAtMicroseconds) {
                         visit(moment.event, moment.observation, stored.acceptedAtMicroseconds, frauds[stored.id] != nil)
                     }
-                    return stored.decision
+                    return stored.ruling
                 }
             }
         }

@@ -65,7 +65,7 @@ extension LedgerState {
     private mutating func take(
         _ draft: ImportDraft, _ stored: KnownPayments, at time: Int64, _ judge: Judge, _ undo: inout LedgerUndo
     ) -> LedgerImport {
-        var scoring = Scoring(judge, at: time)
+        var scoring = Scoring(judge, at: time, mode: control.clusterVersion >= .v0_4 ? .imported : .enforced)
         for step in ImportStep.all(payments: draft.records.count, labels: draft.labels) {
             switch step {
             case .payment(let place):
@@ -200,9 +200,10 @@ extension KnownPayment {
     /// As a database will know it.
     fileprivate init(_ record: LedgerRecord, _ models: JudgingModels) {
         let judged = JudgedPayment(
-            model: record.scores.model == nil ? nil : models.active, isFlagged: record.decision.isAlert,
+            model: record.scores.model == nil ? nil : models.active, isFlagged: record.ruling.isFlagged,
             shadowModel: record.scores.shadow == nil ? nil : models.shadow,
             isFlaggedByShadow: record.scores.shadow?.decision.isAlert ?? false)
         self.init(userKey: record.userKey, body: record.body, judged: judged, verdict: nil)
+        ruling = record.ruling
     }
 }

@@ -51,7 +51,8 @@ extension LedgerState {
         return LedgerLabel(
             number: number, id: id, userKey: payment.userKey, verdict: report?.verdict, previous: payment.verdict,
             source: report?.source ?? source, labelledAtMicroseconds: report?.time ?? Self.date(after: nil, at: time),
-            judged: payment.judged, body: payment.body, course: payment.decision.course(after: payment.outcome?.outcome)
+            judged: payment.judged, body: payment.body,
+            course: payment.ruling.decision.course(after: payment.outcome?.outcome)
         )
     }
 

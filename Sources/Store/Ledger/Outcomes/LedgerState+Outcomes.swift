@@ -24,7 +24,7 @@ extension LedgerState {
                     continue
                 }
                 let new = LedgerOutcome(
-                    report, userKey: payment.userKey, decision: payment.decision, body: payment.body)
+                    report, userKey: payment.userKey, ruling: payment.ruling, body: payment.body)
                 let (outcome, profile) = state.take(new, event, .pending(undo.ordinal))
                 undo.outcomes.append(outcome)
                 undo.profiles.append(profile)
@@ -47,7 +47,9 @@ extension LedgerState {
     private mutating func take(
         _ new: LedgerOutcome, _ event: PaymentEvent, _ mark: EntryMark
     ) -> (GenerationalMap<TransactionID, Recent<OutcomeReport>>.Undo, Profiles.Undo) {
-        let profile = profiles.fold(new.report.outcome, code: new.report.code, of: event, new.decision)
+        let profile = profiles.fold(
+            OutcomeEvent(
+                PaymentFacts(event, new.ruling), becomes: event.with(new.report.outcome, code: new.report.code)))
         let recent = Recent(value: new.report, deletions: control.privacy.deletions)
         return (outcomes.set(new.report.id, recent, mark, at: timeMicroseconds), profile)
     }

@@ -26,12 +26,15 @@ public enum ReportResult: UInt8, Sendable, CaseIterable, ByteCodable {
 public struct LedgerOutcome: Sendable, Equatable {
     public let report: OutcomeReport
     public let userKey: UInt64
-    public let decision: Decision
+    public let ruling: Ruling
     /// Sealed, as in `LedgerRecord`.
     public let body: [UInt8]
 
-    public init(_ report: OutcomeReport, userKey: UInt64, decision: Decision, body: [UInt8]) {
-        (self.report, self.userKey, self.decision, self.body) = (report, userKey, decision, body)
+    public init(_ report: OutcomeReport, userKey: UInt64, ruling: Ruling, body: [UInt8]) {
+        self.report = report
+        self.userKey = userKey
+        self.ruling = ruling
+        self.body = body
     }
 }
 
@@ -53,9 +56,9 @@ extension OutcomeReport: ByteCodable {
 extension LedgerOutcome: ByteCodable {
     public static let minimumByteCount = 31
 
-    public func encode(into writer: inout ByteWriter) { writer.put(report, userKey, decision, body) }
+    public func encode(into writer: inout ByteWriter) { writer.put(report, userKey, ruling, body) }
 
     public init(from reader: inout ByteReader) throws(MalformedBytes) {
-        (report, userKey, decision, body) = try (reader.next(), reader.next(), reader.next(), reader.next())
+        (report, userKey, ruling, body) = try (reader.next(), reader.next(), reader.next(), reader.next())
     }
 }

@@ -52,7 +52,8 @@ package struct BodyReader {
     package mutating func event(of label: LedgerLabel, at position: Int) throws(LedgerError) -> LabelEvent {
         LabelEvent(
             payment: try event(label.id, label.userKey, label.body, group: position), verdict: label.verdict,
-            previous: label.previous, labelledAtMicroseconds: label.labelledAtMicroseconds, course: label.course)
+            previous: label.previous, labelledAtMicroseconds: label.labelledAtMicroseconds, ruling: Ruling(label.course)
+        )
     }
 
     /// The event in `body`, which must be that of the user and the id around it.

@@ -78,10 +78,12 @@ public final class Judge {
     }
 
     /// Judges the batch, in its order, and empties it. With terms the budgets choose the payments for review.
-    public func judgeStaged(_ budgets: inout AlertBudgets, _ terms: AlertTerms?) -> [Judged] {
+    public func judgeStaged(_ budgets: inout AlertBudgets, _ terms: AlertTerms?, mode: Ruling.Mode = .enforced)
+        -> [Judged]
+    {
         if terms != nil { budgets.adopt(models) }
         var beside: [RecordScores.ShadowScore?] = []
-        shadow?.assessStaged(&budgets.shadow, terms) { assessment in
+        shadow?.assessStaged(&budgets.shadow, terms, mode: mode) { assessment in
             beside.append(
                 assessment.scores.map {
                     RecordScores.ShadowScore(
@@ -89,7 +91,7 @@ public final class Judge {
                 })
         }
         var judged: [Judged] = []
-        live.assessStaged(&budgets.active, terms) { assessment in
+        live.assessStaged(&budgets.active, terms, mode: mode) { assessment in
             count(assessment)
             var scores = RecordScores(
                 model: assessment.scores,
@@ -125,7 +127,7 @@ public final class Judge {
 
     private func count(_ assessment: Assessment) {
         for reason in assessment.reasons where !reason.code.hasPrefix("no_") && !reason.code.hasPrefix("model_") {
-            if reason.isOfBlock { continue }
+            if reason.isOfBlock || Ruling.Note(rawValue: reason.code) != nil { continue }
             hits[RuleHitKey(rule: reason.code, isShadow: false), default: 0] += 1
         }
         for hit in assessment.shadowHits { hits[RuleHitKey(rule: hit.rule, isShadow: true), default: 0] += 1 }

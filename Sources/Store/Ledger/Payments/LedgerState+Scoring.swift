@@ -7,12 +7,17 @@ public import Security
 struct Scoring {
     private let judge: Judge
     private let time: Int64
+    private let mode: Ruling.Mode
     private var ownTimes: [Int64] = []
     private var lessons = Lessons()
     private(set) var tokens: [Token] = []
     private var judged: [Judge.Judged] = []
 
-    init(_ judge: Judge, at time: Int64) { (self.judge, self.time) = (judge, time) }
+    init(_ judge: Judge, at time: Int64, mode: Ruling.Mode) {
+        self.judge = judge
+        self.time = time
+        self.mode = mode
+    }
 
     /// - Parameter ownTime: when an imported payment counts as accepted.
     mutating func take(
@@ -30,7 +35,7 @@ struct Scoring {
         tokens.append(token)
         if let ownTime { ownTimes.append(ownTime) }
         guard state.profiles.counters.readDecisions, let last = finish(&state).last else { return }
-        state.profiles.counters.note(last.decision.decision, of: event)
+        state.profiles.counters.note(last.decision.ruling, of: event)
     }
 
     /// Brings the profiles of this event up to date.
@@ -42,8 +47,8 @@ struct Scoring {
     @discardableResult
     mutating func finish(_ state: inout LedgerState) -> [Judge.Judged] {
         let terms = state.control.registry.alertTerms(at: time, ownTimes: ownTimes)
-        let latest = judge.judgeStaged(&state.control.budgets, terms)
-        state.profiles.learn(&lessons, latest.map(\.decision.decision))
+        let latest = judge.judgeStaged(&state.control.budgets, terms, mode: mode)
+        state.profiles.learn(&lessons, latest.map(\.decision.ruling))
         judged += latest
         ownTimes = []
         return judged
@@ -54,8 +59,8 @@ extension LedgerState {
     /// Every other node's way. What was known before the event is the same here as it was for the leader.
     mutating func fold(_ events: [PaymentEvent], at position: Int, _ record: LedgerRecord) {
         profiles.prefetch(events, from: position)
-        profiles.fold(events[position], record.token, record.decision)
-        profiles.counters.fold(events[position], record.decision)
+        profiles.fold(events[position], record.token, record.ruling)
+        profiles.counters.fold(events[position], record.ruling)
     }
 
     /// What the payment would get if it came next.

@@ -4,14 +4,15 @@ import Glibc
 
 /// What the engine decided of one payment.
 public struct ScoredDecision: Sendable, Equatable {
-    public let decision: Decision
+    public let ruling: Ruling
+    public var decision: Decision { ruling.decision }
     /// 0...1.
     public let score: Float
     /// A JSON array, in UTF-8, as it is replicated and stored.
     public let reasons: [UInt8]
 
     public init(decision: Decision, score: Float, reasons: [UInt8]) {
-        self.decision = decision
+        ruling = Ruling(decision, reasons: reasons)
         self.score = score
         self.reasons = reasons
     }
@@ -92,9 +93,7 @@ extension ScoredDecision: ByteCodable {
     }
 
     public init(from reader: inout ByteReader) throws(MalformedBytes) {
-        decision = try Decision(from: &reader)
-        score = try reader.readScore()
-        reasons = try ReasonsCodec.read(&reader)
+        try self.init(decision: Decision(from: &reader), score: reader.readScore(), reasons: ReasonsCodec.read(&reader))
     }
 }
 

@@ -267,7 +267,9 @@ extension LedgerRecord {
         userKey = try reader.read()
         occurredAtMicroseconds = try reader.read()
         let scored = try ScoredDecision(from: &reader)
-        (decision, score, reasons) = (scored.decision, scored.score, scored.reasons)
+        ruling = scored.ruling
+        score = scored.score
+        reasons = scored.reasons
         (body, reference) = try reader.readBody()
         token = form.isObserved ? try reader.take(16).loadUnaligned(as: Token.self) : nil
         guard token?.min() != .min else { throw MalformedBytes(offset: reader.offset, reason: "no payment's token") }

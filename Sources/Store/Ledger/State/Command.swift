@@ -6,7 +6,8 @@ public struct LedgerRecord: Sendable, Equatable {
     public let fingerprint: UInt64
     public let userKey: UInt64
     public let occurredAtMicroseconds: Int64
-    public let decision: Decision
+    public let ruling: Ruling
+    public var decision: Decision { ruling.decision }
     /// 0...1.
     public let score: Float
     /// A JSON array of reasons, in UTF-8.
@@ -26,7 +27,7 @@ public struct LedgerRecord: Sendable, Equatable {
         fingerprint = proposed.fingerprint
         userKey = proposed.userKey
         occurredAtMicroseconds = proposed.occurredAtMicroseconds
-        decision = scored.decision
+        ruling = scored.ruling
         score = scored.score
         reasons = scored.reasons
         (body, reference) = (proposed.body, proposed.reference)

@@ -49,7 +49,7 @@ public struct KnownPayment: Sendable, Equatable {
     package var sources = LabelSources()
     /// The state of its alert; nil: there is none.
     public internal(set) var alert: AlertStanding?
-    public package(set) var decision = Decision.approve
+    public package(set) var ruling = Ruling.approve
     /// The one that was reported after it was stored.
     public package(set) var outcome: OutcomeReport?
 

@@ -33,7 +33,7 @@ struct SearchableAlert {
         self.position = position
         createdAtMicroseconds = entry.time
         userKey = record.userKey
-        decision = record.decision
+        decision = record.ruling.alertDecision
         score = record.score
         state = .open
         assignee = nil

@@ -12,13 +12,13 @@ extension ApplyBatch {
         try copy(.alerts, into: way == .staging ? "alert_staging" : nil, connection) { entry, encoder in
             guard entry.imported == nil else { return }
             var position: Int32 = 0
-            for record in entry.groups.lazy.flatMap(\.records) where record.decision.isAlert {
+            for record in entry.groups.lazy.flatMap(\.records) where record.ruling.isAlert {
                 encoder.beginRow(fields: 11)
                 encoder.appendUUID(record.id.rawValue)
                 encoder.append(bits: entry.index.rawValue)
                 encoder.append(position)
                 encoder.append(bits: record.userKey)
-                encoder.append(record.decision)
+                encoder.append(record.ruling.alertDecision)
                 encoder.append(record.score)
                 encoder.appendTimestamp(entry.time)
                 encoder.append(AlertState.open.name)

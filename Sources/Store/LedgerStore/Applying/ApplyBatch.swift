@@ -109,7 +109,7 @@ struct ApplyBatch {
         switch entry.command {
         case .transactions(_, let groups, _):
             transactions += groups.reduce(0) { $0 + $1.records.count }
-            alerts += groups.reduce(0) { $0 + $1.records.count { $0.decision.isAlert } }
+            alerts += groups.reduce(0) { $0 + $1.records.count { $0.ruling.isAlert } }
             deadLetters += groups.reduce(0) { $0 + $1.deadLetters.count }
             if groups.contains(where: { $0.source != nil }) { streamMoves += 1 }
         case .labels(_, let labels): self.labels += labels.count

@@ -10,16 +10,16 @@ public struct SettledPayment: Sendable, Equatable {
     let userKey: UInt64
     let body: [UInt8]
     let acceptedAtMicroseconds: Int64
-    let decision: Decision
+    let ruling: Ruling
     let verdict: Verdict?
     let outcome: OutcomeReport?
 
     package init(
-        id: TransactionID, userKey: UInt64, body: [UInt8], acceptedAtMicroseconds: Int64, decision: Decision,
+        id: TransactionID, userKey: UInt64, body: [UInt8], acceptedAtMicroseconds: Int64, ruling: Ruling,
         verdict: Verdict?, outcome: OutcomeReport?
     ) {
         (self.id, self.userKey, self.body, self.acceptedAtMicroseconds) = (id, userKey, body, acceptedAtMicroseconds)
-        (self.decision, self.verdict, self.outcome) = (decision, verdict, outcome)
+        (self.ruling, self.verdict, self.outcome) = (ruling, verdict, outcome)
     }
 }
 
@@ -30,7 +30,7 @@ extension FillOrder {
             bodies.arrival = payment.acceptedAtMicroseconds
             var event = try bodies.event(payment.id, payment.userKey, payment.body, group: 0)
             if let report = payment.outcome { event = event.with(report.outcome, code: report.code) }
-            events.append(SettledEvent(event, payment.decision, label: payment.verdict))
+            events.append(SettledEvent(event, payment.ruling, label: payment.verdict))
         }
         return parts(of: events)
     }
@@ -84,7 +84,7 @@ extension PostgresConnection {
         let start = range.place(.int8(try began.int8(0, 0)))
         let rows = try query(
             """
-            SELECT t.id, t.user_key, t.body, t.accepted_at, t.decision, (
+            SELECT t.id, t.user_key, t.body, t.accepted_at, \(LedgerStore.ruling), (
                 SELECT verdict FROM labels WHERE transaction_id = t.id AND log_index + 0 < \(start)
                 ORDER BY log_index + 0 DESC, position DESC LIMIT 1
             ), CASE WHEN o.log_index < \(start) THEN o.outcome END, o.code
@@ -94,7 +94,7 @@ extension PostgresConnection {
         return try rows.mapRows { row throws(PostgresError) in
             try SettledPayment(
                 id: rows.id(row, 0), userKey: rows.bits(row, 1), body: rows.bytea(row, 2),
-                acceptedAtMicroseconds: rows.timestamp(row, 3), decision: rows.decision(row, 4),
+                acceptedAtMicroseconds: rows.timestamp(row, 3), ruling: rows.ruling(row, 4),
                 verdict: rows.optional(row, 5, rows.verdict), outcome: rows.outcome(row, 6, of: rows.id(row, 0)))
         }
     }

@@ -28,12 +28,12 @@ extension ApplyBatch {
                         writer.add(
                             record.id, at: entry.index, position, keys, record.decision,
                             occurredAtMicroseconds: record.occurredAtMicroseconds)
-                        if record.decision.isAlert, entry.imported == nil {
+                        if record.ruling.isAlert, entry.imported == nil {
                             alerts.append(SearchableAlert(record, in: entry, alertPosition, keys, event))
                         }
                     }
                     position += 1
-                    if record.decision.isAlert { alertPosition += 1 }
+                    if record.ruling.isAlert { alertPosition += 1 }
                 }
             }
         }

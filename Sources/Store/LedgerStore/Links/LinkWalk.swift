@@ -187,7 +187,10 @@ private struct LinkWalk {
             own = UserIndex.payments(on: "\(UserIndex.days()) LIMIT $3", where: ["user_key = u.key"], "LIMIT $2")
         }
         let newest = try connection.query(
-            "SELECT id, decision, body, user_key FROM unnest($1::int8[]) AS u (key), LATERAL (\(own)) t", parameters)
+            """
+            SELECT id, \(LedgerStore.ruling), body, user_key
+            FROM unnest($1::int8[]) AS u (key), LATERAL (\(own)) t
+            """, parameters)
         var counts: [Int64: Int] = [:]
         for row in 0..<newest.rowCount { counts[try newest.int8(row, 3), default: 0] += 1 }
         if counts.values.contains(where: { $0 > limit }) { isComplete = false }
@@ -210,7 +213,8 @@ private struct LinkWalk {
             ids = ids.filter { payments[TransactionID(rawValue: $0)] == nil }
             if !ids.isEmpty {
                 let bodies = try connection.query(
-                    "SELECT id, decision, body FROM transactions WHERE id = ANY($1)", [.uuidArray(Array(ids))])
+                    "SELECT id, \(LedgerStore.ruling), body FROM transactions t WHERE id = ANY($1)",
+                    [.uuidArray(Array(ids))])
                 try take(bodies) { !wanted.isDisjoint(with: $0) }
             }
             for search in searches where search.isOver(bounds) {
@@ -229,7 +233,7 @@ private struct LinkWalk {
         }
     }
 
-    /// Columns: id, decision, body.
+    /// Columns: id, ruling, body.
     private mutating func take(
         _ rows: PostgresResult, where isWanted: ([LinkEnd]) -> Bool
     ) throws(PostgresError) {
@@ -241,7 +245,7 @@ private struct LinkWalk {
             let shared = [LinkEnd(.device, of: keys), LinkEnd(.address, of: keys)].compactMap(\.self)
             guard let user = LinkEnd(.user, of: keys), isWanted(shared) else { continue }
             payments[id] = Payment(
-                user: user, shared: shared, isAlert: try rows.decision(row, 1).isAlert, body: body)
+                user: user, shared: shared, isAlert: try rows.ruling(row, 1).isAlert, body: body)
             for end in [user] + shared { examples[end] = id }
         }
     }

@@ -103,7 +103,7 @@ private struct OriginUse {
 
     mutating func add(_ glance: Glance) {
         events += 1
-        if glance.decision.isAlert { alerts += 1 }
+        if glance.ruling.isAlert { alerts += 1 }
         customers.insert(glance.transaction.customer(of: glance.place.id))
     }
 }

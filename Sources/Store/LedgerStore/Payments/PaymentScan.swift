@@ -12,7 +12,8 @@ struct Glance: Sendable {
 
     let place: TransactionCursor
     let transaction: Transaction
-    let decision: Decision
+    let ruling: Ruling
+    var decision: Decision { ruling.decision }
     let verdict: Verdict?
     /// The one that was asked for.
     let hasReason: Bool
@@ -101,7 +102,7 @@ extension PostgresConnection {
         if ids == nil { try execute("SET LOCAL enable_sort = off") }
         let result = try self.query(
             """
-            SELECT l.applied_index, t.id, t.occurred_at, t.body, t.decision, \(verdict), \(hasReason)
+            SELECT l.applied_index, t.id, t.occurred_at, t.body, \(LedgerStore.ruling), \(verdict), \(hasReason)
             FROM ledger l LEFT JOIN LATERAL (
                 SELECT * FROM transactions \(query.condition) ORDER BY occurred_at DESC, id DESC LIMIT \(Glance.stretch)
             ) t ON true \(label) ORDER BY t.occurred_at DESC, t.id DESC
@@ -114,7 +115,7 @@ extension PostgresConnection {
                 Glance(
                     place: TransactionCursor(occurredAtMicroseconds: try result.timestamp(row, 2), id: id),
                     transaction: try reader.transaction(id, result.bytea(row, 3)),
-                    decision: try result.decision(row, 4),
+                    ruling: try result.ruling(row, 4),
                     verdict: try result.optional(row, 5, result.verdict), hasReason: try result.bool(row, 6)))
         }
         return (glances, try result.index(0, 0))

@@ -28,6 +28,7 @@ public struct StoredTransaction: Equatable, Sendable {
     /// The one that was reported after it was stored.
     public let outcome: OutcomeReport?
 
+    public var ruling: Ruling { Ruling(decision, reasons: reasons) }
     public var scored: ScoredDecision { ScoredDecision(decision: decision, score: score, reasons: reasons) }
 }
 
@@ -255,10 +256,10 @@ extension LedgerStore {
         try await read(atLeast: atLeast, deadline: deadline) { connection in
             let result = try connection.query(
                 """
-                SELECT applied_index, NULL::uuid, NULL::int8, NULL::bytea, NULL::decision, NULL::int8, NULL::int8,
+                SELECT applied_index, NULL::uuid, NULL::int8, NULL::bytea, NULL::int4, NULL::int8, NULL::int8,
                     NULL::decision, NULL::verdict, NULL::text, NULL::text, NULL::int4, NULL::uuid, NULL::timestamptz,
                     NULL::text, NULL::text, NULL::verdict, NULL::text, NULL::timestamptz, NULL::text FROM ledger
-                UNION ALL SELECT NULL, t.id, t.user_key, t.body, t.decision, t.model_id, t.shadow_model_id,
+                UNION ALL SELECT NULL, t.id, t.user_key, t.body, \(Self.ruling), t.model_id, t.shadow_model_id,
                     t.shadow_decision, n.verdict, a.state::text, a.assignee, a.revision, a.last_review, n.labelled_at,
                     o.outcome, o.code, r.verdict, r.source, r.labelled_at, n.source
                     FROM transactions t \(Self.attachments) \(Self.newestReport)
@@ -273,14 +274,15 @@ extension LedgerStore {
                 let shadow = try result.optional(row, 6, result.modelID)
                 let judged = JudgedPayment(
                     model: try result.optional(row, 5, result.modelID),
-                    isFlagged: try result.decision(row, 4).isAlert, shadowModel: shadow,
+                    isFlagged: try result.ruling(row, 4).isFlagged, shadowModel: shadow,
                     isFlaggedByShadow: shadow == nil ? false : try result.decision(row, 7).isAlert)
                 let id = try result.id(row, 1)
                 var payment = KnownPayment(
                     userKey: try result.bits(row, 2), body: try result.bytea(row, 3), judged: judged,
                     verdict: try result.optional(row, 8, result.verdict),
                     alert: result.isNull(row, 9) ? nil : try AlertStanding(result, row, 9))
-                (payment.decision, payment.outcome) = try (result.decision(row, 4), result.outcome(row, 14, of: id))
+                payment.ruling = try result.ruling(row, 4)
+                payment.outcome = try result.outcome(row, 14, of: id)
                 if !result.isNull(row, 17) {
                     try payment.sources.note(
                         result.optional(row, 16, result.verdict), source: result.text(row, 17),
