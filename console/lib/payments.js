@@ -57,17 +57,18 @@ export const described = payment => [
 ]
 
 export const decisions = { approve: 'approved', challenge: 'challenged', review: 'review', block: 'blocked' }
-export const decision = payment => h('span', { class: `tag ${payment.decision}` }, decisions[payment.decision])
+export const decision = ({ decision, observed_decision: observed = decision }) =>
+  h('span', { class: `tag ${observed}` }, observed !== decision && 'would be ', decisions[observed])
 
-export const isAlert = payment => payment.decision === 'review' || payment.decision === 'block'
+export const isAlert = payment => payment.alert ?? ['review', 'block'].includes(payment.decision)
 
 const enginesReasons = ['no_model', 'no_rule_fired', 'no_exact_count', 'no_budget']
 /** Other reasons come from the model, or from the engine itself. */
-export const isRule = code => !code.startsWith('model_') && !enginesReasons.includes(code)
+export const isRule = code => !/^model_|\./.test(code) && !enginesReasons.includes(code)
 
 /** A rule may block or challenge a payment whatever its score is; the number would say the opposite. */
 export const score = payment =>
-  ['block', 'challenge'].includes(payment.decision) &&
+  ['block', 'challenge'].includes(payment.observed_decision ?? payment.decision) &&
   payment.score < 0.5 &&
   isRule(payment.reasons[0]?.code ?? 'no_model')
     ? 'rule'

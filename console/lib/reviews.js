@@ -16,7 +16,7 @@ export const update = (alert, values) => {
   changes.dispatchEvent(new CustomEvent('change', { detail: alert }))
 }
 
-export const isDecided = alert => alert.state === 'confirmed' || alert.state === 'dismissed'
+export const isDecided = alert => ['confirmed', 'dismissed', 'declined'].includes(alert.state)
 export const isMine = alert => alert.state === 'assigned' && alert.assignee === session.subject
 
 const verdicts = { confirm: 'Confirmed as fraud', dismiss: 'Dismissed' }

@@ -1,4 +1,4 @@
-// How many alerts the team gets, and whether analysts may block.
+// How many alerts the team gets, whether decisions are enforced, and whether analysts may block.
 
 import { get } from '../lib/api.js'
 import { blockSettingPanel } from '../lib/block.js'
@@ -22,7 +22,22 @@ const figures = {
 
 export function budget(signal) {
   const state = loaded(signal, () => get('/alerts/budget', {}, signal), content)
-  return columns(sheet('Alert budget', state), blockSettingPanel(signal))
+  return columns(sheet('Alert budget', state), h('div', null, observingPanel(signal), blockSettingPanel(signal)))
+}
+
+function observingPanel(signal) {
+  const onchange = async ({ target }) => {
+    const observing = target.checked
+    const answer = await change('PUT', '/observing', { observing })
+    if (answer) notify(observing ? 'Every answer approves now.' : 'Decisions are enforced now.')
+    else target.checked = !observing
+  }
+  const render = ({ observing: checked }) => [
+    h('label', null, h('input', { type: 'checkbox', checked, onchange }), ' Only observe'),
+    h('p', null, 'Every answer then approves, and says what would have been decided.'),
+  ]
+  const load = () => get('/observing', {}, signal)
+  return sheet('Observing', loaded(signal, load, render))
 }
 
 function content(now) {

@@ -24,10 +24,9 @@ const filters = {
   show: { title: 'Show', choices: { alerts: 'single alerts' }, unset: 'cases' },
   decision: {
     title: 'Decision',
-    // The other decisions raise no alert.
     choices: { block: decisions.block, any: 'any' },
     unset: 'needs a verdict',
-    test: (alert, value) => alert.transaction.decision === value,
+    test: (alert, value) => (alert.transaction.decision === 'block') === (value === 'block'),
   },
   min_score: {
     title: 'Score from',

@@ -275,7 +275,7 @@ const reviewList = reviews =>
               : review.assignee
                 ? ['assigned it to ', name(review.assignee)]
                 : 'opened it again'
-            : { confirm: 'confirmed the fraud', dismiss: 'dismissed it', note: 'wrote' }[review.action],
+            : { confirm: 'confirmed the fraud', dismiss: 'dismissed it', close: 'closed it' }[review.action] ?? 'wrote',
           review.note && h('blockquote', { dir: 'auto' }, review.note),
         ),
       ),

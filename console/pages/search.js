@@ -22,6 +22,10 @@ const filters = {
   field: ['Own field', { placeholder: 'name:value' }],
   decision: ['Decision', { choices: decisions }],
   label: ['Label', { choices: { fraud: 'fraud', legitimate: 'legitimate', none: 'none' } }],
+  course: [
+    'Course',
+    { choices: { went_through: 'went through', stopped: 'stopped', declined: 'declined', waiting: 'waiting' } },
+  ],
   kind: ['Kind', { choices: events }],
   rule: ['Rule'],
   country: ['Country'],

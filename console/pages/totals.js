@@ -13,8 +13,10 @@ const lines = {
   'For review': { decision: 'review' },
   Blocked: { decision: 'block' },
   'Held back by the budget': { rule: 'no_budget' },
+  'Went through': { course: 'went_through' },
+  Declined: { course: 'declined' },
   'Known frauds': { label: 'fraud' },
-  'Approved frauds': { label: 'fraud', decision: 'approve' },
+  'Frauds that went through': { label: 'fraud', course: 'went_through' },
 }
 const size = rows => rows.reduce((sum, row) => sum + row.payments, 0)
 
@@ -40,8 +42,10 @@ export function totals(seconds, signal) {
 
 function figures(all, from) {
   const having = wanted => all.filter(row => Object.keys(wanted).every(key => row[key] === wanted[key]))
-  const [frauds, payments] = [size(having({ label: 'fraud' })), size(all)]
-  const rate = `${Number(((100 * frauds) / payments).toPrecision(3))} % `
+  // A card test that was stopped has cost nothing.
+  const frauds = size(having(lines['Frauds that went through']))
+  const payments = size(having(lines['Went through']))
+  const rate = `${Number(((100 * frauds) / (payments || 1)).toPrecision(3))} % `
   const rows = Object.entries(lines).map(([title, wanted]) => {
     const href = `#/payments?${new URLSearchParams({ ...wanted, kind: 'payment', from })}`
     const found = having(wanted)
@@ -49,7 +53,7 @@ function figures(all, from) {
   })
   return [
     h('h2', null, 'Money since ', time(from)),
-    payments
+    all.length
       ? h(
           'div',
           { class: 'totals' },

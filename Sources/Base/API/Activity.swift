@@ -36,14 +36,18 @@ public struct ScanProgress: Codable, Equatable, Sendable {
 /// The payments of a period and their money. The pages add up to the whole period.
 public struct ActivityTotals: Codable, Equatable, Sendable {
     public struct Total: Codable, Equatable, Sendable {
-        public var currency, decision: String
+        public var currency, decision, course: String
         public var label: String?
         /// Approved for lack of budget.
         public var heldBack: Bool
         public var payments: Int
         public var amount: String
 
-        public init(currency: String, decision: String, label: String?, heldBack: Bool, payments: Int, amount: String) {
+        public init(
+            currency: String, decision: String, course: String, label: String?, heldBack: Bool, payments: Int,
+            amount: String
+        ) {
+            self.course = course
             (self.currency, self.decision, self.label) = (currency, decision, label)
             (self.heldBack, self.payments, self.amount) = (heldBack, payments, amount)
         }

@@ -30,7 +30,7 @@ public struct AlertReview: Codable, Equatable, Sendable {
 public struct ReviewAnswer: Codable, Equatable, Sendable {
     /// The id of the alert and of its transaction.
     public var id: String
-    /// "open", "assigned", "confirmed" or "dismissed".
+    /// "open", "assigned", "confirmed", "dismissed" or "declined".
     public var state: String
     @Nullable public var assignee: String?
     /// The number of reviews so far.
@@ -60,8 +60,11 @@ public struct AlertCounts: Codable, Equatable, Sendable {
     public var open, assigned, confirmed, dismissed: Int
     /// Those that are assigned to the caller.
     public var mine: Int
+    /// Nil from a node before version 0.4.
+    public var declined: Int?
 
-    public init(open: Int, assigned: Int, confirmed: Int, dismissed: Int, mine: Int) {
+    public init(open: Int, assigned: Int, confirmed: Int, dismissed: Int, declined: Int? = nil, mine: Int) {
+        self.declined = declined
         self.open = open
         self.assigned = assigned
         self.confirmed = confirmed

@@ -15,7 +15,7 @@
 public struct CaseSummary: Codable, Equatable, Sendable {
     /// The id of its first alert.
     public var id: String
-    /// "open", "assigned", "confirmed" or "dismissed".
+    /// "open", "assigned", "confirmed", "dismissed" or "declined".
     public var state: String
     @Nullable public var assignee: String?
     /// When its earliest and its latest alert's payment occurred.

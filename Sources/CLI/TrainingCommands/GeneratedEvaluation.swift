@@ -7,7 +7,7 @@ extension LabelledPayment {
     package init(_ payment: GeneratedStream.Payment) {
         self.init(
             event: payment.event, isFraud: payment.pattern != nil,
-            labelledAtMicroseconds: payment.labelledAtMicroseconds)
+            labelledAtMicroseconds: payment.labelledAtMicroseconds, ruling: payment.ruling)
     }
 }
 

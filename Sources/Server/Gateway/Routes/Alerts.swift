@@ -68,7 +68,9 @@ extension Responder {
     func alertFilter(_ request: Request, order: AlertOrder) throws -> AlertFilter {
         try request.checkSearch()
         let query = request.query
-        let state = try query.value("state", "must be \"open\", \"assigned\", \"confirmed\" or \"dismissed\"") {
+        let state = try query.value(
+            "state", "must be \"open\", \"assigned\", \"confirmed\", \"dismissed\" or \"declined\""
+        ) {
             AlertState(name: $0)
         }
         let decision = try request.alertDecision()

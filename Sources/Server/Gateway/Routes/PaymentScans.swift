@@ -37,6 +37,10 @@ extension Request {
         sieve.label = try query.value("label", "must be \"fraud\", \"legitimate\" or \"none\"") { text -> String? in
             ["fraud", "legitimate", PaymentSieve.noLabel].contains(text) ? text : nil
         }
+        let courses = Course.allCases.map(\.name).joined(separator: ", ")
+        sieve.course = try query.value("course", "must be one of \(courses)") { name in
+            Course.allCases.first { $0.name == name }
+        }
         let kinds = PaymentField.kind.words.joined(separator: ", ")
         sieve.kind = try query.value("kind", "must be one of \(kinds)") { EventKind(name: $0) }
         sieve.country = try query.value("country", "must be a country's name or code of ISO 3166, such as DE") {

@@ -96,7 +96,7 @@ public final class AlertService: LedgerService {
         }
         return AlertCounts(
             open: states[.open] ?? 0, assigned: states[.assigned] ?? 0, confirmed: states[.confirmed] ?? 0,
-            dismissed: states[.dismissed] ?? 0, mine: own)
+            dismissed: states[.dismissed] ?? 0, declined: states[.declined] ?? 0, mine: own)
     }
 
     /// Ranges of age for the alerts that wait, in minutes.

@@ -25,8 +25,10 @@ public enum EventView: Sendable {
 
     public func passes(_ filter: DeliveryFilter) -> Bool {
         func admits(_ view: TransactionView, _ label: Verdict?) -> Bool {
-            filter.admits(
-                view.decision.decision, score: view.decision.score, kind: view.transaction.eventKind, label: label,
+            let ruling = view.decision.ruling
+            return filter.admits(
+                ruling.isAlert ? ruling.alertDecision : ruling.answer, score: view.decision.score,
+                kind: view.transaction.eventKind, label: label,
                 reasons: view.decision.reasonCodes)
         }
         return switch self {

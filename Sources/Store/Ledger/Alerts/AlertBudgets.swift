@@ -30,7 +30,7 @@ public struct AlertBudgets: Sendable, Equatable {
             if let choice = record.scores.choice {
                 active.note(choice, turn)
             } else {
-                active.note(record.decision, turn)
+                active.note(record.ruling.decisionForAlerts, turn)
             }
             guard let scores = record.scores.shadow else { continue }
             if let choice = scores.choice { shadow.note(choice, turn) } else { shadow.note(scores.decision, turn) }

@@ -11,6 +11,8 @@ public enum AlertState: UInt8, Sendable, CaseIterable, ByteCodable {
     case confirmed = 2
     /// It was not.
     case dismissed = 3
+    /// Its payment was declined before anybody took it up, so it needs no verdict. From version 0.4 on.
+    case declined = 4
 
     var hasVerdict: Bool { self == .confirmed || self == .dismissed }
 
@@ -21,6 +23,7 @@ public enum AlertState: UInt8, Sendable, CaseIterable, ByteCodable {
         case .assigned: "assigned"
         case .confirmed: "confirmed"
         case .dismissed: "dismissed"
+        case .declined: "declined"
         }
     }
 
@@ -58,6 +61,7 @@ public struct AlertStanding: Sendable, Equatable {
             standing.assignee = assignee
         case .confirm: standing.state = .confirmed
         case .dismiss: standing.state = .dismissed
+        case .close: standing.state = .declined
         case .note: break
         }
         standing.revision += 1
@@ -76,6 +80,8 @@ public enum ReviewAction: Sendable, Equatable {
     case dismiss
     /// Something is written down.
     case note
+    /// The payment was declined. Only the leader does this, and it gives no label.
+    case close
 
     public var name: String {
         switch self {
@@ -83,6 +89,7 @@ public enum ReviewAction: Sendable, Equatable {
         case .confirm: "confirm"
         case .dismiss: "dismiss"
         case .note: "note"
+        case .close: "close"
         }
     }
 
@@ -91,7 +98,7 @@ public enum ReviewAction: Sendable, Equatable {
         switch self {
         case .confirm: .fraud
         case .dismiss: .legitimate
-        case .assign, .note: nil
+        case .assign, .note, .close: nil
         }
     }
 }
@@ -220,6 +227,7 @@ extension ReviewAction: ByteCodable {
         case confirm = 1
         case dismiss = 2
         case note = 3
+        case close = 4
     }
 
     public func encode(into writer: inout ByteWriter) {
@@ -228,6 +236,7 @@ extension ReviewAction: ByteCodable {
         case .confirm: writer.write(Tag.confirm.rawValue)
         case .dismiss: writer.write(Tag.dismiss.rawValue)
         case .note: writer.write(Tag.note.rawValue)
+        case .close: writer.write(Tag.close.rawValue)
         }
     }
 
@@ -237,6 +246,7 @@ extension ReviewAction: ByteCodable {
         case .confirm: self = .confirm
         case .dismiss: self = .dismiss
         case .note: self = .note
+        case .close: self = .close
         }
     }
 }

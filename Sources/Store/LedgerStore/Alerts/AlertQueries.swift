@@ -369,12 +369,13 @@ extension LedgerStore {
                                 count(*) FILTER (WHERE state = 'dismissed') AS dismissed
                             FROM alert_search WHERE created_at >= $1 GROUP BY rules_key
                         ) sets JOIN alert_search s ON s.ctid = example, unnest(s.rules) AS rule
-                        GROUP BY rule ORDER BY 3 DESC, 2 LIMIT $3
+                        -- A code with a dot is the note of a ruling, and no cause of an alert.
+                        WHERE rule NOT LIKE '%.%' GROUP BY rule ORDER BY 3 DESC, 2 LIMIT $3
                     ) UNION ALL (
                         SELECT 3, author, count(*), count(*) FILTER (WHERE action = 'confirm'),
                             count(*) FILTER (WHERE action = 'dismiss'), count(*) FILTER (WHERE action = 'note')
                         FROM alert_reviews
-                        WHERE reviewed_at >= $1 AND action <> 'assign' AND author NOT LIKE 'label:%'
+                        WHERE reviewed_at >= $1 AND action NOT IN ('assign', 'close') AND author NOT LIKE 'label:%'
                             AND log_index > coalesce((
                                 SELECT log_index FROM alerts WHERE created_at < $1
                                 ORDER BY created_at DESC, log_index DESC, position DESC LIMIT 1), 0)

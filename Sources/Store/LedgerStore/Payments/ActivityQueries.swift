@@ -20,7 +20,8 @@ extension LedgerStore {
             for glance in glances where glance.transaction.eventKind == .payment {
                 let amount = glance.transaction.amount
                 let key = TotalKey(
-                    currency: amount.currency, decision: glance.decision, verdict: glance.verdict,
+                    currency: amount.currency, decision: glance.decision, course: glance.course,
+                    verdict: glance.verdict,
                     isHeldBack: glance.hasReason)
                 let sum = sums[key] ?? (payments: 0, minorUnits: 0)
                 sums[key] = (sum.payments + 1, sum.minorUnits + UInt128(amount.minorUnits))
@@ -30,7 +31,8 @@ extension LedgerStore {
         } while next != nil && ContinuousClock.now < end
         let totals = sums.sorted { $0.key.order < $1.key.order }.map { key, sum in
             ActivityTotals.Total(
-                currency: key.currency.code, decision: key.decision.name, label: key.verdict?.name,
+                currency: key.currency.code, decision: key.decision.name, course: key.course.name,
+                label: key.verdict?.name,
                 heldBack: key.isHeldBack, payments: sum.payments, amount: key.text(sum.minorUnits))
         }
         return ActivityTotals(totals: totals, scanned: ScanProgress(count, next: next), nextCursor: next?.description)
@@ -83,10 +85,11 @@ extension LedgerStore {
 private struct TotalKey: Hashable {
     let currency: Currency
     let decision: Decision
+    let course: Course
     let verdict: Verdict?
     let isHeldBack: Bool
 
-    var order: String { "\(currency.code) \(decision.name) \(verdict?.name ?? "") \(isHeldBack)" }
+    var order: String { "\(currency.code) \(decision.name) \(verdict?.name ?? "") \(isHeldBack) \(course)" }
 
     /// A sum may be larger than an `Amount`.
     func text(_ minorUnits: UInt128) -> String {
