@@ -44,7 +44,10 @@ public struct HistoryTraining: Sendable {
             try collect(&source, into: &samples, firstNumber: position << 32) {
                 progress(0.2 * (Double(position) + $0) / Double(streams.count), "replaying stream \(position + 1)")
             }
-            for (number, payment) in stream.enumerated() { samples.label(position << 32 + number, payment.verdict) }
+            // Declined attempts are no examples: an order would weigh as much as it has attempts.
+            for (number, payment) in stream.enumerated() {
+                samples.label(position << 32 + number, payment.event.outcome == .declined ? nil : payment.verdict)
+            }
         }
         return try train(samples) { progress(0.2 + 0.8 * $0, $1) }
     }
