@@ -53,7 +53,7 @@ struct LearnCommand: AsyncParsableCommand {
         if case .perThousand(let alerts) = source.registry.alertLimit { options.alertShare = Double(alerts) / 1_000 }
         let learner = Learner(options)
         // These need no look at the payments, which takes long.
-        guard source.registry.version >= .v0_3 else {
+        guard source.registry.version >= .v0_4 else {
             return answer(.wait, "training waits for `redoubt cluster upgrade finish`")
         }
         if let shadow, !Learner.made(shadow) {

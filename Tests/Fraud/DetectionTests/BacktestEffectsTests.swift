@@ -27,7 +27,7 @@ import Testing
             let (then, now) = (outcome(old, cents: cents), outcome(new, cents: cents))
             let choice = chosen.map { AlertChoice(rank: AlertRank(rawValue: 0), $0 == cents ? .chosen : .approved) }
             let assessment = Assessment(
-                decision: now.decision ?? (cents == chosen ? .review : .approve), score: 0, reasons: now.reasons,
+                ruling: Ruling(now.decision ?? (cents == chosen ? .review : .approve)), score: 0, reasons: now.reasons,
                 choice: now.decision == nil ? choice : nil, fired: now.fired)
             let past = BacktestEffects.Past(
                 id: UInt128(cents), atMicroseconds: 0, decision: then.decision ?? .approve, score: 0, rules: old)

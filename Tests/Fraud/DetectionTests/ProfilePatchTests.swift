@@ -29,13 +29,13 @@ import Testing
                 var lessons = Lessons()
                 var undo: Profiles.Undo? = .empty
                 profiles.foldAttempt(next, profiles.observe(next).token, &lessons, &undo)
-                profiles.learn(&lessons, [random.below(3) == 0 ? Decision.block : .approve])
+                profiles.learn(&lessons, [random.below(3) == 0 ? Ruling.block : .approve])
                 undos.append(undo!)
             }
             for undo in undos.reversed() { profiles.undo(undo) }
             let isRestored = profiles.encoded == before
             #expect(isRestored, "step \(step)")
-            profiles.fold(payment(step, &random), nil, random.below(5) == 0 ? Decision.block : .approve)
+            profiles.fold(payment(step, &random), nil, random.below(5) == 0 ? Ruling.block : .approve)
         }
         #expect(profiles[user: 1]?.merchantCount == UserProfile.maximumMerchants)
     }

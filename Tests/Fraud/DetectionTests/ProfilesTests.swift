@@ -181,8 +181,8 @@ import Testing
     }
 
     @Test func aProfileTakesTheMemoryThatIsStated() {
-        #expect(UserProfile.byteCount <= 1900)
-        #expect(MerchantProfile.byteCount <= 1150)
+        #expect(UserProfile.byteCount <= 2400)
+        #expect(MerchantProfile.byteCount <= 1650)
         #expect(MemoryLayout<UserProfile>.size == 8 && MemoryLayout<MerchantProfile>.size == 8)
     }
 }

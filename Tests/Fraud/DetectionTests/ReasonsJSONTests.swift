@@ -5,12 +5,12 @@ import Testing
 @Suite struct ReasonsJSONTests {
     @Test func reasonsAreAnArrayOfObjects() {
         let none = Assessment(
-            decision: .approve, score: 0,
+            ruling: .approve, score: 0,
             reasons: [Reason(code: "no_rule_fired", text: "5 rules checked, none fired", points: 0)])
         #expect(
             text(none) == #"[{"code":"no_rule_fired","text":"5 rules checked, none fired","points":0}]"#)
         let two = Assessment(
-            decision: .review, score: 0.7,
+            ruling: .review, score: 0.7,
             reasons: [Reason(code: "a", text: "one", points: 0.4), Reason(code: "b", text: "two", points: 0.125)])
         #expect(text(two) == #"[{"code":"a","text":"one","points":0.4},{"code":"b","text":"two","points":0.125}]"#)
     }
@@ -18,7 +18,7 @@ import Testing
     @Test func everyCharacterSurvivesFoundation() throws {
         let awkward = String(String.UnicodeScalarView((0..<0x90).map { Unicode.Scalar($0)! })) + "\"\\ é 漢 🦊"
         let reason = Reason(code: "x\"", text: awkward, points: 1)
-        let json = Assessment(decision: .block, score: 1, reasons: [reason]).reasonsJSON
+        let json = Assessment(ruling: .block, score: 1, reasons: [reason]).reasonsJSON
         let parsed = try #require(try JSONSerialization.jsonObject(with: Data(json)) as? [[String: Any]])
         #expect(parsed[0]["text"] as? String == awkward)
         #expect(parsed[0]["code"] as? String == "x\"")
@@ -27,7 +27,7 @@ import Testing
 
     @Test(arguments: [(0.5, "0.5"), (0.05, "0.05"), (0.001, "0.001"), (0.9996, "1"), (0.0004, "0"), (0.35, "0.35")])
     func pointsHaveAtMostThreeDecimals(points: Double, written: String) {
-        let json = text(Assessment(decision: .block, score: 1, reasons: [Reason(code: "", text: "", points: points)]))
+        let json = text(Assessment(ruling: .block, score: 1, reasons: [Reason(code: "", text: "", points: points)]))
         #expect(json == #"[{"code":"","text":"","points":\#(written)}]"#)
     }
 

@@ -6,7 +6,7 @@ import Testing
     private let rules = RuleProgram.standard
 
     private func codes(_ event: PaymentEvent, _ features: [Feature: Float] = [:]) -> [String] {
-        rules.codes(context(event, features))
+        rules.codes(context(event, features.merging([.retries: 0, .merchantLabelAgeDays: 7]) { own, _ in own }))
     }
 
     @Test func anOrdinaryPaymentFiresNothing() {
@@ -61,6 +61,8 @@ import Testing
                 .countryIsNew, 0
             ),
             ("merchant_watchlist", [.merchantFraudShare7d: 0.25, .merchantFrauds28d: 2], .merchantFraudShare7d, 0.24),
+            ("many_declines", [.declines1h: 12], .declines1h, 11),
+            ("count_in_hour", [.count1h: 16, .retries: 3], .retries, 4),
             ("user_had_fraud", [.userFrauds28d: 1, .ratioToMean: 3], .userFrauds28d, 0),
         ] as [(String, [Feature: Float], Feature, Float)])
     func aRuleFiresAtItsThreshold(rule: String, features: [Feature: Float], spoiled: Feature, by value: Float) {

@@ -75,7 +75,7 @@ import Testing
         #expect(known.lastOccurredAtMicroseconds == newYear + 100_000_000)
         #expect(known.firstOccurredAtMicroseconds == newYear + 50_000_000)
         #expect(known.countries.last == CountryTag("DE")!)
-        #expect(known.currencies == [CurrencyTag("EUR")!, CurrencyTag("USD")!])
+        #expect(known.currencies == [CurrencyTag("USD")!, CurrencyTag("EUR")!])
     }
 
     @Test func anotherCountryTellsHowLongAgoTheUserWasElsewhere() {

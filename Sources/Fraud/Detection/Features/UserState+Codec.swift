@@ -45,6 +45,9 @@ extension UserState {
                 throw MalformedBytes(offset: reader.offset - 8, reason: "payments out of order")
             }
             attempt.euros = try reader.readAmount()
+            guard attempt.euros <= 1e17 else {
+                throw MalformedBytes(offset: reader.offset - 4, reason: "an amount that no payment has")
+            }
             attempt.merchantAndFlags = try reader.read()
             recent.appendDroppingFirst(attempt)
         }

@@ -155,7 +155,7 @@ public struct LedgerConfiguration: Codable, Sendable, Equatable {
     public var transactionIDs: Int
     /// Idempotency keys and references, likewise. About 150 bytes each.
     public var idempotencyKeys: Int
-    /// Users with a profile, likewise. About 2.3 KB each.
+    /// Users with a profile, likewise. About 2.8 KB each.
     public var users: Int
 
     /// Merchants with a profile, likewise.

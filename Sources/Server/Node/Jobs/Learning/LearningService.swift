@@ -85,11 +85,10 @@ final class LearningService: Service, NodePart {
 
     private var isResponsible: Bool { responsibleNode == node }
 
-    /// The voter with the lowest number that does not lead; nil without a leader. Nil during an upgrade too: older nodes
-    /// could not use a model of this program.
+    /// The voter with the lowest number that does not lead; nil without a leader.
     private var responsibleNode: NodeID? {
         let overview = replica.overview
-        guard let leader = overview.status.leader, coordinator.clusterVersion == .latest else { return nil }
+        guard let leader = overview.status.leader, coordinator.clusterVersion >= .v0_2 else { return nil }
         let voters = overview.current.membership.voters
         return voters.filter { $0 != leader }.min() ?? voters.first
     }
