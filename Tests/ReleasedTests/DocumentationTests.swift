@@ -12,7 +12,21 @@ import Testing
 
     private static func page(_ path: String) throws -> Page { try parsed.get()[path] ?? Page(path) }
 
-    @Test(arguments: pages) func `has links that lead somewhere`(path: String) throws {
+    static let otherPages =
+        ["CHANGELOG.md", "clients/python/README.md"] + Repository.files(in: "Tests").filter { $0.hasSuffix(".md") }
+
+    /// Released programs, scripts and templates print these names, or write them into a user's files.
+    @Test func `keeps the paths that released versions name`() throws {
+        for name in ["configuration", "containers", "detection", "installation", "kafka", "kubernetes", "performance"] {
+            let targets = try Self.page("docs/\(name).md").links.map { $0.split(separator: "/").last }
+            #expect(targets == ["\(name).md"])
+        }
+        #expect(try Self.page("docs/integrate/kafka.md").anchors.contains("when-a-partition-stops"))
+        #expect(Repository.exists("docs/internals/faults.md"))
+        #expect(try Repository.text("docs/cookbook.md") == Repository.text("docs/analyse/cookbook.md"))
+    }
+
+    @Test(arguments: pages + otherPages) func `has links that lead somewhere`(path: String) throws {
         let page = try Self.page(path)
         for link in page.links where !link.contains(":") {
             let parts = link.split(separator: "#", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
@@ -75,7 +89,9 @@ private struct Page {
             }
         }
         spans = text.matches(of: /`([^`]+)`/).map { String($0.1).replacing("\n", with: " ") }
-        links = text.replacing(/`[^`]+`/, with: "").matches(of: /\]\(([^)\s]+)\)/).map { String($0.1) }
+        links = text.replacing(/`[^`]+`/, with: "").matches(of: /(?:\]\(|<img src=")([^)\s"]+)[)"]/).map {
+            String($0.1)
+        }
     }
 
     private mutating func addAnchor(_ heading: String) {
