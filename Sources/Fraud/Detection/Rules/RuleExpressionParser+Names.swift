@@ -151,6 +151,10 @@ extension RuleExpressionParser {
         switch argument.type {
         case .key(let kind):
             code.emit(RuleInstruction(kind == .device ? .deviceKnown : kind == .user ? .userKnown : .merchantKnown))
+        // A text that is no IP address is unknown. Counters are replicated, and must count as those of version 0.3 do.
+        case .text(let text) where text.type == .ip && !scope.isCounter:
+            code.emit(.within(text, []))
+            code.emit(RuleInstruction(.known))
         case .text(let text): code.emit(.known(text))
         case .boolean: throw ExpressionError(argument.offset, "known asks for a value, and this is true or false")
         default: code.emit(RuleInstruction(.known))
