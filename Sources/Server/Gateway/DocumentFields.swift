@@ -93,6 +93,8 @@ struct DocumentFields {
         guard isPresent(name) else { return nil }
         let text: String
         switch required(name) {
+        case .string(let given) where given.inNormalForm.isEmpty: return nil
+        case .array([]): return nil
         case .string(let given): text = given.inNormalForm
         case .number(let digits) where JSONNumber.isInteger(digits.utf8): text = digits
         default: return fault(name, "must be a string or an integer")

@@ -15,32 +15,9 @@ public enum StreamOutcome: Sendable, Equatable {
 
 /// Payments.
 extension Coordinator {
-    /// Refuses own fields that are not what the rules declare, and payments that a node of an older version can't read,
-    /// while there may be one. Afterwards `clusterVersion` is right for sealing them, also on a node that has just started.
-    ///
-    /// - Parameter mayRepeat: what the cluster has already, by id, reference or `key`, is not held to the present rules.
-    public func check(
-        _ transactions: [SubmittedTransaction], key: IdempotencyKey? = nil, mayRepeat: Bool = true
-    ) async throws(BackendError) {
-        func mistyped(_ rules: RuleProgram, except stored: Set<Int> = []) -> [InvalidField] {
-            let faults = transactions.indices.filter { !stored.contains($0) }.flatMap { place in
-                transactions[place].transaction.faults(against: rules).map { fault in
-                    transactions.count == 1
-                        ? fault
-                        : InvalidField(field: fault.field, reason: "of transaction \(place + 1) \(fault.reason)")
-                }
-            }
-            return Array(faults.prefix(TransactionParser.maxReportedFaults))
-        }
-        if transactions.contains(where: { !$0.transaction.fields.isEmpty }), !mistyped(activeRules).isEmpty {
-            // This node's rules may be old.
-            let rules = try await control().registry.program
-            var faults = mistyped(rules)
-            if mayRepeat, !faults.isEmpty {
-                faults = mistyped(rules, except: try await placesOfStored(among: transactions, key: key))
-            }
-            guard faults.isEmpty else { throw .invalid(faults) }
-        }
+    /// Refuses payments that a node of an older version can't read, while there may be one. Afterwards `clusterVersion` is
+    /// right for sealing them, also on a node that has just started.
+    public func check(_ transactions: [SubmittedTransaction]) async throws(BackendError) {
         func unreadable(in version: ClusterVersion) -> [InvalidField] {
             transactions.flatMap { $0.transaction.unreadableFields(in: version) }
         }
@@ -54,31 +31,7 @@ extension Coordinator {
     }
 
     public func check(_ submission: Submission) async throws(BackendError) {
-        let key = submission.idempotencyKey.map { IdempotencyKey(subject: submission.subject, key: $0, blindIndex) }
-        try await check(submission.transactions, key: key)
-    }
-
-    private func placesOfStored(
-        among transactions: [SubmittedTransaction], key: IdempotencyKey?
-    ) async throws(BackendError) -> Set<Int> {
-        let references: [IdempotencyKey?] = transactions.map { submitted in
-            submitted.transaction.reference.map { IdempotencyKey(reference: $0, blindIndex) }
-        }
-        let ids = transactions.compactMap(\.id)
-        let keys: [IdempotencyKey] = (references + [key]).compactMap { $0 }
-        guard !ids.isEmpty || !keys.isEmpty else { return [] }
-        let known = try await query(.linearizable) {
-            try await $0.lookUp(ids: ids, keys: keys, atLeast: $1, deadline: $2)
-        }
-        if let key, let first = known.keys[key],
-            clock.now - first.acceptedAtMicroseconds < IdempotencyKey.lifetimeMicroseconds
-        {
-            return Set(transactions.indices)
-        }
-        return Set(transactions.indices).filter { place in
-            if let id = transactions[place].id, known.ids[id] != nil { return true }
-            return references[place].flatMap { known.keys[$0] } != nil
-        }
+        try await check(submission.transactions)
     }
 
     /// The numbers of this node and of the leader; nil while it knows no leader.
@@ -89,7 +42,7 @@ extension Coordinator {
 
     /// What the payment would get after all that is acknowledged. Stores and counts nothing.
     public func dryRun(_ submitted: SubmittedTransaction) async throws(BackendError) -> ScoredDecision {
-        try await check([submitted], mayRepeat: false)
+        try await check([submitted])
         let record = ProposedRecord(
             sealing: submitted.transaction.asRead(in: clusterVersion), id: ids.next(), isOccurrenceGiven: true, sealer,
             blindIndex)
@@ -190,10 +143,7 @@ extension Coordinator {
         let records = submission.transactions.map { submitted in
             let id = submitted.id ?? nextID
             if submitted.id == nil { nextID = nextID.advanced(by: 1) }
-            return ProposedRecord(
-                sealing: submitted.transaction.asRead(in: version), id: id,
-                isOccurrenceGiven: submitted.isOccurrenceGiven, sealer,
-                blindIndex)
+            return submitted.sealed(as: id, in: version, sealer, blindIndex)
         }
         guard let text = submission.idempotencyKey else {
             return ProposedGroup(records: records, mayBeKnown: given > 0)

@@ -44,6 +44,7 @@ public final class Coordinator: Sendable {
     package let blindIndex: BlindIndex
     package let checkpoints: CheckpointWriter
     package let latency = LatencyWatch()
+    package let intakeWatch = IntakeWatch()
     let forwarder: LeaderForwarder
     package let sequencer: Sequencer
     package let retention = LogRetention()

@@ -3,14 +3,18 @@ public import Ledger
 
 /// A validated transaction of a client, before it is sealed, ordered and scored.
 public struct SubmittedTransaction: Sendable, Equatable {
-    public let transaction: Transaction
+    public internal(set) var transaction: Transaction
     /// The client's own id, which makes retries safe; nil if the node is to make one.
-    public let id: TransactionID?
+    public package(set) var id: TransactionID?
     /// Whether the client gave the time of occurrence. Otherwise the node used its own clock, and a retry gets another
     /// time.
     public let isOccurrenceGiven: Bool
     /// The transaction as it was sent, if that may not be its normal form.
     public let sent: Transaction?
+    /// The transaction before `Intake` removed placeholders; nil if it had none.
+    public internal(set) var withPlaceholders: Transaction?
+    /// The own fields that do not fit their declared types, as `Intake` found them.
+    public package(set) var warnings: [InvalidField] = []
 
     public init(
         transaction: Transaction, id: TransactionID? = nil, isOccurrenceGiven: Bool = true, sent: Transaction? = nil

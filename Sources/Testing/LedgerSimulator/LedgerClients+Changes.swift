@@ -41,6 +41,20 @@ extension BlockSetting: SimulatedChange {
     }
 }
 
+extension PlaceholderChange: SimulatedChange {
+    static var operations: [LedgerClients.Operation] {
+        [
+            operation { clients, _ in
+                let field = clients.random.chance(percent: 50) ? "user_id" : "fields.card"
+                let values = [clients.random.chance(percent: 50) ? "null" : "walk-in"]
+                return clients.random.chance(percent: 50)
+                    ? Self(field: field, adding: values)
+                    : Self(field: field, resets: clients.random.chance(percent: 30), removing: values)
+            }
+        ]
+    }
+}
+
 extension AccessChange: SimulatedChange {
     static var operations: [LedgerClients.Operation] {
         [operation(weight: 3) { $0.approval($1.sequencer.state) }, operation { clients, _ in clients.revocation() }]

@@ -81,6 +81,20 @@ public struct OwnFields: Sendable, Equatable {
         return fields
     }
 
+    /// Allocates nothing.
+    func contains(where isMeant: (_ name: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> Bool) -> Bool {
+        bytes.withUnsafeBytes { raw in
+            var start = 0
+            while start < raw.count {
+                let value = Self.value(ofFieldAt: start, in: bytes)
+                let name = start + 4..<value.lowerBound
+                if isMeant(.init(rebasing: raw[name]), .init(rebasing: raw[value])) { return true }
+                start = value.upperBound
+            }
+            return false
+        }
+    }
+
     /// As a JSON object.
     public var json: [UInt8] {
         var json = JSONWriter(capacity: 2 * bytes.count)

@@ -31,8 +31,12 @@ extension Responder {
             try request.body.withUnsafeReadableBytes { body throws(Problem) in try lines.read(body) }
             let stored = try await backend.imports.stored(among: lines.namedTwice.map(\.id))
             lines.chooseNames(stored: stored)
-            let receipt = try await backend.imports.importBatch(
-                lines.payments, labels: lines.labels(stored: try await ids(of: lines.names)), author: request.author)
+            var payments = lines.payments
+            try await ledger.prepare(&payments, for: .history)
+            var receipt = try await backend.imports.importBatch(
+                payments, labels: lines.labels(stored: try await ids(of: lines.names)), author: request.author)
+            let warnings = payments.warningsByField.map { InputFault(field: $0.field, detail: $0.reason) }
+            if !warnings.isEmpty { receipt.warnings = warnings }
             let times = lines.payments.map(\.transaction.occurredAtMicroseconds)
             var detail = "payments=\(receipt.payments) duplicates=\(receipt.duplicates) labels=\(receipt.labels)"
             if let first = times.min(), let last = times.max() {

@@ -1,9 +1,12 @@
 import API
 import Basics
+import Coordinator
+import Detection
 import Ledger
 import NIOCore
 import NIOHTTP1
 import PaymentTables
+import Services
 import Synchronization
 import Tables
 
@@ -24,6 +27,15 @@ extension Responder {
         return try await batch { [self] in try Reply.json(try await labelPreview(of: request)) }
     }
 
+    /// The payment that a further id of the row names. A declined one is another attempt of the same order.
+    private func paidAttempt(of label: LabelRow) async throws -> TransactionID? {
+        for case let id? in try await ids(of: label.names.dropFirst().map(PaymentName.reference)) {
+            let view = try await backend.payments.transaction(id, consistency: .local)
+            if view?.transaction.outcome != PaymentOutcome.declined.name { return id }
+        }
+        return nil
+    }
+
     private func labelPreview(of request: Request) async throws -> LabelPreview {
         let file: UploadedLabels
         do {
@@ -39,7 +51,10 @@ extension Responder {
             for (label, line) in zip(file.labels, checked) {
                 var row = LabelPreview.Row(line: label.line, errors: line.faults)
                 row.transactionID = line.id?.description
-                if label.id == nil || label.id != row.transactionID { row.reference = label.reference ?? label.id }
+                if line.id == nil, line.faults == nil {
+                    row.transactionID = try await paidAttempt(of: label)?.description
+                }
+                if label.names[0] != row.transactionID { row.reference = label.names[0] }
                 row.label = label.isFraud ? "fraud" : "legitimate"
                 row.source = label.source
                 row.labelledAt = label.microseconds.map { RFC3339.text($0) }

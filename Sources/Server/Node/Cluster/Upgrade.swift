@@ -54,7 +54,7 @@ final class Upgrade: NodePart {
         guard status.leader == node, status.established else { return }
         respellLists()
         guard replica.isLogNewer(than: coordinator.clusterVersion), reasonsNotReady.isEmpty else { return }
-        _ = try? await finish(author: "founding")
+        _ = try? await finish(author: VersionChange.founder)
     }
 
     /// Returns at once, because the ticks must go on.

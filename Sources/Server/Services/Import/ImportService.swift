@@ -23,8 +23,7 @@ public struct ImportService: LedgerService {
         let version = clusterVersion
         var records = payments.map { payment in
             guard let id = payment.id else { preconditionFailure("an imported payment has an id") }
-            return ProposedRecord(
-                sealing: payment.transaction.asRead(in: version), id: id, isOccurrenceGiven: true, sealer, blindIndex)
+            return payment.sealed(as: id, in: version, sealer, blindIndex)
         }
         func commit() async throws(BackendError) -> (UInt64, ImportOutcome) {
             let made = try await coordinator.commit(
@@ -36,12 +35,15 @@ public struct ImportService: LedgerService {
         var (index, outcome) = try await commit()
         if !outcome.reused.isEmpty, Self.isConsistent(records) {
             var untried: [Int: ArraySlice<UInt64>] = [:]
+            let stored = try await fingerprints(ofStored: payments, among: outcome.reused)
             while !outcome.reused.isEmpty {
                 let reused = Set(outcome.reused)
                 var hasChanged = false
                 for (place, record) in records.enumerated() where reused.contains(record.id) {
                     if untried[place] == nil {
-                        untried[place] = earlierFingerprints(of: payments[place].transaction, record)[...]
+                        untried[place] =
+                            stored[record.id].map { [$0] }
+                            ?? earlierFingerprints(of: payments[place].original, record)[...]
                     }
                     guard let fingerprint = untried[place]?.popFirst() else { continue }
                     // It keeps its id and its reference, so it can't pass for a new payment.

@@ -5,6 +5,9 @@ public import Detection
 public struct VersionChange: Change {
     public static let kind = ChangeKind("upgrades", tag: 10, since: .v0_1, plain: 16)
 
+    /// The author with which the leader of a new cluster makes this change. Payments may have come before it.
+    public static let founder = "founding"
+
     public let version: ClusterVersion
 
     /// The id for a cluster that has no timeline yet. Nil for versions before 0.4.
@@ -25,6 +28,8 @@ public struct VersionChange: Change {
         if let timeline, state.timeline == nil {
             state.timeline = Timeline(id: timeline, isUpgraded: state.clusterVersion >= .v0_2)
         }
+        let isFounding = state.clusterVersion == .v0_1 && entry.author == Self.founder
+        if version >= .v0_4, isNew || isFounding { state.placeholders = .standard }
         state.clusterVersion = version
         if state.activity == nil { state.activity = Activity(startMicroseconds: entry.timeMicroseconds) }
         _ = RegistryChange.upgrade(version, isNew: isNew).apply(to: &state, entry)

@@ -27,7 +27,7 @@ public struct ProposedRecord: Sendable, Equatable {
     public let id: TransactionID
     /// Keyed hash of the plain content without the id: distinguishes a repetition from another payment under the same
     /// id.
-    public let fingerprint: UInt64
+    public var fingerprint: UInt64
     public let userKey: UInt64
     public let occurredAtMicroseconds: Int64
     /// A sealed `TransactionBody`; the associated data are the id's 16 big-endian bytes.

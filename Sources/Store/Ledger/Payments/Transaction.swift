@@ -79,16 +79,6 @@ extension Transaction {
         return found
     }
 
-    /// The own fields that are not what these rules declare.
-    public func faults(against rules: @autoclosure () -> RuleProgram) -> [InvalidField] {
-        guard !fields.isEmpty else { return [] }
-        return rules().fields.compactMap { field in
-            field.expectation(unmetBy: fields).map {
-                InvalidField(field: "fields.\(field.name)", reason: "must be \($0), as the rules declare it")
-            }
-        }
-    }
-
     package static func check(_ text: String, _ field: PaymentField, _ found: inout [InvalidField]) {
         let (utf8, limit) = (text.utf8, field.limit ?? .max)
         if utf8.isEmpty {
