@@ -370,6 +370,20 @@ tests:
               summary: The PostgreSQL of node 2 has a bad page or a wrong count of payments.
               description: Check its disk, then run `redoubt cluster repair`.
 
+  - name: a proxy's address in most payments
+    interval: 1m
+    input_series:
+      - { series: 'redoubt_problem{node="2",kind="one_ip"}', values: "1x20" }
+    alert_rule_test:
+      - { eval_time: 10m, alertname: RedoubtOneOrigin, exp_alerts: [] }
+      - eval_time: 18m
+        alertname: RedoubtOneOrigin
+        exp_alerts:
+          - exp_labels: { severity: warning, node: "2", kind: one_ip }
+            exp_annotations:
+              summary: Most payments at node 2 have one device or private IP address.
+              description: "`redoubt cluster status` says what to do."
+
   - name: checks and changes that do not come to an end
     interval: 1m
     input_series:

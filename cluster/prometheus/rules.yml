@@ -85,6 +85,13 @@ groups:
         annotations:
           summary: Node {{ $labels.node }} can't change a table for the upgrade.
           description: "`redoubt cluster status` names the session that holds the lock."
+      - alert: RedoubtOneOrigin
+        expr: redoubt_problem{kind=~"one_device|one_ip"} == 1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: Most payments at node {{ $labels.node }} have one device or private IP address.
+          description: "`redoubt cluster status` says what to do."
       - alert: RedoubtDiskFull
         expr: max_over_time(redoubt_problem{kind=~"log_disk|database"}[1m]) == 1
         for: 2m

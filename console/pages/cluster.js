@@ -69,6 +69,9 @@ function content({ cluster, nodes }) {
         h('code', null, 'redoubt cluster resume'),
         '.',
       ),
+    ...[...nodes].flatMap(([id, { problems = [] }]) =>
+      problems.map(({ detail }) => h('p', { class: 'bad' }, `Node ${id}: ${detail}.`)),
+    ),
     h('section', { class: 'sheet' }, members(cluster, nodes), isOperator() && actions(cluster, nodes)),
     h(
       'p',

@@ -59,7 +59,9 @@ public struct ClusterStatus: Codable, Equatable, Sendable {
     /// Something at this node that an operator must repair.
     public struct Problem: Codable, Equatable, Sendable {
         /// Later versions may add some.
-        public static let kinds = ["log_disk", "database", "clock", "content", "unchecked", "lock", "log_time"]
+        public static let kinds = [
+            "log_disk", "database", "clock", "content", "unchecked", "lock", "log_time", "one_device", "one_ip",
+        ]
 
         public var kind, detail: String
         /// The node is not ready and does not lead meanwhile.

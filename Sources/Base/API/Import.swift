@@ -11,6 +11,8 @@ public struct ImportReceipt: Codable, Equatable, Sendable {
     public var unknownLabels = 0
     /// All of it is committed at or below this index.
     public var logIndex: UInt64 = 0
+    /// One for each own field that does not fit its declared type in some line; nil if there is none.
+    public var warnings: [InputFault]?
 
     public init() {}
 }
@@ -21,6 +23,10 @@ public struct ImportMatches: Codable, Equatable, Sendable {
         public var line: Int
         /// The id of the stored payment.
         public var transactionID: String
+        /// What distinguishes the attempts of one order. All are nil unless the payment was found by a reference.
+        public var occurredAt, outcome: String?
+        public var references: [String]?
+        public var hasProviderReference: Bool?
 
         public init(line: Int, transactionID: String) { (self.line, self.transactionID) = (line, transactionID) }
     }

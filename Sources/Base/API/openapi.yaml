@@ -72,6 +72,7 @@ paths:
                 required: [status, transaction_id]
                 properties:
                   status: { const: processing }
+                  warnings: { $ref: "#/components/schemas/FieldWarnings" }
                   transaction_id: { $ref: "#/components/schemas/TransactionID" }
         "400": { $ref: "#/components/responses/Problem" }
         "401": { $ref: "#/components/responses/Unauthorized" }
@@ -213,6 +214,7 @@ paths:
                 required: [status, accepted, duplicates, results]
                 properties:
                   status: { const: done }
+                  warnings: { $ref: "#/components/schemas/FieldWarnings" }
                   accepted: { type: integer }
                   duplicates: { type: integer }
                   results:
@@ -227,6 +229,7 @@ paths:
                 required: [status, accepted, duplicates, transaction_ids]
                 properties:
                   status: { const: processing }
+                  warnings: { $ref: "#/components/schemas/FieldWarnings" }
                   accepted: { type: integer, description: Taken by this request. }
                   duplicates: { type: integer, description: Taken before. }
                   transaction_ids:
@@ -496,6 +499,7 @@ paths:
                     type: integer
                     description: Labels that were left out. Their payment has them already, or a label that is not older, such as an analyst's verdict.
                   unknown_labels: { type: integer, description: Labels of payments that the cluster does not have. }
+                  warnings: { $ref: "#/components/schemas/FieldWarnings" }
                   log_index: { type: integer }
         "400": { $ref: "#/components/responses/Problem" }
         "401": { $ref: "#/components/responses/Unauthorized" }
@@ -541,6 +545,10 @@ paths:
                       properties:
                         line: { type: integer }
                         transaction_id: { type: string, description: The id of the stored payment. }
+                        occurred_at: { type: string, format: date-time, description: This and the following come only with a payment that was found by its reference. }
+                        outcome: { enum: [authorised, declined] }
+                        references: { type: array, items: { type: string }, description: Its reference and its provider reference. }
+                        has_provider_reference: { type: boolean }
                   taken_references:
                     type: array
                     items: { type: integer }
@@ -1304,6 +1312,76 @@ paths:
           content:
             application/json:
               schema: { $ref: "#/components/schemas/BlockSetting" }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "413": { $ref: "#/components/responses/Problem" }
+        "415": { $ref: "#/components/responses/Problem" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
+  /placeholders:
+    get:
+      tags: [lists]
+      operationId: getPlaceholders
+      summary: Lists the values that count as absent. Role analyst.
+      parameters:
+        - $ref: "#/components/parameters/Consistency"
+      responses:
+        "200":
+          description: The placeholders by field.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [active, placeholders]
+                properties:
+                  active: { type: boolean, description: False until the upgrade to 0.4 is finished. }
+                  placeholders:
+                    type: array
+                    items:
+                      type: object
+                      required: [field, values]
+                      properties:
+                        field: { type: string }
+                        values: { type: array, items: { type: string } }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
+    post:
+      tags: [lists]
+      operationId: changePlaceholders
+      summary: Changes the placeholders of one field. Role supervisor.
+      description: Stored payments stay as they are. While four eyes are on, a change is a 403.
+      parameters:
+        - $ref: "#/components/parameters/IdempotencyKey"
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [field]
+              properties:
+                field: { type: string, description: "user_id, merchant_id, device_id, ip, country, reference, fields, or fields.NAME." }
+                reset: { type: boolean, description: The field first gets the values of a new cluster. }
+                add: { type: array, maxItems: 256, items: { type: [string, integer], minLength: 1, maxLength: 128 } }
+                remove: { type: array, maxItems: 256, items: { type: [string, integer], minLength: 1, maxLength: 128 } }
+      responses:
+        "200":
+          description: Committed.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [changed, log_index]
+                properties:
+                  changed: { type: boolean }
+                  log_index: { type: integer }
         "400": { $ref: "#/components/responses/Problem" }
         "401": { $ref: "#/components/responses/Unauthorized" }
         "403": { $ref: "#/components/responses/Problem" }
@@ -3292,6 +3370,7 @@ paths:
                 type: object
                 properties:
                   status: { const: processing }
+                  warnings: { $ref: "#/components/schemas/FieldWarnings" }
                   index: { type: integer }
         "401": { $ref: "#/components/responses/Unauthorized" }
         "403": { $ref: "#/components/responses/Problem" }
@@ -4143,6 +4222,7 @@ components:
       description: >-
         A payment or another event. Until an upgrade from 0.2 is finished, user_id, amount, currency, merchant and
         location are required, and reference, country, kind, outcome, outcome_code and fields are refused.
+        An optional field is absent if it is null, blank, an empty array or object, or one of GET /placeholders.
       type: object
       additionalProperties: false
       properties:
@@ -4179,7 +4259,7 @@ components:
           description: The time of arrival if absent. At most a day after the arrival.
         merchant_id: { type: [string, integer, "null"], minLength: 1, maxLength: 128 }
         device_id: { type: [string, integer, "null"], minLength: 1, maxLength: 128 }
-        ip: { type: [string, "null"], description: An IPv4 or IPv6 address. }
+        ip: { type: [string, "null"], description: An IPv4 or IPv6 address. A port and brackets are dropped. }
         channel: { enum: [card_present, online, mobile, atm, transfer, other, null] }
         transaction_id:
           description: A client's own id. Makes retries safe.
@@ -4204,7 +4284,7 @@ components:
           description: >-
             Your own data: at most 64 values of at most 1,024 characters, and 16 KiB with their names. A name has 1 to 64
             ASCII letters, digits and underscores. Null is the same as absent. A value that contradicts the type that
-            the active rules declare is a 422.
+            the active rules declare is stored, counts as unknown, and gets a warning.
           propertyNames: { pattern: "^[A-Za-z0-9_]{1,64}$" }
           additionalProperties: { type: [string, number, boolean, "null"], maxLength: 1024 }
       examples:
@@ -4230,13 +4310,25 @@ components:
         engine: { $ref: "#/components/schemas/Engine" }
         scores: { $ref: "#/components/schemas/Scores" }
         duplicate: { type: boolean, description: It had been taken before. }
+        warnings: { $ref: "#/components/schemas/FieldWarnings" }
         country: { type: [string, "null"], description: The two-letter code of the country that was understood. }
         reference: { type: string }
+    FieldWarnings:
+      description: One for each own field that does not fit its declared type. Absent if there is none.
+      type: array
+      items:
+        type: object
+        required: [detail]
+        properties:
+          field: { type: string }
+          detail: { type: string }
+
     DryRun:
       type: object
       required: [dry_run, decision, score, reasons, engine, country]
       properties:
         dry_run: { const: true }
+        warnings: { $ref: "#/components/schemas/FieldWarnings" }
         decision: { $ref: "#/components/schemas/Decision" }
         score: { type: number, minimum: 0, maximum: 1 }
         reasons: { $ref: "#/components/schemas/Reasons" }
@@ -4345,7 +4437,7 @@ components:
             type: object
             required: [kind, detail, takes_out_of_service]
             properties:
-              kind: { type: string, examples: [log_disk, database, clock, content, unchecked, lock, log_time] }
+              kind: { type: string, examples: [log_disk, database, clock, content, unchecked, lock, log_time, one_device, one_ip] }
               detail: { type: string }
               takes_out_of_service: { type: boolean, description: The node is not ready and does not lead. }
         repair: { $ref: "#/components/schemas/Repair" }

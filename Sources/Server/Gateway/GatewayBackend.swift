@@ -96,6 +96,8 @@ public protocol LedgerBackend: Sendable {
     /// As far as this node has folded the log.
     var clusterVersion: ClusterVersion { get }
     func currentVersion() async throws(BackendError) -> ClusterVersion
+    var intake: Intake { get }
+    func prepare(_ payments: inout [SubmittedTransaction], for purpose: IntakePurpose) async throws(BackendError)
     /// The numbers of this node and of the leader; nil while it knows no leader. Every reply reads this.
     var leadership: (node: UInt64, leader: UInt64)? { get }
 

@@ -44,10 +44,13 @@ final class Responder: Sendable {
         self.provider = provider
         self.registry = registry
         self.logger = logger
-        parser = TransactionParser(maxDocumentBytes: configuration.maxDocumentBytes)
+        parser = TransactionParser(maxDocumentBytes: configuration.maxDocumentBytes) {
+            backend.ledger.intake.placeholders
+        }
         batchParser = TransactionBatchParser(
             maxBytes: configuration.maxBatchBytes, maxLines: configuration.maxBatchLines,
-            maxLineBytes: configuration.maxDocumentBytes)
+            maxLineBytes: configuration.maxDocumentBytes
+        ) { backend.ledger.intake.placeholders }
         connections = Connections(limit: configuration.maxConnections)
         bodies = BodyBudget(limit: configuration.maxBodyBytesInMemory)
         clientLimits = CurrentLimits(configuration.clientLimits, registry: registry)

@@ -93,7 +93,7 @@ final class Route: Sendable {
     static let all: [Route] = [
         payments, labels, outcomes, imports, exports, cases, alerts, rules, counters, lists, models, access, deliveries,
         keys,
-        privacy, kafka, suggestions, blocks,
+        privacy, kafka, suggestions, blocks, placeholders,
         audit, cluster, backups, console, health,
     ].flatMap(\.self)
 

@@ -18,13 +18,18 @@ public struct RecordDecoder: Sendable {
     private let clusterVersion: @Sendable () -> ClusterVersion
     /// The cluster's time, since 1970 UTC.
     var clock: @Sendable () -> Int64 = wallClockMicroseconds
-    var faults: @Sendable (Transaction) -> [InvalidField] = { _ in [] }
-    private let parser = TransactionParser()
+    private let intake: @Sendable () -> Intake
+    var watch: IntakeWatch?
+    private let parser: TransactionParser
 
     public init(
         sealer: Sealer, blindIndex: BlindIndex,
-        clusterVersion: @escaping @Sendable () -> ClusterVersion = { .latest }
+        clusterVersion: @escaping @Sendable () -> ClusterVersion = { .latest },
+        intake: @escaping @Sendable () -> Intake = { .standard }, watch: IntakeWatch? = nil
     ) {
+        self.intake = intake
+        self.watch = watch
+        parser = TransactionParser { intake().placeholders }
         self.sealer = sealer
         self.blindIndex = blindIndex
         self.clusterVersion = clusterVersion
@@ -108,10 +113,14 @@ public struct RecordDecoder: Sendable {
             throw RecordFault(.malformedEnvelope, "the encrypted value is not a payment: \(error.reason)")
         }
         let isOccurrenceGiven = given.contains { $0 == Envelope.givenOccurrence }
-        return DecodedRecord(
-            record: ProposedRecord(
-                transaction, id: id, body: plain, sealed: value, isOccurrenceGiven: isOccurrenceGiven, blindIndex),
-            mayBeKnown: given.contains { $0 == Envelope.givenID })
+        // The node that made the envelope has counted the payment.
+        var submitted = SubmittedTransaction(transaction: transaction, isOccurrenceGiven: isOccurrenceGiven)
+        let record =
+            intake().prepare(&submitted).isEmpty
+            ? ProposedRecord(
+                transaction, id: id, body: plain, sealed: value, isOccurrenceGiven: isOccurrenceGiven, blindIndex)
+            : submitted.sealed(as: id, in: clusterVersion(), sealer, blindIndex)
+        return DecodedRecord(record: record, mayBeKnown: given.contains { $0 == Envelope.givenID })
     }
 
     private func opened(_ value: [UInt8], for id: TransactionID) throws(RecordFault) -> [UInt8] {
@@ -147,7 +156,7 @@ public struct RecordDecoder: Sendable {
     private func parse(
         _ value: [UInt8], _ received: KafkaReceivedRecord, _ partition: KafkaPartition, _ clusterID: String
     ) throws(RecordFault) -> DecodedRecord {
-        let submitted: SubmittedTransaction
+        var submitted: SubmittedTransaction
         do throws(TransactionParserError) {
             let now = clock()
             submitted = try parser.parse(
@@ -159,16 +168,15 @@ public struct RecordDecoder: Sendable {
             case .fields: throw RecordFault(.invalidFields, "\(error)")
             }
         }
-        let unreadable = submitted.transaction.unreadableFields(in: clusterVersion()) + faults(submitted.transaction)
+        let removed = intake().prepare(&submitted)
+        let unreadable = submitted.transaction.unreadableFields(in: clusterVersion())
         guard unreadable.isEmpty else {
             throw RecordFault(.invalidFields, "\(TransactionParserError.fields(unreadable))")
         }
         let id = submitted.id ?? derivedID(received, partition, clusterID)
+        watch?.count(submitted, removed: removed, isLive: true)
         return DecodedRecord(
-            record: ProposedRecord(
-                sealing: submitted.transaction.asRead(in: clusterVersion()), id: id,
-                isOccurrenceGiven: submitted.isOccurrenceGiven, sealer,
-                blindIndex),
+            record: submitted.sealed(as: id, in: clusterVersion(), sealer, blindIndex),
             mayBeKnown: submitted.id != nil)
     }
 
@@ -238,7 +246,7 @@ public struct RecordFault: Error, Sendable, Equatable, CustomStringConvertible {
 /// specifies the format.
 ///
 /// The value is the `TransactionBody` that the ledger stores, sealed for the id in the header. A reader decrypts it
-/// only to check it, and passes on the same bytes.
+/// only to check it, and passes on the same bytes. Placeholders travel along for the fingerprint, and the reader removes them.
 public enum Envelope {
     public enum Header {
         /// The envelope's version. Records without this header are plain JSON.
@@ -262,13 +270,13 @@ public enum Envelope {
         of submitted: SubmittedTransaction, id: TransactionID, topic: String, sealer: Sealer, blindIndex: BlindIndex,
         clusterVersion: ClusterVersion = .latest
     ) -> KafkaRecord {
-        let transaction = submitted.transaction.asRead(in: clusterVersion)
+        let transaction = submitted.original.asRead(in: clusterVersion)
         let sealed = TransactionBody.seal(TransactionBody.encode(transaction, blindIndex), of: id, sealer)
         var given: [String] = []
         if submitted.id != nil { given.append(givenID) }
         if submitted.isOccurrenceGiven { given.append(givenOccurrence) }
         return KafkaRecord(
-            topic: topic, key: key(ofUser: transaction.customer(of: id), blindIndex), value: sealed,
+            topic: topic, key: key(ofUser: submitted.transaction.customer(of: id), blindIndex), value: sealed,
             headers: [
                 KafkaHeader(Header.envelope, version), KafkaHeader(Header.key, KeyID(ofSealed: sealed)!.description),
                 KafkaHeader(Header.schema, schema), KafkaHeader(Header.id, id.description),

@@ -222,8 +222,9 @@ public final class StreamProducer: Sendable {
         let transactions = submission.transactions.map { submitted in
             guard submitted.id == nil else { return submitted }
             defer { next = next.advanced(by: 1) }
-            return SubmittedTransaction(
-                transaction: submitted.transaction, id: next, isOccurrenceGiven: submitted.isOccurrenceGiven)
+            var named = submitted
+            named.id = next
+            return named
         }
         return Submission(
             subject: submission.subject, idempotencyKey: nil, transactions: transactions, wantsDecisions: false,

@@ -1,8 +1,9 @@
 import API
 public import Basics
+public import Coordinator
 import DequeModule
 public import Kafka
-public import Ledger
+import Ledger
 public import Logging
 public import Security
 import Synchronization
@@ -33,12 +34,12 @@ public final class StreamWorker: Sendable {
     /// - Parameters:
     ///   - memberID: the node's permanent name in the group. Live nodes need different ones.
     ///   - clusterVersion: what all nodes can read.
-    ///   - faults: what the active rules find wrong with a payment.
+    ///   - watch: counts what `intake` finds in plain JSON.
     public init(
         _ configuration: StreamConfiguration, memberID: String, sink: any StreamSink, sealer: Sealer,
         blindIndex: BlindIndex, clusterVersion: @escaping @Sendable () -> ClusterVersion = { .latest },
         clock: (@Sendable () -> Int64)? = nil,
-        faults: @escaping @Sendable (Transaction) -> [InvalidField] = { _ in [] }, logger: Logger
+        intake: @escaping @Sendable () -> Intake = { .standard }, watch: IntakeWatch? = nil, logger: Logger
     ) throws(KafkaError) {
         try configuration.validate()
         _ = try configuration.consumer(memberID: memberID).properties()
@@ -46,9 +47,9 @@ public final class StreamWorker: Sendable {
         self.memberID = memberID
         self.sink = sink
         self.logger = logger
-        var decoder = RecordDecoder(sealer: sealer, blindIndex: blindIndex, clusterVersion: clusterVersion)
+        var decoder = RecordDecoder(
+            sealer: sealer, blindIndex: blindIndex, clusterVersion: clusterVersion, intake: intake, watch: watch)
         if let clock { decoder.clock = clock }
-        decoder.faults = faults
         self.decoder = decoder
         lookUp = try KafkaLookUp(configuration.connection, logger: logger)
     }
@@ -204,9 +205,11 @@ public final class StreamWorker: Sendable {
         case .take(let offset):
             var decoded = decoder.decode(batch, from: offset, clusterID: clusterID)
             if decoded.deadLetters.contains(where: { $0.reason == RecordFault.Code.invalidFields.rawValue }) {
-                // This node's rules and version may be old. After a linearizable read they are not.
+                // This node's placeholders and version may be old. After a linearizable read they are not.
                 while (try? await sink.nextOffsets()) == nil { try await Task.sleep(for: .milliseconds(100)) }
-                decoded = decoder.decode(batch, from: offset, clusterID: clusterID)
+                var uncounted = decoder
+                uncounted.watch = nil
+                decoded = uncounted.decode(batch, from: offset, clusterID: clusterID)
             }
             change { $0.changeWindow(of: partition, generation) { $0.append(decoded) } }
         }

@@ -162,7 +162,7 @@ struct NodeBackend: GatewayBackend, NodePart {
                 committed: overview.isMembershipCommitted),
             members: membership.members.sorted { $0.number < $1.number }.map { member($0, overview) })
         result.paused = coordinator.backups.isPaused == true ? true : nil
-        let problems = problems(overview)
+        let problems = problems(overview) + coordinator.intakeWatch.problems
         result.problems = problems.isEmpty ? nil : problems
         if !ThisProgram.isOptimised { result.unoptimised = true }
         result.repair = core.transfer.repair.status

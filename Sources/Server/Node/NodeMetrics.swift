@@ -40,6 +40,7 @@ enum NodeMetrics {
         let offset = gauge("redoubt_clock_offset_seconds", "How far this node's clock is off the majority's, or 0.")
         registry.describe("redoubt_problem", "1 while this node has a problem of this kind, else 0.")
         backend.scheduler?.registerMetrics(in: registry)
+        IntakeMetrics().register(in: registry, watch: coordinator.intakeWatch)
         AccessMetrics().register(in: registry, coordinator: coordinator)
         if backend.streams != nil {
             for (name, help) in StreamMetrics.descriptions { registry.describe(name, help) }

@@ -27,7 +27,9 @@ struct BadInputTests {
 
     @Test("Every field of a wrong type is named in one answer")
     func wrongTypes() async throws {
-        let document = TestGateway.document(["user_id": "1.5", "amount": "true", "merchant": "[]", "location": "{}"])
+        let document = TestGateway.document([
+            "user_id": "1.5", "amount": "true", "merchant": "[1]", "location": #"{"a":1}"#,
+        ])
         let response = try await refused(document, 422)
         #expect(
             try response.faults("invalid-fields") == [

@@ -128,6 +128,8 @@ final class MemoryBackend: GatewayBackend, LedgerBackend, PaymentBackend, Counte
     func recognise(_ author: Author) -> Author { Author(author.name) }
     func keep(_ memo: [UInt8], for author: Author) {}
     func control(_ consistency: ReadConsistency) -> ControlState { LedgerState().control }
+    var intake: Intake { .standard }
+    func prepare(_ payments: inout [SubmittedTransaction], for purpose: IntakePurpose) {}
     func streamEnds() -> [StreamEnd] { [] }
 
     func change<Kind: Change>(

@@ -30,7 +30,7 @@ struct RoleTests {
     ]
     private static let analyst: Set = [
         "GET /rules/suggestions",
-        "GET /blocks", "POST /blocks", "GET /blocks/setting", "DELETE /transactions/{id}/label",
+        "GET /blocks", "POST /blocks", "GET /blocks/setting", "GET /placeholders", "DELETE /transactions/{id}/label",
         "POST /transactions/{id}/label", "POST /labels", "GET /users/{id}/profile", "GET /links",
         "GET /activity/busiest",
         "POST /cases/next", "POST /cases/{id}/review",
@@ -39,7 +39,7 @@ struct RoleTests {
     ]
     private static let supervisor: Set = [
         "POST /rules/suggestions", "DELETE /rules/suggestions", "POST /rules/suggestions/shadow",
-        "PUT /blocks/setting", "DELETE /blocks/{id}",
+        "PUT /blocks/setting", "POST /placeholders", "DELETE /blocks/{id}",
         "GET /audit", "POST /labels/preview", "GET /cluster/backup",
         "PUT /alerts/budget", "PUT /rules", "POST /rules/rollback", "POST /rules/backtest",
         "DELETE /rules/backtest/{id}",

@@ -108,6 +108,20 @@ import Testing
             ])
     }
 
+    @Test func `a placeholder is absent, and still counts in the fingerprint`() throws {
+        var transaction = payment(1).transaction
+        transaction.userID = "0"
+        var submitted = SubmittedTransaction(transaction: transaction)
+        Intake.standard.prepare(&submitted)
+        let sent = Envelope.record(of: submitted, id: id(1), topic: "payments", sealer: sealer, blindIndex: blindIndex)
+        let text = #"{"user_id":0,"ip":"","fields":[],"amount":5,"currency":"EUR","merchant":"m"}"#
+        let plain = KafkaRecord(topic: "payments", key: nil, value: Array(text.utf8), headers: [])
+        let records = decode([KafkaReceivedRecord(sent, offset: 0), KafkaReceivedRecord(plain, offset: 1)]).records
+        try #require(records.count == 2)
+        #expect(records.map(\.userKey) == records.map { blindIndex.index($0.id.description, in: .user) })
+        #expect(records[0].fingerprint == blindIndex.fingerprint(of: TransactionBody.encode(transaction, blindIndex)))
+    }
+
     @Test func `a repetition is recognized by its content, no matter which side set the time`() throws {
         func fingerprint(_ submitted: SubmittedTransaction) throws -> UInt64 {
             let record = Envelope.record(

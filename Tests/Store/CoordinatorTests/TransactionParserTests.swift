@@ -236,7 +236,7 @@ struct TransactionParserTests {
         #expect(submitted.transaction.amount.currency.code == "EUR")
         #expect(submitted.sent?.location == "Kiel, de")
         #expect(try parse(document()).sent == nil)
-        #expect(faults(["user_id": #"" ""#]) == ["user_id": "must not be empty"])
+        #expect(faults(["merchant": #"" ""#]) == ["merchant": "must not be empty"])
     }
 
     @Test("A time is held against that of the arrival")

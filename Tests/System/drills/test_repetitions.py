@@ -96,6 +96,7 @@ class Repetitions(ClusterTest):
         ann, ask = self.nodes.token("ann", "analyst"), self.nodes.ask
         block = {"kind": "fields.card", "value": "c1", "reason": "a card test"}
         self.assertEqual(self.send("POST", "/blocks", block, "early", token=ann)[0], 403)
+        self.make("POST /placeholders", body={"field": "device_id", "add": ["kiosk"]})
         self.make("PUT /blocks/setting", body={"analysts_may_block": True})
         self.assertEqual(self.send("POST", "/blocks", block | {"kind": "fields.crad"}, "misspelled")[0], 422)
         self.make(

@@ -66,33 +66,37 @@ extension Responder {
         let key = try request.idempotencyKey()
         let preferences = Preferences(request.list(.prefer))
         let now = backend.nowMicroseconds
-        let submitted = try request.body.withUnsafeReadableBytes { body throws(Problem) in
+        var transactions = try request.body.withUnsafeReadableBytes { body throws(Problem) in
             do throws(TransactionParserError) {
-                return try parser.parse(body, nowMicroseconds: now)
+                return [try parser.parse(body, nowMicroseconds: now)]
             } catch {
                 throw Problem(error)
             }
         }
-        if try request.query.value("dry_run", "must be \"true\" or \"false\"", { Bool($0) }) == true {
+        let isDryRun = try request.query.value("dry_run", "must be \"true\" or \"false\"") { Bool($0) } == true
+        try await ledger.prepare(&transactions, for: isDryRun ? .dryRun : .live)
+        let submitted = transactions[0]
+        if isDryRun {
             let decision = try await backend.payments.dryRun(submitted)
             var json = JSONWriter()
             json.object { json in
                 json.field("dry_run", true)
                 json.write(decision, about: submitted.transaction.asRead(in: ledger.clusterVersion))
+                json.writeWarnings(of: submitted)
             }
             return Reply(.ok, json.bytes)
         }
         let receipt = try await submit(
             Submission(
-                subject: request.subject, idempotencyKey: key, transactions: [submitted],
+                subject: request.subject, idempotencyKey: key, transactions: transactions,
                 wantsDecisions: preferences.wait,
                 deadlineMilliseconds: preferences.deadlineMilliseconds(configuration)), request)
         guard let item = receipt.items.first else {
             throw BackendError.internal("a receipt without items for one transaction")
         }
-        guard preferences.wait else { return AcceptedReply.reply(item.id) }
+        guard preferences.wait else { return AcceptedReply.reply(item.id, submitted) }
         var json = JSONWriter(capacity: 256 + (item.decision?.reasons.count ?? 0))
-        json.write(item, submitted.transaction.asRead(in: ledger.clusterVersion))
+        json.write(item, submitted, in: ledger.clusterVersion)
         return waited(json)
     }
 
@@ -101,17 +105,19 @@ extension Responder {
         let preferences = Preferences(request.list(.prefer))
         let (transactions, receipt) = try await batch { [self] in
             let now = backend.nowMicroseconds
-            let transactions = try request.body.withUnsafeReadableBytes { body throws(Problem) in
+            var transactions = try request.body.withUnsafeReadableBytes { body throws(Problem) in
                 do throws(TransactionBatchError) {
                     return try batchParser.parse(body, nowMicroseconds: now)
                 } catch {
                     throw Problem(error)
                 }
             }
+            try await ledger.prepare(&transactions, for: .live)
             let submission = Submission(
                 subject: request.subject, idempotencyKey: key, transactions: transactions,
                 wantsDecisions: preferences.wait, deadlineMilliseconds: preferences.deadlineMilliseconds(configuration))
-            return (preferences.wait ? transactions : [], try await submit(submission, request))
+            let areNeeded = preferences.wait || transactions.contains { !$0.warnings.isEmpty }
+            return (areNeeded ? transactions : [], try await submit(submission, request))
         }
         let version = ledger.clusterVersion
         let duplicates = receipt.items.count { $0.isDuplicate }
@@ -120,9 +126,10 @@ extension Responder {
             json.field("status", preferences.wait ? "done" : "processing")
             json.field("accepted", receipt.items.count - duplicates)
             json.field("duplicates", duplicates)
+            json.writeWarnings(ofBatch: transactions)
             json.name(preferences.wait ? "results" : "transaction_ids")
             guard preferences.wait else { return json.array(receipt.items) { $0.string($1.id.description) } }
-            json.array(Array(zip(receipt.items, transactions))) { $0.write($1.0, $1.1.transaction.asRead(in: version)) }
+            json.array(Array(zip(receipt.items, transactions))) { $0.write($1.0, $1.1, in: version) }
         }
         return preferences.wait ? waited(json) : Reply(.accepted, json.bytes)
     }
@@ -225,7 +232,16 @@ private enum AcceptedReply {
         .contentType: Reply.json, .cacheControl: "no-store", .contentLength: String(length),
     ]
 
-    static func reply(_ id: TransactionID) -> Reply {
+    static func reply(_ id: TransactionID, _ submitted: SubmittedTransaction) -> Reply {
+        guard submitted.warnings.isEmpty else {
+            var json = JSONWriter()
+            json.object { json in
+                json.field("status", "processing")
+                json.field("transaction_id", id.description)
+                json.writeWarnings(of: submitted)
+            }
+            return Reply(.accepted, json.bytes)
+        }
         var buffer = ByteBufferAllocator().buffer(capacity: length)
         buffer.writeStaticString(front)
         buffer.writeString(id.description)
@@ -236,11 +252,15 @@ private enum AcceptedReply {
 
 extension JSONWriter {
     /// Writes the result of one transaction, for a client that waits for decisions.
-    fileprivate mutating func write(_ item: SubmissionReceipt.Item, _ transaction: Transaction) {
+    fileprivate mutating func write(
+        _ item: SubmissionReceipt.Item, _ submitted: SubmittedTransaction, in version: ClusterVersion
+    ) {
+        let transaction = submitted.transaction.asRead(in: version)
         object { json in
             json.field("transaction_id", item.id.description)
             json.write(item.decision, about: transaction)
             json.field("duplicate", item.isDuplicate)
+            json.writeWarnings(of: submitted)
         }
     }
 

@@ -29,7 +29,8 @@ final class NodeStreams: Service {
             configuration, memberID: "\(node.clusterID)-\(node.nodeID.number)",
             sink: LedgerSink(coordinator: coordinator),
             sealer: sealer, blindIndex: blindIndex, clusterVersion: { coordinator.clusterVersion },
-            clock: { coordinator.clock.now }, faults: { $0.faults(against: coordinator.activeRules) }, logger: logger)
+            clock: { coordinator.clock.now }, intake: { coordinator.intake }, watch: coordinator.intakeWatch,
+            logger: logger)
         producer = try StreamProducer(
             configuration, sealer: sealer, blindIndex: blindIndex,
             direct: { submission async throws(BackendError) in try await coordinator.submit(submission) },

@@ -61,14 +61,30 @@ extension ImportService {
         }
         for (row, id) in named {
             // It may have been erased between the queries.
-            guard let payment = found.payments[id] else { continue }
-            if row.describes(try open(payment.body, of: id)) {
-                matches.known.append(ImportMatches.Known(line: row.line, transactionID: id.description))
+            guard let payment = try content(of: id, in: found) else { continue }
+            if row.describes(payment) {
+                var known = ImportMatches.Known(line: row.line, transactionID: id.description)
+                known.occurredAt = RFC3339.text(payment.occurredAtMicroseconds)
+                known.outcome = payment.outcome
+                known.references = PaymentField.references.compactMap { payment[$0] }
+                known.hasProviderReference = known.references != payment.reference.map { [$0] }
+                matches.known.append(known)
             } else {
                 matches.takenReferences.append(row.line)
             }
         }
         matches.known.sort { $0.line < $1.line }
         return matches
+    }
+
+    /// A stored payment with what its outcome has added.
+    func content(of id: TransactionID, in stored: KnownPayments) throws(BackendError) -> Transaction? {
+        guard let payment = stored.payments[id] else { return nil }
+        var content = try open(payment.body, of: id)
+        if let later = payment.outcome {
+            content.outcome = later.outcome.name
+            content.outcomeCode = later.code
+        }
+        return content
     }
 }

@@ -2,7 +2,7 @@ import Basics
 import Detection
 import Ledger
 
-/// Reads the object `fields` of a transaction. `null` equals absence, and texts are taken in their normal form.
+/// Reads the object `fields` of a transaction. `null`, `[]` and `{}` equal absence, and texts are taken in their normal form.
 struct OwnFieldsScan {
     private var found: [OwnFields.Field] = []
     private(set) var faults: [InvalidField] = []
@@ -24,7 +24,7 @@ struct OwnFieldsScan {
             cursor.skipSpace()
             let (name, isTrue) = (cursor.content(of: key), cursor.current == UInt8(ascii: "t"))
             count += 1
-            switch try cursor.value(depth: 2) {
+            switch cursor.takeEmptyCollection() ? .null : try cursor.value(depth: 2) {
             case .null: count -= 1
             case _ where count > OwnFields.maximumCount: break
             case .string(let text): add(OwnFields.Field(name, cursor.content(of: text).inNormalForm))

@@ -69,7 +69,8 @@ package struct StrictDocument: Sendable, Equatable {
         if cursor.take(UInt8(ascii: "}")) { return document }
         repeat {
             cursor.skipSpace()
-            let name = string(try cursor.string(), text)
+            let key = try cursor.string()
+            let name = cursor.content(of: key)
             cursor.skipSpace()
             try cursor.expect(UInt8(ascii: ":"), "a colon is expected")
             cursor.skipSpace()
@@ -91,8 +92,8 @@ package struct StrictDocument: Sendable, Equatable {
             return .array(try array(&cursor, text, depth: depth + 1))
         }
         switch try cursor.value(depth: depth) {
-        case .string(let place): return .string(string(place, text))
-        case .number(let place): return .number(string(place, text))
+        case .string(let place): return .string(cursor.content(of: place))
+        case .number(let place): return .number(cursor.content(of: place))
         case .boolean: return .boolean(text[start] == UInt8(ascii: "t"))
         case .null: return .null
         case .array, .object: preconditionFailure("what begins so was read above")
@@ -114,11 +115,5 @@ package struct StrictDocument: Sendable, Equatable {
         } while cursor.take(UInt8(ascii: ","))
         try cursor.expect(UInt8(ascii: "]"), "a comma or the array's end is expected")
         return elements
-    }
-
-    /// The cursor has checked that the bytes are UTF-8.
-    private static func string(_ place: JSONText, _ text: UnsafeBufferPointer<UInt8>) -> String {
-        let bytes = UnsafeBufferPointer(rebasing: text[place.start..<place.end])
-        return String(decoding: place.hasEscapes ? JSONUnescape.bytes(of: bytes) : Array(bytes), as: UTF8.self)
     }
 }

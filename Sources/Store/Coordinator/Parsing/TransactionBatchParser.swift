@@ -1,4 +1,5 @@
 public import API
+public import Detection
 import Glibc
 import Ledger
 
@@ -52,12 +53,13 @@ public struct TransactionBatchParser: Sendable {
 
     public init(
         maxBytes: Int = TransactionBatchParser.defaultMaxBytes, maxLines: Int = TransactionBatchParser.defaultMaxLines,
-        maxLineBytes: Int = TransactionParser.defaultMaxDocumentBytes
+        maxLineBytes: Int = TransactionParser.defaultMaxDocumentBytes,
+        placeholders: @escaping @Sendable () -> Placeholders = { .standard }
     ) {
         precondition(maxBytes > 0 && maxLines > 0, "a batch has at least one byte and one line")
         self.maxBytes = maxBytes
         self.maxLines = maxLines
-        parser = TransactionParser(maxDocumentBytes: maxLineBytes)
+        parser = TransactionParser(maxDocumentBytes: maxLineBytes, placeholders: placeholders)
     }
 
     /// - Parameter nowMicroseconds: the time of transactions without their own.

@@ -1,14 +1,14 @@
 import API
 import Basics
-import Detection
+public import Detection
 public import Ledger
 
 /// Parses a transaction from JSON in one pass, without building a tree.
 ///
-/// Strict RFC 8259: one object with the fields of the API and no others, each at most once. `null` for an optional
-/// field equals its absence. `amount` is a number, or a string with one, and is never converted to binary floating
-/// point. The id of a user, merchant or device may be an integer, which is the same as its digits in a string. Names and
-/// ids are taken in their normal form. A document in UTF-16 or with a byte-order mark is taken too.
+/// Strict RFC 8259: one object with the fields of the API and no others, each at most once. An optional field is absent
+/// if it is `null`, blank, `[]` or `{}`. `amount` is a number, or a string with one, and is never converted to binary
+/// floating point. The id of a user, merchant or device may be an integer, which is the same as its digits in a string. Names
+/// and ids are taken in their normal form. A document in UTF-16 or with a byte-order mark is taken too.
 public struct TransactionParser: Sendable {
     /// 64 KiB.
     public static let defaultMaxDocumentBytes = 65_536
@@ -16,10 +16,16 @@ public struct TransactionParser: Sendable {
     static let maxReportedFaults = 32
 
     public let maxDocumentBytes: Int
+    /// Asked only about an IP address or a country that is not valid. `Intake` removes all other placeholders.
+    private let placeholders: @Sendable () -> Placeholders
 
-    public init(maxDocumentBytes: Int = TransactionParser.defaultMaxDocumentBytes) {
+    public init(
+        maxDocumentBytes: Int = TransactionParser.defaultMaxDocumentBytes,
+        placeholders: @escaping @Sendable () -> Placeholders = { .standard }
+    ) {
         precondition(maxDocumentBytes > 0, "a document has at least one byte")
         self.maxDocumentBytes = maxDocumentBytes
+        self.placeholders = placeholders
     }
 
     /// - Parameters:
@@ -36,7 +42,7 @@ public struct TransactionParser: Sendable {
             } catch {
                 throw .syntax(offset: error.offset, reason: error.reason)
             }
-            return try scan.transaction(now: nowMicroseconds, otherwise: otherwise ?? nowMicroseconds)
+            return try scan.transaction(now: nowMicroseconds, otherwise: otherwise ?? nowMicroseconds, placeholders)
         }
     }
 
@@ -60,6 +66,8 @@ private struct DocumentScan {
     private var seen: UInt32 = 0
     /// One bit for each field that has a fault and is not checked again.
     private var wrong: UInt32 = 0
+    /// One bit for each field that is blank, `[]` or `{}`.
+    private var empty: UInt32 = 0
     private var faults: [InvalidField] = []
     /// Faults of unknown and repeated fields.
     private var strayFaults: [InvalidField] = []
@@ -97,7 +105,8 @@ private struct DocumentScan {
             seen |= 1 << PaymentField.fields.rawValue
             return try own.run(&cursor)
         }
-        let value = try cursor.value()
+        let isEmptyCollection = cursor.takeEmptyCollection()
+        let value = isEmptyCollection ? .null : try cursor.value()
         guard let field else {
             noteStray(string(key), "is not a field of a transaction; put your own data into \"fields\"")
             return
@@ -109,6 +118,7 @@ private struct DocumentScan {
         }
         seen |= bit
         switch value {
+        case .string(let text) where isBlank(text): empty |= bit
         case .string where field == .fields:
             note(field, mustBe(field) + ", not a string")
         case .string(let text):
@@ -119,7 +129,7 @@ private struct DocumentScan {
             } else {
                 note(field, mustBe(field) + ", not " + (field.takesIntegers ? JSONNumber.nonInteger : "a number"))
             }
-        case .null: break
+        case .null: if isEmptyCollection { empty |= bit }
         case .boolean:
             note(field, mustBe(field) + ", not a boolean")
         case .array:
@@ -127,6 +137,11 @@ private struct DocumentScan {
         case .object:
             note(field, mustBe(field) + ", not an object")
         }
+    }
+
+    private func isBlank(_ text: JSONText) -> Bool {
+        guard let first = slice(text).first else { return true }
+        return (first <= 0x20 || first >= 0x80 || first == UInt8(ascii: "\\")) && string(text).inNormalForm.isEmpty
     }
 
     private func mustBe(_ field: PaymentField) -> String {
@@ -155,7 +170,9 @@ private struct DocumentScan {
 
     // MARK: Making the transaction
 
-    mutating func transaction(now: Int64, otherwise: Int64) throws(TransactionParserError) -> SubmittedTransaction {
+    mutating func transaction(now: Int64, otherwise: Int64, _ placeholders: () -> Placeholders)
+        throws(TransactionParserError) -> SubmittedTransaction
+    {
         let currency = readCurrency()
         var amount: Amount?
         if let currency { amount = readAmount(in: currency) }
@@ -163,7 +180,11 @@ private struct DocumentScan {
         let id = readTransactionID()
         var sent = Transaction(amount: amount ?? .noMoney, occurredAtMicroseconds: occurredAt ?? otherwise)
         for field in PaymentField.texts where isPresent(field) { sent[field] = present(field) }
-        sent.country = readCountry()
+        sent.country = readCountry(placeholders)
+        if let ip = sent.ip, !ip.isIPAddress {
+            let text = ip.inNormalForm
+            sent.ip = text.bareIPAddress ?? (placeholders().contains(text, in: .ip) ? nil : ip)
+        }
         if own.faults.isEmpty { sent.fields = own.fields }
         let isInNormalForm = sent.isInNormalForm
         let transaction = isInNormalForm ? sent : sent.inNormalForm
@@ -183,10 +204,11 @@ private struct DocumentScan {
         // An unknown kind is the fault, and not what a payment would need.
         let kind = transaction.kind.map { EventKind(name: $0) ?? .login } ?? .payment
         let hasMoney = isPresent(.amount) || isPresent(.currency)
-        for field in [PaymentField.userID, .amount, .currency, .merchant, .location] where !isWrong(field) {
-            if isPresent(field) {
-                if field.limit != nil, transaction[field] == nil { note(field, "must not be empty") }
-            } else if field.isRequired(for: kind) || (hasMoney && field.limit == nil) {
+        for field in [PaymentField.amount, .currency, .merchant] where !isWrong(field) && !isPresent(field) {
+            guard field.isRequired(for: kind) || (hasMoney && field.limit == nil) else { continue }
+            if empty >> field.rawValue & 1 == 1 {
+                note(field, "must not be empty")
+            } else {
                 note(field, isSeen(field) ? "is required and must not be null" : "is required")
             }
         }
@@ -195,9 +217,10 @@ private struct DocumentScan {
     private func isPresent(_ field: PaymentField) -> Bool { texts[field.rawValue].isPresent }
     private func isSeen(_ field: PaymentField) -> Bool { seen >> field.rawValue & 1 == 1 }
 
-    private mutating func readCountry() -> CountryTag? {
+    private mutating func readCountry(_ placeholders: () -> Placeholders) -> CountryTag? {
         guard let text = present(.country) else { return nil }
         if let country = Country.meant(by: Array(text.inNormalForm.utf8)) { return country }
+        if placeholders().contains(text.inNormalForm, in: .country) { return nil }
         note(.country, "must be a country of ISO 3166, such as \"US\", \"USA\", 840 or \"United States\"")
         return nil
     }

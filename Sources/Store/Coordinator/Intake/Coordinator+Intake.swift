@@ -1,0 +1,53 @@
+import Basics
+import Detection
+import Ledger
+import Replica
+
+/// Why payments pass the `Intake`.
+public enum IntakePurpose: Sendable {
+    case live, dryRun, history
+}
+
+extension Coordinator {
+    /// As far as this node has folded the log.
+    public var intake: Intake {
+        known {
+            Intake(
+                placeholders: $0.placeholders, removesPlaceholders: $0.clusterVersion >= .v0_4,
+                declared: $0.registry.program.fields)
+        }
+    }
+
+    /// Passes payments through the `Intake`, and counts what it finds.
+    public func prepare(_ payments: inout [SubmittedTransaction], for purpose: IntakePurpose) async throws(BackendError)
+    {
+        if purpose != .live { try await folded(.linearizable, deadline: requestDeadline) }
+        // Other payments do not wait for the fold, which on a new node takes as long as its snapshot.
+        if clusterVersion < .v0_4, payments.contains(where: \.hasStandardPlaceholder) { try await waitForFounding() }
+        let intake = intake
+        for index in payments.indices {
+            let removed = intake.prepare(&payments[index])
+            if purpose != .dryRun { intakeWatch.count(payments[index], removed: removed, isLive: purpose == .live) }
+        }
+    }
+
+    /// A new cluster gets its version, and with it its placeholders, a moment after all its members have started.
+    private func waitForFounding() async throws(BackendError) {
+        let deadline = requestDeadline
+        while try await currentVersion() == .v0_1, replica.isLogNewer(than: .v0_3) {
+            guard ContinuousClock.now < deadline, !Task.isCancelled else {
+                throw .unavailable(
+                    reason: "a new cluster takes payments with placeholders once all its members have started",
+                    retryAfterSeconds: 1)
+            }
+            try? await Task.sleep(for: .milliseconds(20))
+        }
+    }
+}
+
+extension SubmittedTransaction {
+    fileprivate var hasStandardPlaceholder: Bool {
+        var copy = transaction
+        return !copy.remove(.standard).isEmpty
+    }
+}

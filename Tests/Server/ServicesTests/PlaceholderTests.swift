@@ -1,0 +1,60 @@
+import API
+import Basics
+import Coordinator
+import Detection
+import Ledger
+import NodeFixture
+import Services
+import Testing
+
+@Suite(.serialized, .timeLimit(.minutes(5))) struct PlaceholderTests {
+    /// The customer that the payment is stored with.
+    private func pay(_ node: SoloNode, _ number: UInt128, user: String = "0") async throws -> String? {
+        let id = TransactionID(rawValue: number)
+        let payment = Transaction(
+            userID: user, amount: Amount(minorUnits: 500, currency: Currency("EUR")!)!, merchant: "m",
+            location: "Berlin",
+            occurredAtMicroseconds: 1_000_000_000)
+        var payments = [SubmittedTransaction(transaction: payment, id: id)]
+        try await node.coordinator.prepare(&payments, for: .history)
+        _ = try await node.coordinator.submit(
+            Submission(
+                subject: "shop", idempotencyKey: nil, transactions: payments, wantsDecisions: false,
+                deadlineMilliseconds: 20_000))
+        return try await node.coordinator.payments.transaction(id, consistency: .linearizable)?.transaction.userID
+    }
+
+    @Test func `an upgraded cluster keeps its customer 0 until the list is reset`() async throws {
+        let node = try SoloNode.leading()
+        defer { node.stop() }
+        try await node.coordinator.change(VersionChange(to: .v0_3))
+        #expect(try await pay(node, 1) == "0")
+        try await node.coordinator.change(VersionChange(to: .v0_4))
+        #expect(try await pay(node, 2) == "0")
+        try await node.coordinator.change(PlaceholderChange(field: "user_id", resets: true))
+        #expect(try await pay(node, 3) == "")
+        #expect(try await pay(node, 1) == "0", "a repetition")
+    }
+
+    @Test func `a new cluster has guests, also if a payment comes before its founding ends`() async throws {
+        let node = try SoloNode.leading()
+        defer { node.stop() }
+        #expect(try await pay(node, 1, user: "ada") == "ada")
+        try await node.coordinator.change(VersionChange(to: .latest), by: Author(VersionChange.founder))
+        #expect(try await pay(node, 2) == "")
+    }
+
+    @Test func `a change is refused beyond the limit and under four eyes`() async throws {
+        let node = try SoloNode.leading()
+        defer { node.stop() }
+        func add(_ values: [String]) async throws -> PlaceholderChange.Outcome {
+            try await node.coordinator.change(PlaceholderChange(field: "device_id", adding: values)).outcome
+        }
+        try await node.coordinator.change(VersionChange(to: .latest))
+        #expect(try await add(["a"]) == .changed)
+        #expect(try await add(["a"]) == .unchanged)
+        #expect(try await add((1...256).map { "d\($0)" }) == .tooMany)
+        try await node.coordinator.change(AccessChange.requireApprovals)
+        #expect(try await add(["b"]) == .fourEyes)
+    }
+}
