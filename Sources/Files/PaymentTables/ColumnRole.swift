@@ -4,7 +4,10 @@ import Tables
 public enum ColumnRole: Int, CaseIterable, Sendable {
     /// What the file calls the row. It is the payment's reference, unless that has a column of its own.
     case id
-    case reference, occurredAt, timeOfDay, timeZone, userID, merchantID, merchant, amount, currency
+    case reference
+    /// A second id. A provider's file has its own id as the reference, and here the payment intent or the order number.
+    case providerReference
+    case occurredAt, timeOfDay, timeZone, userID, merchantID, merchant, amount, currency
     case country, location, deviceID, ip, channel, kind, outcome, outcomeCode
     /// Own fields as a JSON object.
     case fields
@@ -16,7 +19,8 @@ public enum ColumnRole: Int, CaseIterable, Sendable {
 
     var isID: Bool {
         switch self {
-        case .id, .reference, .userID, .merchantID, .merchant, .deviceID, .outcomeCode, .country: true
+        case .id, .reference, .providerReference, .userID, .merchantID, .merchant, .deviceID, .outcomeCode, .country:
+            true
         default: false
         }
     }
@@ -45,6 +49,7 @@ public enum ColumnRole: Int, CaseIterable, Sendable {
         switch self {
         case .id: ("transaction_id", "txid transactionid transnum", "id txnid paymentid chargeid transid")
         case .reference: ("reference", "", "reference")
+        case .providerReference: ("provider_reference", "providerreference", "")
         case .occurredAt:
             (
                 "occurred_at", "timestamp txdatetime occurredat transdatetranstime datetime transactiondt step",
@@ -93,6 +98,7 @@ public enum ColumnRole: Int, CaseIterable, Sendable {
         switch self {
         case .id: ("transactionid transaction txid", "txnid paymentid chargeid transnum")
         case .reference: ("reference", "")
+        case .providerReference: ("providerreference", "")
         case .label: ("label isfraud fraud", "")
         case .labelledAt: ("labelledat labeledat", "")
         case .labelSource: ("source labelsource", "")

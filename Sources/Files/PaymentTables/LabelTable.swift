@@ -3,8 +3,10 @@ public import Tables
 /// A label that comes apart from its payment.
 public struct LabelRow: Sendable {
     public let line: Int
-    /// The cluster's id of the payment, or the one in a file of payments. There is at least one of the two.
+    /// The cluster's id of the payment, or the one in a file of payments.
     public let id, reference: String?
+    /// All ids of the row, at least one. That of one attempt comes before one that the attempts of an order may share.
+    public let names: [String]
     public let isFraud: Bool
     public let source: String?
     public let microseconds: Int64?
@@ -30,6 +32,16 @@ public final class LabelTable {
     public var reader: TableReader { table.reader }
     public var invalid: InvalidRows { table.invalid }
 
+    private func names(id: String?, reference: String?, _ row: TableRow) throws(TableError) -> [String] {
+        if let id, PaymentRow.isClusterID(id.utf8) { return [id] }
+        // An import stores the id of a row as its reference.
+        let given: [String?] =
+            table.columns.provider == nil
+            ? [try table.text(.providerReference, row), reference, id]
+            : [reference, id, try? table.text(.providerReference, row)]
+        return given.compactMap(\.self).reduce(into: []) { if !$0.contains($1) { $0.append($1) } }
+    }
+
     /// Calls `body` with each label, and says how the table was read. An error without a place makes a row invalid.
     public func read(_ body: (LabelRow) throws(TableError) -> Void) throws(TableError) {
         var (labels, frauds) = (0, 0)
@@ -37,11 +49,12 @@ public final class LabelTable {
             _ = try table.begin(row)
             guard try table.takes(row) else { return }
             let (id, reference) = (try table.text(.id, row), try table.text(.reference, row))
-            guard id != nil || reference != nil else { throw TableError("transaction_id is required, or reference") }
+            let names = try self.names(id: id, reference: reference, row)
+            guard !names.isEmpty else { throw TableError("transaction_id is required, or reference") }
             guard let isFraud = try table.isFraud(row) else { throw TableError("label is required") }
             try body(
                 LabelRow(
-                    line: row.line, id: id, reference: reference, isFraud: isFraud,
+                    line: row.line, id: id, reference: reference, names: names, isFraud: isFraud,
                     source: try table.text(.labelSource, row), microseconds: try table.time(.labelledAt, row)))
             (labels, frauds) = (labels + 1, frauds + (isFraud ? 1 : 0))
         }) != nil {}

@@ -41,6 +41,7 @@ struct OwnColumns {
             // Of a status or a type the role keeps only a part, and a second id has no other place.
             let losesDetail =
                 role.map { [.kind, .outcome].contains($0) && key != $0.name } == true
+                || role == .providerReference && columns.provider != nil
                 || role == .id && columns[.reference] != nil && columns[.reference] != place && !isExport
             let mayNotFit = role.map { $0.mayMeanOther && columns.sources[$0.rawValue].isGuessed } == true
             if role != nil, !losesDetail, !mayNotFit { continue }
@@ -107,11 +108,15 @@ struct OwnColumns {
             } else if isNamed || object != nil, fields.contains(where: { $0.name == field.name }) {
                 fault = "fields.\(field.name) appears more than once"
             } else if let declared = table.options.declared.first(where: { $0.name == field.name }),
+                !table.options.placeholders.contains(field),
                 let expectation = declared.expectation(unmetBy: OwnFields([field]))
             {
-                fault = "fields.\(field.name) must be \(expectation), as the rules declare it"
-                // A training stores nothing.
-                if table.options.labels == .required { return table.warn(fault! + ", and counts as unknown", row) }
+                let text = "fields.\(field.name) must be \(expectation), as the rules declare it"
+                // The column may mean something else, and only share its name with the field.
+                guard isNamed || table.options.labels == .required else {
+                    return table.warn(text + ", and is left out", row)
+                }
+                table.warn(text + ", and counts as unknown", row)
             }
             if isNamed { try OwnFields.check(name: field.name) }
             if let fault {

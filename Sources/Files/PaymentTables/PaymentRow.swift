@@ -25,6 +25,8 @@ public struct PaymentRow: Sendable {
     /// A payment has at least the name.
     public var merchant, merchantID: String?
     public var reference, location, deviceID, ip, outcomeCode: String?
+    /// See `ColumnRole.providerReference`.
+    public var providerReference: String?
     public var country: CountryTag?
     public var channel: PaymentChannel?
     public var outcome: PaymentOutcome?

@@ -36,6 +36,7 @@ extension PaymentTable {
     func refund(of payment: PaymentRow, _ row: TableRow) throws(TableError) -> PaymentRow? {
         guard payment.kind == .payment, let column = table.column(.refundedAmount, row) else { return nil }
         var refund = payment
+        refund.providerReference = nil
         refund.money = try money(row, column).money
         guard refund.money?.minorUnits != 0 else { return nil }
         refund.microseconds = max(try table.time(.refundedAt, row) ?? 0, payment.microseconds)

@@ -10,6 +10,8 @@ struct RowCounts {
     var negatives = 0
     /// Rows whose customer may stand for all guests.
     var placeholders: [String: Int] = [:]
+    /// Rows with a placeholder that counts as absent.
+    var removed: [Placeholders.Field: Int] = [:]
     var (withoutCurrency, rounded) = (0, 0)
     var (first, last) = (Int64.max, Int64.min)
 
@@ -19,10 +21,8 @@ struct RowCounts {
         if row.kind == .refund { refunds += 1 }
         if row.outcome == .declined { declined += 1 }
         if row.userID == nil { guests += 1 }
-        switch row.userID {
-        case "0", "-1", "guest", "Guest", "GUEST", "anonymous", "Anonymous", "unknown":
-            placeholders[row.userID!, default: 0] += 1
-        default: break
+        if row.kind == .payment, let user = row.userID, Placeholders.standard.contains(user, in: .userID) {
+            placeholders[user, default: 0] += 1
         }
         if row.isFraud == true { frauds += 1 }
         (first, last) = (min(first, row.microseconds), max(last, row.microseconds))
@@ -133,6 +133,10 @@ extension PaymentTable {
             }
             table.say("assumed", "\(counts.negatives) negative amounts are refunds; --negative changes that")
         }
+        for field in Placeholders.Field.allCases {
+            guard let rows = counts.removed[field] else { continue }
+            table.say("assumed", "\(rows) rows have a placeholder in \(field.rawValue), which counts as absent")
+        }
         table.reportRows(
             "\(counts.payments) payments, \(counts.refunds) refunds, \(counts.events - counts.payments - counts.refunds) "
                 + "other events; \(counts.declined) declined, \(counts.guests) of guests"
@@ -140,7 +144,8 @@ extension PaymentTable {
             times: counts.events > 0 ? "\(RFC3339.text(counts.first)) to \(RFC3339.text(counts.last))" : "")
         for (name, rows) in counts.placeholders.sorted(by: <) where rows > max(counts.events / 50, 1) {
             table.options.notice(
-                "Warning: \(rows) rows have the customer '\(name)'. If they are guests, give --value user_id:\(name)=")
+                "Warning: \(rows) rows have the customer '\(name)'. If they are guests, give --value user_id:\(name)= "
+                    + "or run `redoubt placeholders reset user_id`")
         }
         if counts.frauds >= 10, 4 * counts.frauds > counts.events {
             table.options.notice(

@@ -46,6 +46,8 @@ public final class PaymentTable {
     public var invalid: InvalidRows { table.invalid }
     public func has(_ role: ColumnRole) -> Bool { table.columns.has(role) }
     public func column(of role: ColumnRole) -> Int? { table.columns[role] }
+    /// It is a provider's export. The attempts of one order then share the `providerReference`, and not the reference.
+    public var isFromProvider: Bool { table.columns.provider != nil }
     /// The role's column only has a likely name.
     public func isGuessed(_ role: ColumnRole) -> Bool { table.columns.sources[role.rawValue].isGuessed }
     /// Adds a warning about the row that is being read.
@@ -62,10 +64,16 @@ public final class PaymentTable {
             try checkShape(row)
             guard try table.takes(row) else { return }
             if counts.events == 0 { reportDoubts(row) }
-            let payment = try payment(row)
+            let written = try payment(row)
+            // An export has what its cluster took for real values.
+            var cleaned = written
+            let removed =
+                table.isExact && !table.options.keepsPlaceholders ? [] : cleaned.remove(table.options.placeholders)
+            let payment = table.options.keepsPlaceholders ? written : cleaned
             let refund = try refund(of: payment, row)
             try body(payment, row)
-            counts.add(payment)
+            counts.add(cleaned)
+            for field in removed { counts.removed[field, default: 0] += 1 }
             guard let refund else { return }
             try body(refund, row)
             counts.add(refund)
@@ -137,7 +145,7 @@ public final class PaymentTable {
         payment.deviceID = value(.deviceID, row, "is no id of a device") {
             isGuessed(.deviceID) && Self.looksLikeWords($0) ? nil : $0
         }
-        payment.ip = value(.ip, row, "is no IPv4 or IPv6 address") { $0.isIPAddress ? $0 : nil }
+        payment.ip = value(.ip, row, "is no IPv4 or IPv6 address") { $0.bareIPAddress }
         payment.country = value(.country, row, "is no country of ISO 3166, such as US, USA, 840 or United States") {
             Country.meant(by: Array($0.utf8))
         }
@@ -151,6 +159,8 @@ public final class PaymentTable {
             payment.outcome != nil && $0.unicodeScalars.count <= 64 ? $0 : nil
         }
         attempt { () throws(TableError) in try readMoney(row, into: &payment) }
+        // A provider gives a refund the order of its payment.
+        if payment.kind == .payment || !isFromProvider { payment.providerReference = secondID(row) }
         nameMerchant(&payment)
         let object = value(.fields, row, "is no JSON object") { $0.hasPrefix("{") ? $0 : nil }
         payment.fields =
@@ -163,6 +173,11 @@ public final class PaymentTable {
         }
         payment.spelling = spelling?.spelling(of: row, payment, table)
         return payment
+    }
+
+    /// A provider's row can do without an order number that a spreadsheet has spoilt.
+    private func secondID(_ row: TableRow) -> String? {
+        isFromProvider ? try? table.text(.providerReference, row) : text(.providerReference, row)
     }
 
     /// "Rent" and "iPhone 13" do, "ch_aB" does not.
@@ -235,8 +250,13 @@ public final class PaymentTable {
         guard table.columns.mayHaveValue(role) else { return nil }
         do throws(TableError) {
             guard let text = try table.text(role, row) else { return nil }
-            guard let value = read(text) else { throw TableError("\(table.describe(role, row)) \(fault())") }
-            return value
+            if let value = read(text) { return value }
+            if role == .ip || role == .country,
+                table.options.placeholders.contains(text, in: role == .ip ? .ip : .country)
+            {
+                return nil
+            }
+            throw TableError("\(table.describe(role, row)) \(fault())")
         } catch {
             if role.mayMeanOther, isGuessed(role), table.options.mapping.values[role] == nil {
                 unread.append(role)

@@ -17,6 +17,9 @@ public struct ReadingOptions: Sendable {
     public var keepsOtherColumns = false
     /// The own fields of the rules.
     public var declared: [DeclaredField] = []
+    public var placeholders = Placeholders.standard
+    /// The rows go to a cluster, which removes their placeholders. Their ids must not depend on its list.
+    public var keepsPlaceholders = false
     /// Rows get their `spelling`.
     public var keepsSpelling = false
     /// Rows after this time get none, unless version 0.2 read a time up to it.

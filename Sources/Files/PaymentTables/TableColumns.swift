@@ -156,7 +156,8 @@ final class TableColumns {
     }
 
     private func requireColumns(_ options: ReadingOptions, inLabels: Bool) throws(TableError) {
-        var needed: [ColumnRole] = inLabels ? (has(.reference) ? [] : [.id]) : [.occurredAt, .userID]
+        var needed: [ColumnRole] =
+            inLabels ? (has(.reference) || has(.providerReference) ? [] : [.id]) : [.occurredAt, .userID]
         if !inLabels, !has(.kind) || sources[ColumnRole.kind.rawValue].isGuessed && key(.kind) != "kind" {
             needed.append(.amount)
         }

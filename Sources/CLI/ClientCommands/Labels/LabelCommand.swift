@@ -1,5 +1,6 @@
 package import API
 package import ArgumentParser
+import PaymentTables
 
 package struct LabelCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
@@ -16,7 +17,7 @@ package struct LabelCommand: AsyncParsableCommand {
             A file has a JSON object a line: {"transaction_id":"txn_…","label":"fraud","source":"chargeback", \
             "labelled_at":"2026-11-22T13:45:00Z"}; the last two may be left out. It may also be a table with these \
             columns in any format that `import` reads, or a provider's disputes. A line may have "reference" instead of \
-            "transaction_id". Each line counts by itself.
+            "transaction_id", or "provider_reference". Each line counts by itself.
 
             Exit code: 0 when all labels are accepted, 1 when some or all are not, 2 when the outcome is not known.
             """)
@@ -73,7 +74,28 @@ package struct LabelCommand: AsyncParsableCommand {
     }
 
     private func send(_ labels: LabelFile, to cluster: ClusterClient) async throws -> LabelResults {
-        let requests = LabelFile.requests(labels.lines)
+        var total = try await send(lines: labels.lines, to: cluster)
+        // A row whose payment is unknown gets another try with each further id.
+        for rank in 1..<(labels.withFurtherNames.values.map(\.names.count).max() ?? 1) {
+            var indices: [Int] = []
+            var lines: [UInt8] = []
+            for index in total.results.indices where total.results[index].status == .unknownTransaction {
+                guard let row = labels.withFurtherNames[index], rank < row.names.count,
+                    try await cluster.hasPayment(forLabelOf: row.names[rank], isShared: true)
+                else { continue }
+                indices.append(index)
+                lines += row.jsonLine(naming: row.names[rank])
+            }
+            let further = try await send(lines: lines, to: cluster)
+            for (index, result) in zip(indices, further.results) { total.results[index] = result }
+            total.logIndex = further.logIndex ?? total.logIndex
+        }
+        for (index, number) in zip(total.results.indices, labels.numbers) { total.results[index].line = number }
+        return LabelResults((total.results + labels.invalid).sorted { $0.line < $1.line }, logIndex: total.logIndex)
+    }
+
+    private func send(lines: [UInt8], to cluster: ClusterClient) async throws -> LabelResults {
+        let requests = LabelFile.requests(lines)
         var total = LabelResults([], logIndex: nil)
         var progress = ProgressLine()
         defer { progress.finish() }
@@ -82,8 +104,7 @@ package struct LabelCommand: AsyncParsableCommand {
             total.append(answer, linesBefore: request.linesBefore)
             progress.show(fraction: Double(place + 1) / Double(requests.count), "\(total.results.count) labels")
         }
-        for index in total.results.indices { total.results[index].line = labels.numbers[total.results[index].line - 1] }
-        return LabelResults((total.results + labels.invalid).sorted { $0.line < $1.line }, logIndex: total.logIndex)
+        return total
     }
 }
 

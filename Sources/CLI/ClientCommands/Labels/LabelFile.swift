@@ -11,6 +11,8 @@ package struct LabelFile {
     package private(set) var lines: [UInt8] = []
     /// The line of the file that each of `lines` comes from.
     package private(set) var numbers: [Int] = []
+    /// The rows that have several ids, by their index in `numbers`.
+    package private(set) var withFurtherNames: [Int: LabelRow] = [:]
     /// Each row counts by itself, so these don't hold the others back.
     package private(set) var invalid: [LabelResults.Line] = []
 
@@ -34,6 +36,7 @@ package struct LabelFile {
         }
         try table.read { label in
             lines += label.jsonLine
+            if label.names.count > 1 { withFurtherNames[numbers.count] = label }
             numbers.append(label.line)
         }
         try table.invalid.finish(options.notice)

@@ -29,6 +29,10 @@ package struct AdministrationRequest: Sendable, Equatable {
         Self(method: "POST", path: "/import/matches", contentType: "application/x-ndjson", bytes: body)
     }
 
+    package static func outcomes(_ lines: [UInt8]) -> Self {
+        Self(method: "POST", path: "/outcomes", contentType: "application/x-ndjson", bytes: lines)
+    }
+
     /// Names and values, without those that are nil.
     package static func query(_ items: [(name: String, value: String?)]) -> String {
         let given = items.compactMap { item in item.value.map { "\(item.name)=\(HTTPSRequest.escaped($0))" } }

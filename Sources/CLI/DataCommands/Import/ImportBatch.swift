@@ -21,29 +21,43 @@ struct ImportBatch: Sendable {
     /// The body without the references that other payments have; nil if there are none.
     func withoutTakenReferences(ask: ([UInt8]) async throws -> ImportMatches) async throws -> [UInt8]? {
         var lines = body.split(separator: UInt8(ascii: "\n"))
-        var (questions, references) = ([UInt8](), [String]())
+        var questions: [UInt8] = []
+        var asked: [(line: Int, field: String, name: String)] = []
         for line in derived {
             let members = try lines[line].withUnsafeBytes { try JSONRows.members(of: $0) }
-            var json = JSONWriter()
-            json.object { json in
-                json.name("transaction_ids")
-                json.array([members[0].text]) { $0.string($1) }
-                for member in members
-                where ["reference", "occurred_at", "user_id", "amount", "currency", "kind"].contains(member.name) {
-                    json.name(dynamic: member.name)
-                    json.string(member.text)
+            for id in members where id.name == "reference" || id.name == "provider_reference" {
+                var json = JSONWriter()
+                json.object { json in
+                    json.name("transaction_ids")
+                    json.array([members[0].text]) { $0.string($1) }
+                    json.field("reference", id.text)
+                    for member in members
+                    where ["occurred_at", "user_id", "amount", "currency", "kind"].contains(member.name) {
+                        json.name(dynamic: member.name)
+                        json.string(member.text)
+                    }
                 }
+                questions += json.bytes + [UInt8(ascii: "\n")]
+                asked.append((line, id.name, id.text))
             }
-            questions += json.bytes + [UInt8(ascii: "\n")]
-            references.append(members.first { $0.name == "reference" }?.text ?? "")
         }
-        guard !derived.isEmpty else { return nil }
+        var taken: Set<Int> = []
+        for request in LabelFile.requests(questions) {
+            let answer = try await ask(request.lines)
+            taken.formUnion(answer.takenReferences.map { request.linesBefore + $0 - 1 })
+            // The plan has found that the row is new, so a like payment with its second id is another attempt.
+            let alike = answer.known.filter { $0.references != nil }.map { request.linesBefore + $0.line - 1 }
+            taken.formUnion(alike.filter { asked.indices.contains($0) && asked[$0].field != "reference" })
+        }
         var warnings = RowRemarks()
-        for number in try await ask(questions).takenReferences where derived.indices.contains(number - 1) {
+        var used = Set(asked.filter { $0.field == "reference" }.map(\.name))
+        for (index, id) in asked.enumerated() {
+            guard taken.contains(index) || id.field != "reference" && !used.insert(id.name).inserted else { continue }
             var member = JSONWriter()
-            member.field("reference", references[number - 1])
-            lines[derived[number - 1]].replace(member.bytes + ",".utf8, with: [], maxReplacements: 1)
-            warnings.add(Self.warning(taken: references[number - 1]), at: "from \(place ?? "") on")
+            member.name(dynamic: id.field)
+            member.string(id.name)
+            lines[id.line].replace(member.bytes + ",".utf8, with: [], maxReplacements: 1)
+            warnings.add(Self.warning(taken: id.name), at: "from \(place ?? "") on")
         }
         for line in warnings.lines { StandardError.line("Warning: " + line) }
         return warnings.count > 0 ? Array(lines.joined(separator: "\n".utf8)) : nil

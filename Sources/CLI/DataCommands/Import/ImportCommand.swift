@@ -134,7 +134,7 @@ struct ImportCommand: AsyncParsableCommand {
             try await Self.deliver(.importMatches(body), to: client!, seconds: deadline)
         }
         let plan = try await ImportPlan(
-            try read(for: target, ReferenceScout(ask: ask), &failures), for: target, ask: ask)
+            try read(for: target, ReferenceScout(ask: ask), &failures), for: target, client: client, ask: ask)
         for line in plan.warnings.lines { StandardError.line("Warning: " + line) }
         for source in plan.sources {
             do { try source.invalid.finish(StandardError.line) } catch { failures.append("\(error)") }
@@ -144,6 +144,10 @@ struct ImportCommand: AsyncParsableCommand {
             "To import: \(plan.payments) payments and other events, \(plan.lines - plan.payments) labels."
                 + (plan.repeated > 0 ? " \(plan.repeated) rows repeat others." : "")
                 + (plan.known > 0 ? " The cluster has \(plan.known) rows already." : ""))
+        if plan.outcomes.count > 0 {
+            StandardError.line(
+                "\(plan.outcomes.count) stored payments lack an outcome or a second id that their rows have.")
+        }
         return plan
     }
 
@@ -155,6 +159,8 @@ struct ImportCommand: AsyncParsableCommand {
         (options.labels, options.keepsOtherColumns) = (noLabels ? .ignored : .optional, true)
         (options.declared, options.keepsSpelling) = (target.declared, target.newest != nil || !target.takesEvents)
         options.lastSpelledMicroseconds = target.newest ?? .max
+        options.placeholders = target.placeholders
+        options.keepsPlaceholders = true
         var forLabels = options
         forLabels.mapping = options.mapping.forLabels(
             over: try labelsMapping.map { try ColumnMapping(path: $0) } ?? ColumnMapping())
@@ -202,6 +208,7 @@ struct ImportCommand: AsyncParsableCommand {
         var sending: Task<ImportReceipt, any Error>?
         var done = 0
         do {
+            try await sendOutcomes(of: plan, to: client, counting: &result)
             repeat {
                 let next = Result { try plan.next(lines: batch) }
                 if let sending { result.add(try await sending.value) }
@@ -222,6 +229,18 @@ struct ImportCommand: AsyncParsableCommand {
             result.failure = "\(error)"
         }
         return result
+    }
+
+    private func sendOutcomes(of plan: ImportPlan, to client: ClusterClient, counting result: inout ImportResult)
+        async throws
+    {
+        for start in stride(from: 0, to: plan.outcomes.count, by: batch) {
+            var body: [UInt8] = []
+            for _ in start..<min(start + batch, plan.outcomes.count) { _ = try plan.outcomes.next { body += $1 } }
+            let answer: OutcomeResults = try await Self.deliver(.outcomes(body), to: client, seconds: deadline)
+            result.outcomes += answer.accepted + answer.unchanged
+            result.refusedOutcomes += answer.conflicts + answer.unknown + answer.invalid
+        }
     }
 
     private static func store(_ batch: ImportBatch, in client: ClusterClient, seconds: Int) async throws

@@ -1,14 +1,20 @@
 import API
 import Basics
 import ClientCommands
+import Detection
 import Ledger
 import PaymentTables
 import Tables
 
 /// The second step of an import: finds the rows that repeat others or that the cluster has, and puts the rest and all labels
 /// into one order of time.
+///
+/// The `AttemptMatcher` needs the attempts of an order together. Rows come sorted by their references, so those that share a
+/// second id instead wait in a further sort.
 final class ImportPlan {
     private static let bytesPerBatch = 4 << 20
+    /// So many rows are matched together. The attempts of one order stay together up to the larger number.
+    private static let rowsPerPart = (usual: 1_000, most: 20_000)
 
     let sources: [ImportRows.Source]
     private(set) var warnings = RowRemarks()
@@ -29,37 +35,93 @@ final class ImportPlan {
     private var spotChecks = 1_000
     private var areScoutedFree = false
 
+    /// Lines for `POST /outcomes`: what rows know and their live payments lack.
+    let outcomes = DiskSort()
+    private let bySecondID = DiskSort()
+    /// The rows with the name that was read last, and those that wait for the matcher.
+    private var namesakes: [PlannedRow] = []
+    private var part: [PlannedRow] = []
+    private var matcher = AttemptMatcher()
+    private let labelledNames: Set<String>
+    /// The rows that have one of the `labelledNames`, with their places in the order of time.
+    private var labelled: [String: (id: TransactionID, time: UInt64, order: UInt64)] = [:]
+
     var lines: Int { sorted.count }
 
-    /// - Parameter ask: posts to `/import/matches`.
-    init(_ rows: ImportRows, for target: ImportTarget, ask: ([UInt8]) async throws -> ImportMatches) async throws {
+    /// - Parameters:
+    ///   - ask: posts to `/import/matches`.
+    ///   - client: nil in a dry run.
+    init(_ rows: ImportRows, for target: ImportTarget, client: ClusterClient?, ask: AttemptMatcher.Ask) async throws {
         (sources, self.target, labelsNotKnown) = (rows.sources, target, rows.labelsNotKnown)
+        labelledNames = rows.labelledNames
         areScoutedFree = try await rows.scout.areAllFree()
+        var lastName = ""
+        try await walk(rows.sorted, ask) { key, payment in
+            let isTwin = key.first & 1 == 1
+            let name = isTwin ? "" : payment.name
+            if isTwin || name != lastName || namesakes.count >= Self.rowsPerPart.most { try releaseNamesakes() }
+            lastName = name
+            guard let isNew = isTwin ? count(twin: &payment) : try compare(&payment) else { return }
+            if !isNew { repeated += 1 }
+            namesakes.append(PlannedRow(payment: payment, isNew: isNew))
+        }
+        try releaseNamesakes()
+        var lastOrder = ""
+        try await walk(bySecondID, ask) { key, payment in
+            // Only the attempt that went through keeps the id of its order.
+            if !payment.isPaid || payment.attempt.shared == lastOrder { payment.providerReference = "" }
+            lastOrder = payment.attempt.shared
+            try queue(PlannedRow(payment: payment, isNew: key.second == 0))
+        }
+        try await match(first: part.count, ask)
+        for (names, labels) in rows.unusedLabels { try await add(labels, named: names, client) }
+    }
+
+    /// Gives each row to `body`, and matches those that it queues.
+    private func walk(
+        _ rows: DiskSort, _ ask: AttemptMatcher.Ask, _ body: (DiskSort.Key, inout StagedPayment) throws -> Void
+    ) async throws {
         var progress = ProgressLine()
         defer { progress.finish() }
-        var (done, part) = (0, [(payment: StagedPayment, isNew: Bool)]())
-        while done < rows.sorted.count {
-            part.removeAll(keepingCapacity: true)
-            let end = done + 100_000
-            while part.count < 1_000, done < end,
-                try rows.sorted.next({ key, bytes in
-                    var reader = ByteReader(bytes)
-                    var payment = try StagedPayment(from: &reader)
-                    done += 1
-                    guard let isNew = key.first & 1 == 1 ? count(twin: &payment) : try compare(&payment) else { return }
-                    if !isNew { repeated += 1 }
-                    guard isNew || !payment.labels.isEmpty else { return }
-                    if isInDoubt(payment) { part.append((payment, isNew)) } else { try add(payment, isNew: isNew) }
-                })
-            {}
-            let wereNew = part.map(\.isNew)
-            try await match(&part, ask)
-            for ((payment, isNew), wasNew) in zip(part, wereNew) {
-                try add(payment, isNew: isNew, isStored: wasNew && !isNew)
+        for done in 0..<rows.count {
+            _ = try rows.next { key, bytes in
+                var reader = ByteReader(bytes)
+                var payment = try StagedPayment(from: &reader)
+                try body(key, &payment)
             }
-            progress.show(fraction: Double(done) / Double(rows.sorted.count), "sorting: \(done) rows")
+            if done % 4_096 == 0 { progress.show(fraction: Double(done) / Double(rows.count), "sorting: \(done) rows") }
+            guard part.count > Self.rowsPerPart.usual, let order = part.last?.payment.attempt.shared else { continue }
+            if order.isEmpty || part.count >= Self.rowsPerPart.most {
+                try await match(first: part.count, ask)
+            } else if part[0].payment.attempt.shared != order {
+                try await match(first: part.firstIndex { $0.payment.attempt.shared == order } ?? 0, ask)
+            }
         }
-        for (name, labels) in rows.unusedLabels { try add(labels, ofEarlier: name) }
+    }
+
+    /// Rows that repeat each other get the same ids, because one file may have a column that another lacks.
+    private func releaseNamesakes() throws(TableError) {
+        let fullest = namesakes.first { !$0.payment.providerReference.isEmpty }?.payment
+        for var row in namesakes where row.isNew || !row.payment.labels.isEmpty {
+            if let fullest, fullest.id == row.payment.id, row.payment.providerReference.isEmpty {
+                row.payment.providerReference = fullest.providerReference
+                row.payment.attempt = fullest.attempt
+            }
+            let payment = row.payment
+            if payment.sharesSecondID {
+                let time = UInt64(payment.microseconds) | (payment.isPaid ? 0 : 1 << 63)
+                let order = ImportRows.sortKey(of: payment.attempt.shared)
+                try bySecondID.add(
+                    payment.encoded, key: DiskSort.Key(order, row.isNew ? 0 : 1, time, UInt64(bySecondID.count)))
+            } else {
+                try queue(row)
+            }
+        }
+        namesakes.removeAll(keepingCapacity: true)
+    }
+
+    private func queue(_ row: PlannedRow) throws(TableError) {
+        if isInDoubt(row.payment) { part.append(row) } else { try add(row.payment, isNew: row.isNew) }
     }
 
     /// Equal rows without a name are different payments within a file, and the same ones in another.
@@ -107,6 +169,10 @@ final class ImportPlan {
             return nil
         }
         warnings.add("another row has the reference '\(name)', so this one is imported without it", at: place(payment))
+        // A label with the reference is about the attempt that went through.
+        if first.isPaid, !payment.isPaid, payment.isNamedByLabel {
+            payment.labels.removeAll(where: first.labels.contains)
+        }
         (group, payment.reference) = ((first, payment), "")
         return true
     }
@@ -115,38 +181,50 @@ final class ImportPlan {
         // The cluster compares the whole content of a row that has its own id.
         guard let newest = target.newest, !payment.isIDGiven else { return false }
         if payment.microseconds <= newest || !payment.earlierIDs.isEmpty || payment.isRefundTotal { return true }
-        guard !payment.reference.isEmpty else { return false }
+        guard !payment.attempt.names.isEmpty else { return false }
         if target.isJustAfterNewest(payment.microseconds) { return !(payment.isScouted && areScoutedFree) }
         spotChecks -= 1
         return spotChecks >= 0
     }
 
-    private func match(
-        _ part: inout [(payment: StagedPayment, isNew: Bool)], _ ask: ([UInt8]) async throws -> ImportMatches
-    ) async throws {
-        guard !part.isEmpty else { return }
-        let answer = try await ask(part.flatMap { $0.payment.question + [UInt8(ascii: "\n")] })
-        if !answer.takenReferences.isEmpty { spotChecks = .max }
-        for found in answer.known {
-            guard part.indices.contains(found.line - 1), let id = TransactionID(found.transactionID) else {
-                throw CommandFailure("the cluster names a payment that was not asked for")
-            }
-            let place = found.line - 1
-            if part[place].isNew { known += 1 }
-            (part[place].payment.id, part[place].isNew) = (id, false)
+    private func match(first count: Int, _ ask: AttemptMatcher.Ask) async throws {
+        var rows = Array(part.prefix(count))
+        part.removeFirst(count)
+        try await matcher.match(&rows, ask: ask)
+        for row in rows {
+            if let match = row.match { try add(row, storedAs: match) } else { try add(unmatched: row) }
         }
-        for line in answer.takenReferences where part.indices.contains(line - 1) {
-            let payment = part[line - 1].payment
-            if payment.isRefundTotal {
-                warnings.add(
-                    "the cluster has '\(payment.reference.shown)' with another amount or time, and keeps that",
-                    at: place(payment))
-                (part[line - 1].isNew, known) = (false, known + 1)
-                continue
-            }
-            warnings.add(ImportBatch.warning(taken: payment.reference), at: place(payment))
-            part[line - 1].payment.reference = ""
+    }
+
+    private func add(_ row: PlannedRow, storedAs match: ImportMatches.Known) throws {
+        var payment = row.payment
+        guard let id = TransactionID(match.transactionID) else { throw CommandFailure("the cluster names no valid id") }
+        payment.id = id
+        try add(payment, isNew: false, isStored: row.isNew)
+        guard row.isNew else { return }
+        known += 1
+        if row.contradicts(match) {
+            warnings.add("the cluster has '\(id)' with another outcome, and keeps that", at: place(payment))
+        } else if let report = row.outcomeReport(takesSecondIDs: target.takesSecondIDs) {
+            try outcomes.add(report, key: DiskSort.Key(UInt64(payment.microseconds), UInt64(outcomes.count), 0, 0))
         }
+    }
+
+    private func add(unmatched row: PlannedRow) throws(TableError) {
+        var payment = row.payment
+        if !row.taken.isEmpty { spotChecks = .max }
+        if payment.isRefundTotal, row.taken.contains(payment.reference) {
+            warnings.add(
+                "the cluster has '\(payment.reference.shown)' with another amount or time, and keeps that",
+                at: place(payment))
+            known += 1
+            return try add(payment, isNew: false, isStored: row.isNew)
+        }
+        for name in row.taken where name == payment.reference || name == payment.providerReference {
+            warnings.add(ImportBatch.warning(taken: name), at: place(payment))
+            if name == payment.reference { payment.reference = "" } else { payment.providerReference = "" }
+        }
+        try add(payment, isNew: row.isNew)
     }
 
     private func place(_ payment: StagedPayment) -> String { sources[payment.source].invalid.place(payment.line) }
@@ -158,6 +236,12 @@ final class ImportPlan {
     private func add(_ payment: StagedPayment, isNew: Bool, isStored: Bool = false) throws(TableError) {
         var payment = payment
         if !target.takesEvents { payment.reference = "" }
+        if isNew, !target.takesSecondIDs, !payment.providerReference.isEmpty {
+            warnings.add(
+                "second ids are not stored until `redoubt cluster upgrade finish`; the row is imported without its own",
+                at: place(payment))
+            payment.providerReference = ""
+        }
         let number = UInt64(payment.number) ^ (sources[payment.source].isNewestFirst ? 1 << 40 - 2 : 0)
         let (time, order) = (UInt64(payment.microseconds) << 1 | 1, UInt64(payment.source) << 40 | number)
         if isNew {
@@ -170,9 +254,34 @@ final class ImportPlan {
         let reference = payment.isIDGiven && !payment.reference.isEmpty ? payment.reference : nil
         // A repeated row may come before the row that counts.
         let place = isNew || isStored ? order : .max
+        if !labelledNames.isEmpty, isNew || isStored {
+            // A refund may have the ids of its payment, and a declined attempt that of its order.
+            let own = payment.attempt.outcome == PaymentOutcome.declined.name ? [payment.attempt.own] : []
+            for name in payment.isPaid ? payment.attempt.names + [payment.providerReference] : own
+            where labelledNames.contains(name) && labelled[name] == nil {
+                labelled[name] = (payment.id, time, place)
+            }
+        }
         for label in payment.labels {
             try add(label, label.json(id: payment.id, reference: reference), from: time, order: place)
         }
+    }
+
+    /// They go to the first of their ids that a row or a stored payment has.
+    private func add(_ labels: [StagedLabel], named names: [String], _ client: ClusterClient?) async throws {
+        for name in names {
+            if let row = labelled[name] {
+                for label in labels {
+                    try add(label, label.json(id: row.id, reference: nil), from: row.time, order: row.order)
+                }
+                return
+            }
+            guard names.count > 1, target.newest != nil, let client,
+                try await client.hasPayment(forLabelOf: name, isShared: name != names[0])
+            else { continue }
+            return try add(labels, ofEarlier: name)
+        }
+        try add(labels, ofEarlier: names[0])
     }
 
     private func add(_ labels: [StagedLabel], ofEarlier name: String) throws(TableError) {

@@ -12,6 +12,9 @@ struct ImportResult: CommandResult {
     var labelsNotKnown = 0
     /// The labels of the input that say fraud, imported before or not.
     var frauds = 0
+    /// Live payments that got an outcome or a second id from their rows, and those for which the cluster refused that.
+    var outcomes = 0
+    var refusedOutcomes = 0
     /// Rows that were skipped.
     var invalid = 0
     var seconds = 0.0
@@ -32,6 +35,10 @@ struct ImportResult: CommandResult {
         var lines = ["\(payments) payments and \(labels) labels imported in \(seconds.rounded(places: 1)) s."]
         if labels + unchangedLabels > 0 { lines.append("Labels that say fraud: \(frauds).") }
         if duplicates > 0 { lines.append("The cluster had \(duplicates) payments already.") }
+        if outcomes > 0 { lines.append("\(outcomes) of them got an outcome or a second id from the file.") }
+        if refusedOutcomes > 0 {
+            lines.append("Left out: \(refusedOutcomes) outcomes that contradict what the cluster has.")
+        }
         if unchangedLabels > 0 {
             lines.append(
                 "Left out: \(unchangedLabels) labels whose payments have that label already, or another that is not older, "

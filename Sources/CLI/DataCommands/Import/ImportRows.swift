@@ -28,7 +28,9 @@ final class ImportRows {
     private var separate: [Name: [StagedLabel]] = [:]
     /// The payments that they have met.
     private var used: [Name: TransactionID] = [:]
-    private var references: [String: String] = [:]
+    /// All ids of each separate label, as in `LabelRow.names`, and of all of them together.
+    private var namesOfLabels: [Name: [String]] = [:]
+    private(set) var labelledNames: Set<String> = []
     /// Frauds that never became known.
     private(set) var labelsNotKnown = 0
     private let target: ImportTarget
@@ -43,13 +45,12 @@ final class ImportRows {
     }
 
     /// The separate labels that have met no payment, with their ids or references.
-    var unusedLabels: [(String, [StagedLabel])] {
-        separate.filter { used[$0.key] == nil }.sorted { $0.key < $1.key }.map { name, labels in
-            switch name {
-            case .id(let id): (references[id] ?? id, labels)
-            case .reference(let reference): (reference, labels)
-            }
-        }
+    var unusedLabels: [(names: [String], labels: [StagedLabel])] {
+        separate.filter { used[$0.key] == nil }.sorted { $0.key < $1.key }.map { (namesOfLabels[$0] ?? [], $1) }
+    }
+
+    static func sortKey(of text: consuming String) -> UInt64 {
+        text.withUTF8 { hash.hash64(UnsafeRawBufferPointer($0)) }
     }
 
     /// Labels come before all payments.
@@ -57,9 +58,10 @@ final class ImportRows {
         sources.append(Source(invalid: table.invalid))
         try table.read { row throws(TableError) in
             guard let time = row.microseconds else { throw TableError("a label needs labelled_at") }
-            // A stored payment has its reference, but no other id of the user's.
-            if let id = row.id, let reference = row.reference, TransactionID(id) == nil { references[id] = reference }
-            separate[row.id.map(Name.id) ?? .reference(row.reference ?? ""), default: []]
+            let name = row.id.map(Name.id) ?? .reference(row.names[0])
+            namesOfLabels[name] = row.names
+            labelledNames.formUnion(row.names)
+            separate[name, default: []]
                 .append(try StagedLabel(isFraud: row.isFraud, source: row.source, at: time))
         }
     }
@@ -89,7 +91,7 @@ final class ImportRows {
     /// order of the file. Among rows with one name, paid ones go first, then earlier events, then later repetitions.
     private func key(_ payment: StagedPayment, _ row: PaymentRow) -> DiskSort.Key {
         let (bits, place) = (UInt64(truncatingIfNeeded: payment.id.rawValue), UInt64(sorted.count))
-        func hash(_ text: consuming String) -> UInt64 { text.withUTF8 { Self.hash.hash64(UnsafeRawBufferPointer($0)) } }
+        func hash(_ text: consuming String) -> UInt64 { Self.sortKey(of: text) }
         guard row.id != nil || row.reference != nil else {
             let details = [
                 row.merchant, row.location, row.deviceID, row.ip, row.channel?.name, row.country?.code,
@@ -116,10 +118,11 @@ final class ImportRows {
         if let name = read.reference ?? (given == nil ? row.id : nil) {
             if let fault = Self.fault(ofReference: name) {
                 table.warn("'\(name.shown)' is not stored as the reference, which \(fault)", cells)
-            } else {
+            } else if given != nil || !target.placeholders.contains(name, in: .reference) {
                 payment.reference = name
             }
         }
+        if target.takesEvents { nameAttempt(&payment, row, cells, of: table) }
         payment.mustBeUnique =
             given != nil || payment.isPaid && !table.isGuessed(read.reference == nil ? .id : .reference)
         if given == nil, let spelling = row.spelling, let money = row.money,
@@ -130,11 +133,46 @@ final class ImportRows {
             payment.earlierIDs = [row.idInReplay]
         }
         try label(&payment, read, hasTimes: table.has(.labelledAt))
-        if given == nil, !payment.reference.isEmpty, target.isJustAfterNewest(row.microseconds) {
+        if given == nil, payment.attempt.names == [payment.reference], target.isJustAfterNewest(row.microseconds) {
             payment.isScouted = scout.add(payment)
         }
         payment.cells = Array(table.invalid.cells(cells).utf8)
         return payment
+    }
+
+    private func nameAttempt(
+        _ payment: inout StagedPayment, _ row: PaymentRow, _ cells: TableRow, of table: PaymentTable
+    ) {
+        if let name = row.providerReference, payment.isIDGiven || name != payment.reference {
+            if let fault = Self.fault(ofReference: name) {
+                table.warn("'\(name.shown)' is not stored as the provider_reference, which \(fault)", cells)
+            } else if payment.isIDGiven || !target.placeholders.contains(name, in: .reference) {
+                payment.providerReference = name
+            }
+        }
+        guard !payment.isIDGiven else { return }
+        if table.isFromProvider, row.reference == nil {
+            payment.attempt.own = payment.reference
+            payment.attempt.shared = payment.providerReference
+        } else {
+            payment.attempt.own = payment.providerReference
+            payment.attempt.shared = payment.reference
+        }
+        // An id beside a reference is stored only as an own field, but a live payment may have it.
+        if payment.attempt.own.isEmpty, let id = row.id, id != payment.reference, Self.fault(ofReference: id) == nil {
+            payment.attempt.own = id
+        }
+        payment.attempt.outcome = row.outcome?.name ?? ""
+        payment.attempt.outcomeCode = row.outcomeCode ?? ""
+        // A provider has its own ids for customers.
+        guard let user = row.userID, table.isFromProvider || target.placeholders.contains(user, in: .userID) else {
+            return
+        }
+        var anonymous = row
+        anonymous.userID = nil
+        var json = JSONWriter()
+        anonymous.writeEssentials(&json)
+        payment.attempt.essentials = json.bytes
     }
 
     /// Nil if the API takes it.
@@ -177,7 +215,8 @@ final class ImportRows {
             separate[$0] != nil && ($0 != row.id.map(Name.id) || row.reference == nil)
         }
         // A label whose time is only assumed must not replace one that has a time.
-        if let isFraud = row.isFraud, row.labelledAt != nil || payment.labels.isEmpty {
+        let hasSeparateLabel = !payment.labels.isEmpty || row.providerReference.map(labelledNames.contains) == true
+        if let isFraud = row.isFraud, row.labelledAt != nil || !hasSeparateLabel {
             if let time = row.labelledAt ?? labelDelay.map({ row.microseconds + $0 }) {
                 payment.labels.append(try StagedLabel(isFraud: isFraud, source: row.labelSource, at: time))
             } else if hasTimes {

@@ -8,6 +8,9 @@ import Ledger
 struct ImportTarget {
     /// The cluster has version 0.3 or a later one.
     private(set) var takesEvents = true
+    /// It has version 0.4 or a later one.
+    private(set) var takesSecondIDs = true
+    private(set) var placeholders = Placeholders.standard
     private(set) var declared: [DeclaredField] = []
     /// The time of its newest payment; nil if it has none.
     private(set) var newest: Int64?
@@ -38,6 +41,14 @@ struct ImportTarget {
             }
             let status: ClusterStatus = try await client.send(.get("/cluster"))
             takesEvents = status.clusterVersion != ClusterVersion.v0_2.description
+            takesSecondIDs = ClusterVersion.allCases.allSatisfy {
+                $0 >= .v0_4 || $0.description != status.clusterVersion
+            }
+            placeholders = Placeholders([:])
+            if takesSecondIDs, status.clusterVersion != nil {
+                let list: PlaceholderList = try await client.send(.get("/placeholders"))
+                placeholders = Placeholders(list.valuesByField)
+            }
             guard takesEvents else { return }
             let rules: RuleVersion = try await client.send(.get("/rules"))
             declared = try RuleProgram(yaml: rules.rules ?? "").fields

@@ -15,6 +15,8 @@ struct StagedPayment: ByteCodable {
     var isIDGiven: Bool
     /// Empty if there is none.
     var reference = ""
+    var providerReference = ""
+    var attempt = AttemptIDs()
     /// Another payment with its name is an error, and not only a reason to go without the reference.
     var mustBeUnique = false
     /// It is a payment, and was not declined.
@@ -46,6 +48,8 @@ struct StagedPayment: ByteCodable {
     func encode(into writer: inout ByteWriter) {
         writer.write(id.rawValue)
         writer.writeString(reference)
+        writer.writeString(providerReference)
+        attempt.encode(into: &writer)
         writer.write(
             UInt8((isIDGiven ? 1 : 0) | (mustBeUnique ? 2 : 0)) | (isPaid ? 4 : 0) | (isNamedByLabel ? 8 : 0))
         isScouted.encode(into: &writer)
@@ -58,6 +62,8 @@ struct StagedPayment: ByteCodable {
     init(from reader: inout ByteReader) throws(MalformedBytes) {
         id = TransactionID(rawValue: try reader.read())
         reference = String(decoding: try reader.readStringBytes(), as: UTF8.self)
+        providerReference = try reader.readString()
+        attempt = try AttemptIDs(from: &reader)
         let flags = try reader.read(UInt8.self)
         (isIDGiven, mustBeUnique, isPaid, isNamedByLabel) = (
             flags & 1 > 0, flags & 2 > 0, flags & 4 > 0, flags & 8 > 0
@@ -76,6 +82,9 @@ struct StagedPayment: ByteCodable {
             && essentials.drop { $0 != UInt8(ascii: ",") } == other.essentials.drop { $0 != UInt8(ascii: ",") }
     }
 
+    /// The other attempts of its order have other references, so the first sort does not bring them together.
+    var sharesSecondID: Bool { !providerReference.isEmpty && providerReference == attempt.shared }
+
     /// It is the total of a payment's refunds, which may be higher in a later file.
     var isRefundTotal: Bool { !isPaid && reference.hasSuffix(":refund") }
 
@@ -85,6 +94,7 @@ struct StagedPayment: ByteCodable {
         json.object { json in
             json.field("transaction_id", id.description)
             if !reference.isEmpty { json.field("reference", reference) }
+            if !providerReference.isEmpty { json.field("provider_reference", providerReference) }
             json.json(essentials)
             if !details.isEmpty { json.json(details) }
         }
@@ -92,15 +102,15 @@ struct StagedPayment: ByteCodable {
     }
 
     /// Its line for `POST /import/matches`.
-    var question: [UInt8] {
+    func question(reference: String) -> [UInt8] {
         var json = JSONWriter()
         json.object { json in
             json.name("transaction_ids")
             json.array([id] + earlierIDs) { $0.string($1.description) }
             if !reference.isEmpty { json.field("reference", reference) }
-            json.json(essentials)
+            json.json(attempt.essentials.isEmpty ? essentials : attempt.essentials)
         }
-        return json.bytes
+        return json.bytes + [UInt8(ascii: "\n")]
     }
 }
 

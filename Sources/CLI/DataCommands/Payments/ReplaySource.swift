@@ -56,6 +56,8 @@ package final class ReplaySource: ReplayRows {
 
     private func readRow() throws(TableError) {
         guard let table else {
+            var options = options
+            options.keepsPlaceholders = true
             table = try PaymentTable(path: paths[fileIndex], options: options) { Currency(tag: $0)?.exponent }
             return
         }
@@ -72,6 +74,8 @@ package final class ReplaySource: ReplayRows {
                 table.warn("the reference is posted only with --column reference=reference", cells)
                 row.reference = nil
             }
+            // The attempts of an order share it.
+            if table.isFromProvider { row.providerReference = nil }
             waiting.append((row.line, Self.json(row)))
         }
         guard !hasRow else { return }
@@ -103,13 +107,15 @@ package final class ReplaySource: ReplayRows {
             row.writeEssentials(&json)
             row.writeDetails(&json)
             if let reference = row.reference { json.field("reference", reference) }
+            if let second = row.providerReference { json.field("provider_reference", second) }
         }
         return json.bytes + [UInt8(ascii: "\n")]
     }
 
     /// The lines without the members that a cluster refuses before version 0.3; nil if they have none.
     package static func forVersion0_2(_ body: ByteBuffer) -> ByteBuffer? {
-        let lines = String(buffer: body).replacing(#/,"(?:country|outcome|fields|reference)":[^\n]*/#, with: "}")
+        let lines = String(buffer: body).replacing(
+            #/,"(?:country|outcome|fields|(?:provider_)?reference)":[^\n]*/#, with: "}")
         return lines.utf8.count < body.readableBytes ? ByteBuffer(string: lines) : nil
     }
 

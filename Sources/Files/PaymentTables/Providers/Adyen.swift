@@ -58,7 +58,7 @@ extension ProviderLayout {
         let columns: [ColumnRole: [String]] = [
             .id: ["Psp Reference"], .timeZone: ["TimeZone"], .merchant: ["Merchant Account", "Account"],
             .userID: ["Shopper Reference"], .ip: ["Shopper IP"], .country: ["Shopper Country"],
-            .channel: ["Shopper Interaction"],
+            .channel: ["Shopper Interaction"], .providerReference: ["Merchant Reference"],
         ]
         var values = values
         values[.channel] = meanings(
@@ -139,6 +139,7 @@ extension ProviderLayout {
             [
                 .reference: ["Psp Reference"], .labelledAt: ["Record Date"], .kind: ["Record Type"],
                 .timeZone: ["Record Date TimeZone", "TimeZone"], .label: ["CB Reason Code", "Dispute Reason"],
+                .providerReference: ["Merchant Reference"],
             ],
             values: [
                 .kind: meanings(

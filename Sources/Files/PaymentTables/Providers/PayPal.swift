@@ -3,6 +3,8 @@ import Tables
 extension ProviderLayout {
     static let payPal: [ProviderLayout] = [activity(isStatement: false), activity(isStatement: true), cases]
 
+    private static let invoice = ["Invoice Number", "Invoice ID", "Rechnungsnummer", "Transaction Invoice ID"]
+
     /// By `TableReader.columnKey`, since hyphens and spaces differ between countries.
     private static let activityTypes = Dictionary(
         meanings([
@@ -53,6 +55,7 @@ extension ProviderLayout {
             .userID: ["From Email Address", "Absender E-Mail-Adresse"],
             .amount: ["Gross", "Brutto", "Amount", "Betrag"], .currency: ["Currency", "Währung"],
             .kind: isStatement ? ["Description", "Beschreibung"] : ["Type", "Typ"], .outcome: ["Status"],
+            .providerReference: invoice,
         ]
         let needed: [ColumnRole] = [.occurredAt, .timeOfDay, .timeZone, .amount, .currency, .kind]
         let own = list("From Email Address, Reference Txn ID, Balance Impact, Transaktionscode")
@@ -63,7 +66,7 @@ extension ProviderLayout {
             mapping: reading(
                 columns,
                 fields: [
-                    "order": ["Invoice Number", "Invoice ID", "Rechnungsnummer"],
+                    "order": invoice,
                     "shipping_address": ["Shipping Address", "Lieferadresse"],
                     "shipping_country": ["Country Code", "Ländervorwahl"],
                 ], values: [.outcome: activityStatuses], ignored: "Status, Balance, Guthaben"),
@@ -106,7 +109,8 @@ extension ProviderLayout {
         return ProviderLayout(
             name: "PayPal's cases", hasLabels: true, marks: [payment, reason, date],
             mapping: reading(
-                [.reference: payment, .label: reason, .labelledAt: date], constants: [.labelSource: "chargeback"]),
+                [.reference: payment, .providerReference: invoice, .label: reason, .labelledAt: date],
+                constants: [.labelSource: "chargeback"]),
             derive: { cell in
                 let words = (cell("Case Reason", "Dispute Reason") + " " + cell("Case Type")).lowercased()
                 let isFraud = words.split { !$0.isLetter }.contains { $0.hasPrefix("unauthori") }

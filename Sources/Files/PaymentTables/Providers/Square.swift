@@ -13,6 +13,7 @@ extension ProviderLayout {
                 .timeZone: ["Time Zone"], .userID: ["Customer ID"], .merchant: ["Location"],
                 .amount: ["Total Collected"], .currency: ["Currency"], .kind: ["Event Type"],
                 .outcome: ["Transaction Status"], .channel: ["Card Entry Methods"],
+                .providerReference: ["Order Reference ID", "Transaction ID"],
             ],
             fields: ["card_brand": ["Card Brand"], "card_last4": ["PAN Suffix"], "order": ["Transaction ID"]],
             values: [

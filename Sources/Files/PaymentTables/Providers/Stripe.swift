@@ -46,12 +46,14 @@ extension ProviderLayout {
         "order": ["order_id (metadata)", "payment_metadata[order_id]", "Invoice ID"],
     ]
 
+    private static let intent = ["PaymentIntent ID", "payment_intent"]
+
     private static func dates(_ names: String..., isUTC: Bool) -> [String] { names.map { isUTC ? $0 + " (UTC)" : $0 } }
     private static func isRefund(_ id: String) -> Bool { id.hasPrefix("re_") || id.hasPrefix("pyr_") }
 
     private static func frauds(charge: [String], reason: [String], date: [String], isUTC: Bool) -> ColumnMapping {
         reading(
-            [.reference: charge, .label: reason, .labelledAt: date],
+            [.reference: charge, .providerReference: intent, .label: reason, .labelledAt: date],
             values: [.label: meanings(["fraud": "fraudulent"], other: skip)], constants: [.labelSource: "chargeback"],
             isUTC: isUTC)
     }
@@ -70,7 +72,7 @@ extension ProviderLayout {
                     .id: ["id"], .occurredAt: created, .userID: ["Customer ID"], .amount: ["Amount"],
                     .currency: ["Currency"], .outcome: ["Status"], .outcomeCode: ["Decline Reason"],
                     .refundedAmount: ["Amount Refunded"], .refundedAt: dates("Refunded date", isUTC: isUTC),
-                    .label: ["Dispute Reason"], .labelledAt: disputed,
+                    .label: ["Dispute Reason"], .labelledAt: disputed, .providerReference: intent,
                 ],
                 fields: stripeFields,
                 values: [.outcome: statuses, .label: meanings(["fraud": "fraudulent"], other: "")],
@@ -99,7 +101,7 @@ extension ProviderLayout {
                 [
                     .id: ["source_id", "Source", "charge_id", "balance_transaction_id"], .occurredAt: created,
                     .userID: ["customer_id"], .kind: type, .amount: ["Customer Facing Amount", "gross", "Amount"],
-                    .currency: ["Customer Facing Currency", "Currency"],
+                    .currency: ["Customer Facing Currency", "Currency"], .providerReference: intent,
                 ],
                 fields: stripeFields, values: [.kind: balanceTypes],
                 ignored: """
@@ -162,7 +164,7 @@ extension ProviderLayout {
             [
                 .id: ["id"], .occurredAt: ["created"], .userID: ["customer", "customer.id"], .amount: ["amount"],
                 .currency: ["currency"], .outcome: ["status"], .outcomeCode: ["failure_code"],
-                .refundedAmount: ["amount_refunded"],
+                .refundedAmount: ["amount_refunded"], .providerReference: intent,
             ],
             fields: [
                 "email": ["billing_details.email", "receipt_email"], "card": card("fingerprint"), "bin": card("iin"),
