@@ -20,7 +20,7 @@ from redoubt import _alerts, _payments
 Schema = dict[str, Any]
 NOW = datetime(2026, 3, 10, tzinfo=timezone.utc)
 # The client has a method for each route below these paths, except for those that `Client.request` is good enough for.
-PATHS = ("/transactions", "/labels", "/outcomes", "/alerts", "/cases", "/counters")
+PATHS = ("/transactions", "/labels", "/outcomes", "/alerts", "/cases", "/counters", "/placeholders")
 LEFT_OUT = {"POST /labels/preview", "GET /alerts/statistics", "PUT /alerts/budget"}
 RENAMED = {"since": "from", "before": "to", "page_size": "limit"}
 # For each method: its route, the status that it asks for, and the field of the answer that it returns.
@@ -39,6 +39,8 @@ METHODS = {
     "outcomes.add": ("POST /transactions/{id}/outcome", "200", ""),
     "outcomes.add_many": ("POST /outcomes", "200", "results"),
     "counters.status": ("GET /counters", "200", "counters"),
+    "placeholders.get": ("GET /placeholders", "200", ""),
+    "placeholders.change": ("POST /placeholders", "200", "changed"),
     "cases.get": ("GET /cases/{id}", "200", ""),
     "cases.list": ("GET /cases", "200", "cases"),
     "cases.take_next": ("POST /cases/next", "200", ""),
@@ -242,9 +244,10 @@ class Contract(MockTest):
         if kind not in contents:
             return
         document, schema = seen.lines[0], contents[kind]["schema"]
-        if name == "cases.review":
+        if name in ("cases.review", "placeholders.change"):
             yield from (f"{name}: only one side has {key}" for key in set(document) ^ set(schema["properties"]))
-            yield from compare(f"{name}(action)", hints["action"], schema["properties"]["action"])
+            if "action" in hints:
+                yield from compare(f"{name}(action)", hints["action"], schema["properties"]["action"])
             return
         model = SENT[name.split(".")[0]]
         if name == "alerts.review_many":
@@ -269,7 +272,7 @@ class Contract(MockTest):
 
     def test_the_client_agrees_with_openapi_yaml(self) -> None:
         client = self.client()
-        resources = (*SENT, "cases", "counters")
+        resources = (*SENT, "cases", "counters", "placeholders")
         methods = {f"{one}.{name}" for one in resources for name in dir(getattr(client, one)) if name[0] != "_"}
         self.assertEqual(methods, set(METHODS))
         self.assertEqual(self.differences(self.spec), [])

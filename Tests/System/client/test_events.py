@@ -104,8 +104,8 @@ class Events(SharedClusterTest):
         self.addCleanup(self.nodes.ask, "PUT", "/rules", json.dumps({"rules": json.dumps(RULES)}))
         self.nodes.ask("GET", "/rules")
         self.assertEqual(submit(), first)
-        with self.refused("422.*fields.size"):
-            self.payments.submit(guest(reference="unsized", fields={"size": "XL"}))
+        result = self.payments.decide(guest(reference="unsized", fields={"size": "XL"}))
+        self.assertEqual([warning.field for warning in result.warnings], ["fields.size"])
 
     def test_a_reference_names_its_payment_everywhere(self) -> None:
         name, alerts, labels = "Zoë/7 +%?#", self.client.alerts, self.client.labels
@@ -250,14 +250,13 @@ class Events(SharedClusterTest):
             "must have a name of 1 to 64": {"fields": {"a" * 65: 1}},
             "fields.a-b: must have a name": {"fields": {"a-b": 1}},
             "fields.a: must be a string, a number": {"fields": {"a": [1]}},
-            "fields.age: must be a number": {"fields": {"age": "old"}},
             "reference: must have at most 128": {"reference": "x" * 129},
             "reference: must not have the form": {"reference": ID},
             "country: must be a country": {"country": "Atlantis"},
             "kind: must be one of": {"kind": "gift"},
             "outcome_code: needs an outcome": {"outcome_code": 5},
             "outcome_code: must have at most 64": {"outcome": "declined", "outcome_code": "x" * 65},
-            "user_id: must not be empty": {"user_id": " "},
+            "merchant: must not be empty": {"merchant": " "},
             "merchant: is required": {"merchant": None},
             "amount: is required": {"kind": "refund", "amount": None, "currency": None},
             "currency: is required": {"kind": "login", "currency": None},

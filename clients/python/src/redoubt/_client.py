@@ -18,6 +18,7 @@ from ._counters import Counters
 from ._io import Asyncio, Blocking
 from ._nodes import Nodes
 from ._payments import Labels, Outcomes, Payments
+from ._placeholders import Placeholders
 from ._resource import Mode, Resource, operation
 from .errors import ConfigurationError
 
@@ -90,6 +91,10 @@ class _Client(Resource[Mode]):
     @property
     def counters(self) -> Counters[Mode]:
         return Counters(self._cluster)
+
+    @property
+    def placeholders(self) -> Placeholders[Mode]:
+        return Placeholders(self._cluster)
 
     @property
     def alerts(self) -> Alerts[Mode]:

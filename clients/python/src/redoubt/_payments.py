@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import builtins
-from collections.abc import Awaitable, Callable, Iterable, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime
 from decimal import Decimal
@@ -240,10 +240,19 @@ class Outcomes(Resource[Mode]):
         outcome: OutcomeValue,
         *,
         outcome_code: str | int | None = None,
+        provider_reference: str | int | None = None,
+        fields: Mapping[str, str | float | Decimal | bool | None] | None = None,
         idempotency_key: str | None = None,
     ) -> OutcomeReceipt:
         """Takes an id or a reference. Raises `ConflictError` if the payment has another outcome or code."""
-        document = fields_of(Outcome(reference=transaction_id, outcome=outcome, outcome_code=outcome_code))
+        report = Outcome(
+            reference=transaction_id,
+            outcome=outcome,
+            outcome_code=outcome_code,
+            provider_reference=provider_reference,
+            fields=fields,
+        )
+        document = fields_of(report)
         path = f"/transactions/{segment(document.pop('reference'))}/outcome"
         request = _report(self._cluster, path, encode(document), key_or_new(idempotency_key))
         return await self._cluster.call(request, partial(decode, OutcomeReceipt))

@@ -60,6 +60,8 @@ class Payment:
     transaction_id: str | None = None
     reference: str | int | None = None
     """Your own id of this attempt. It makes repetitions safe, and names the payment in later calls."""
+    provider_reference: str | int | None = None
+    """Your provider's id of this attempt. It names the payment as the reference does."""
     country: str | int | None = None
     kind: Kind | None = None
     outcome: OutcomeValue | None = None
@@ -100,9 +102,14 @@ class Outcome:
     reference: str | int | None = None
     outcome: OutcomeValue
     outcome_code: str | int | None = None
+    provider_reference: str | int | None = None
+    fields: Mapping[str, str | float | Decimal | bool | None] | None = field(default=None, hash=False)
+    """What the provider has found, such as the result of the CVC check."""
 
     def __post_init__(self) -> None:
         _require_name(self)
+        if self.fields is not None:
+            object.__setattr__(self, "fields", dict(self.fields))
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -167,6 +174,12 @@ class Result:
     country: str | None = None
     """The two-letter code of the country that was understood."""
     reference: str | None = None
+    alert: bool | None = None
+    """Whether a person is to look at the payment."""
+    observed_decision: Decision | None = None
+    """What would have been decided, while the cluster only observes."""
+    warnings: tuple[FieldError, ...] = ()
+    """The own fields that do not fit their declared types. Rules read them as unknown."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -179,6 +192,9 @@ class DryRun:
     engine: Engine
     country: str | None
     reference: str | None = None
+    alert: bool | None = None
+    observed_decision: Decision | None = None
+    warnings: tuple[FieldError, ...] = ()
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -213,6 +229,11 @@ class StoredPayment:
     scores: Scores | None = None
     label: StoredLabel | None = None
     reference: str | None = None
+    provider_reference: str | None = None
+    alert: bool | None = None
+    observed_decision: Decision | None = None
+    course: str | None = None
+    """What became of the payment."""
     country: str | None = None
     kind: Kind = "payment"
     outcome: Literal["authorised", "declined"] | None = None
@@ -257,6 +278,21 @@ class OutcomeResult:
     status: OutcomeStatus
     transaction_id: str | None = None
     errors: tuple[FieldError, ...] = ()
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class FieldPlaceholders:
+    field: str
+    values: tuple[str, ...]
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class PlaceholderList:
+    """The values that count as absent."""
+
+    active: bool
+    """False until the upgrade to 0.4 is finished."""
+    placeholders: tuple[FieldPlaceholders, ...]
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
