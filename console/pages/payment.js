@@ -305,6 +305,7 @@ const details = payment =>
     facts(
       ['Time', time(payment.occurred_at)],
       ['Reference', payment.reference && name(payment.reference)],
+      ["Provider's reference", payment.provider_reference && name(payment.provider_reference)],
       ['Outcome', payment.outcome, payment.outcome_code && [', code ', name(payment.outcome_code)]],
       ['Location', payment.location ? name(payment.location) : null],
       ['Country', payment.country && `${countries.of(payment.country)} (${payment.country})`],

@@ -85,7 +85,9 @@ public final class StreamProducer: Sendable {
     /// - Throws: `overloaded` or `unavailable` if nothing was taken; `deadlineExceeded` if that is unknown.
     public func submit(_ submission: Submission) async throws(BackendError) -> SubmissionReceipt {
         // Only the log knows the id of a repetition.
-        if submission.idempotencyKey != nil || submission.hasReferences || submission.wantsDecisions || !hasStart() {
+        if submission.idempotencyKey != nil || submission.mayNameStoredPayments || submission.wantsDecisions
+            || !hasStart()
+        {
             return try await direct(submission)
         }
         let named = name(submission)

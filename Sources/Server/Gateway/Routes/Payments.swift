@@ -131,7 +131,9 @@ extension Responder {
         try await write(
             request,
             isRepeatable: submission.idempotencyKey != nil
-                || submission.transactions.allSatisfy { $0.id != nil || $0.transaction.reference != nil },
+                || submission.transactions.allSatisfy {
+                    $0.id != nil || $0.transaction.reference != nil || $0.transaction.providerReference != nil
+                },
             advice: """
                 the request may or may not have been taken, and would be taken again if you repeated it. After some \
                 seconds look for its payments with GET /transactions, and send what is missing. A request with an \

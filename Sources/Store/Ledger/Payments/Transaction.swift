@@ -18,6 +18,8 @@ public struct Transaction: Sendable, Equatable {
 
     /// The client's own id.
     public var reference: String?
+    /// The id at the payment provider. It names the payment as `reference` does.
+    public var providerReference: String?
     /// Nil: that of the location.
     public var country: CountryTag?
     /// A name of `EventKind`; nil for a payment.
@@ -64,7 +66,7 @@ extension Transaction {
             func note(_ reason: String) { found.append(InvalidField(field: field.name, reason: reason)) }
             switch field.row.form {
             case .name where field == .merchant && merchant.isEmpty && kind == nil: note("must not be empty")
-            case .id where field == .reference && reference.flatMap({ TransactionID($0) }) != nil:
+            case .id where field.isReference && self[field].flatMap({ TransactionID($0) }) != nil:
                 note("must not have the form of a transaction_id; send it as that")
             case .id where field == .outcomeCode && outcomeCode != nil && outcome == nil: note("needs an outcome")
             case .name, .id: if let text = self[field] { Self.check(text, field, &found) }
