@@ -35,7 +35,7 @@ extension Responder {
         if !file.labels.isEmpty {
             let (now, unknown) = (backend.nowMicroseconds, TransactionID.unknown)
             let body = ByteBuffer(bytes: file.labels.flatMap { $0.jsonLine })
-            let checked = try await lines(of: body, "label") { $0.label(of: unknown, arrivingAt: now) }
+            let checked = try await lines(of: body, "label") { $0.label(of: unknown, arrivingAt: now, from: request) }
             for (label, line) in zip(file.labels, checked) {
                 var row = LabelPreview.Row(line: label.line, errors: line.faults)
                 row.transactionID = line.id?.description

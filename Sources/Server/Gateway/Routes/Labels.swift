@@ -4,6 +4,7 @@ import Detection
 public import Ledger
 import NIOCore
 import NIOHTTP1
+import Security
 public import Services
 
 extension Route {
@@ -31,7 +32,7 @@ extension Responder {
     func postLabel(_ request: Request) async throws -> Reply {
         let id = try await transactionID(request)
         var fields = try DocumentFields(request.body)
-        let label = fields.label(of: id, arrivingAt: backend.nowMicroseconds)
+        let label = fields.label(of: id, arrivingAt: backend.nowMicroseconds, from: request)
         try fields.finish()
         return try await answer(label: label!, request)
     }
@@ -40,9 +41,11 @@ extension Responder {
         let source: String? = try request.query.value("source", "must be the source of a label") {
             ProposedLabel.isValid(source: $0) ? $0 : nil
         }
+        // Any analyst may take back any verdict, but not in another's name.
+        let report = source.flatMap { LabelSources.isAnalyst($0) ? nil : $0 }
         let label = ProposedLabel(
             id: try await transactionID(request), verdict: nil,
-            source: source ?? LedgerReview.labelSource(of: request.author.name),
+            source: report ?? LedgerReview.labelSource(of: request.author.name),
             labelledAtMicroseconds: ProposedLabel.undated)
         return try await answer(label: label, request)
     }
@@ -65,7 +68,7 @@ extension Responder {
 
     private func results(of request: Request) async throws -> LabelResults {
         let (now, unknown) = (backend.nowMicroseconds, TransactionID.unknown)
-        let lines = try await lines(of: request.body, "label") { $0.label(of: unknown, arrivingAt: now) }
+        let lines = try await lines(of: request.body, "label") { $0.label(of: unknown, arrivingAt: now, from: request) }
         var results = lines.map {
             LabelResults.Line(line: $0.number, transactionID: $0.id?.description, status: .invalid, errors: $0.faults)
         }
@@ -117,7 +120,17 @@ extension Responder {
 }
 
 extension DocumentFields {
-    /// Nil if a fault was added.
+    /// A label whose source is a verdict only if it is the sender's own. Nil if a fault was added.
+    mutating func label(of id: TransactionID, arrivingAt now: Int64, from request: Request) -> ProposedLabel? {
+        guard let label = label(of: id, arrivingAt: now) else { return nil }
+        guard LabelSources.isAnalyst(label.source) else { return label }
+        let reason = "must not begin with \"\(LabelSources.verdictPrefix)\", which marks an analyst's own verdict"
+        guard request.principal.may(.analyst) else { return fault("source", reason) }
+        let own = LedgerReview.labelSource(of: request.author.name)
+        return label.source == own ? label : fault("source", "\(reason), unless it is \"\(own)\"")
+    }
+
+    /// With any source, as the history in an import has them. Nil if a fault was added.
     mutating func label(of id: TransactionID, arrivingAt now: Int64) -> ProposedLabel? {
         let verdict: Verdict? = string("label").flatMap { name in
             Verdict(name: name) ?? fault("label", "must be \"fraud\" or \"legitimate\"")
