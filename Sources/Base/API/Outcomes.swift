@@ -2,7 +2,7 @@ public enum OutcomeStatus: String, Codable, Sendable {
     case accepted
     /// The transaction had this outcome.
     case unchanged
-    /// It has another outcome or another code.
+    /// The report contradicts what is stored.
     case conflict
     case unknownTransaction = "unknown_transaction"
     /// The line is not a valid outcome.
@@ -28,7 +28,7 @@ public struct OutcomeResults: Codable, Equatable, Sendable {
         /// Nil if the line has no id, and no reference that is known.
         public var transactionID: String?
         public var status = OutcomeStatus.invalid
-        /// The faults of an invalid line.
+        /// The faults of an invalid line, or the cause of a conflict.
         public var errors: [InputFault]?
 
         public init(line: Int, transactionID: String?, errors: [InputFault]?) {

@@ -194,7 +194,14 @@ struct DocumentFields {
         return document.members.contains { $0.name == name && $0.value != .null }
     }
 
-    private mutating func required(_ name: String) -> StrictDocument.Value? {
+    /// Whether an optional field is absent, a blank text or an empty array.
+    mutating func isEmpty(_ name: String) -> Bool {
+        guard isPresent(name), let value = required(name) else { return true }
+        if case .string(let text) = value { return text.inNormalForm.isEmpty }
+        return value == .array([])
+    }
+
+    mutating func required(_ name: String) -> StrictDocument.Value? {
         if !asked.contains(name) { asked.append(name) }
         switch document.members.first(where: { $0.name == name })?.value {
         case nil: return fault(name, "is required")
@@ -203,7 +210,7 @@ struct DocumentFields {
         }
     }
 
-    private mutating func wrongType<Value>(
+    mutating func wrongType<Value>(
         _ name: String, _ expected: String, _ value: StrictDocument.Value
     ) -> Value? {
         fault(name, "must be \(expected), not \(value.name)")

@@ -60,18 +60,21 @@ extension Responder {
     ///
     /// - Parameter what: a line is one, such as "label".
     func lines<Content>(
-        of body: ByteBuffer, _ what: String, _ read: (inout DocumentFields) -> Content?
+        of body: ByteBuffer, _ what: String, maxBytes: Int = 4096, _ read: (inout DocumentFields) -> Content?
     ) async throws -> [NamedLine<Content>] {
         var (lines, names) = ([NamedLine<Content>](), [PaymentName?]())
+        var secondNames: [PaymentName?] = []
         try body.withUnsafeReadableBytes { bytes throws(Problem) in
             for (number, text) in NewlineDelimited(bytes) {
                 guard lines.count < configuration.maxBatchLines else {
                     throw Problem(.tooLarge, "the body has more than \(configuration.maxBatchLines) \(what)s")
                 }
                 var (line, name) = (NamedLine<Content>(number: number), PaymentName?.none)
+                var secondName: PaymentName?
                 do throws(TransactionParserError) {
-                    var fields = DocumentFields(try StrictDocument.read(text, maxBytes: 4096))
+                    var fields = DocumentFields(try StrictDocument.read(text, maxBytes: maxBytes))
                     name = fields.paymentName()
+                    secondName = fields.providerReference().map(PaymentName.reference)
                     guard let content = read(&fields), fields.allFaults.isEmpty else { throw .fields(fields.allFaults) }
                     line.content = content
                 } catch {
@@ -79,18 +82,37 @@ extension Responder {
                 }
                 lines.append(line)
                 names.append(name)
+                secondNames.append(secondName == name ? nil : secondName)
             }
         }
         guard !lines.isEmpty else { throw Problem(.malformedDocument, "the body holds no \(what)") }
         for (place, id) in try await ids(of: names).enumerated() { lines[place].id = id }
+        let untried = zip(lines, secondNames).map { $0.id == nil ? $1 : nil }
+        for case (let place, let id?) in try await ids(of: untried).enumerated() { lines[place].id = id }
         return lines
     }
 }
 
 extension DocumentFields {
+    /// An empty text equals its absence.
+    mutating func providerReference() -> String? {
+        let name = PaymentField.providerReference.name
+        guard !isEmpty(name), !faults.contains(where: { $0.field == name }),
+            let text = optionalID(name, as: .providerReference)
+        else { return nil }
+        return TransactionID(text) == nil ? text : fault(name, "must not have the form of a transaction_id")
+    }
+
+    /// The client's own reference counts if both are given.
+    mutating func anyReference() -> String? {
+        let own = optionalID("reference", as: .reference)
+        let providers = providerReference()
+        return own ?? providers
+    }
+
     /// The id counts if both are given, as in the rows of an export. Nil if a fault was added.
     mutating func paymentName() -> PaymentName? {
-        let reference = optionalID("reference", as: .reference)
+        let reference = anyReference()
         guard let text = reference == nil ? string("transaction_id") : optionalString("transaction_id") else {
             return reference.map(PaymentName.reference)
         }

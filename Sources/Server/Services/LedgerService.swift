@@ -19,12 +19,8 @@ extension LedgerService {
     var clusterVersion: ClusterVersion { coordinator.clusterVersion }
 
     func view(_ stored: StoredTransaction) throws(BackendError) -> TransactionView {
-        var transaction = try open(stored.body, of: stored.id)
-        if let later = stored.outcome {
-            (transaction.outcome, transaction.outcomeCode) = (later.outcome.name, later.code)
-        }
-        return TransactionView(
-            id: stored.id, transaction: transaction,
+        TransactionView(
+            id: stored.id, transaction: try open(stored.body, of: stored.id).with(stored.outcome),
             acceptedAtMicroseconds: stored.acceptedAtMicroseconds, logIndex: stored.logIndex.rawValue,
             decision: stored.scored, scores: stored.judging, label: stored.label)
     }
@@ -37,12 +33,7 @@ extension LedgerService {
 
     /// Decrypts a transaction's body.
     func open(_ body: [UInt8], of id: TransactionID) throws(BackendError) -> Transaction {
-        do {
-            let plain = try sealer.open(body, associatedData: id.withBigEndianBytes(Array.init))
-            return try plain.withUnsafeBytes { try TransactionBody.decode($0) }
-        } catch {
-            throw .internal("the body of \(id) can't be opened: \(error)")
-        }
+        try coordinator.open(body, of: id)
     }
 
     func seal(_ text: String, _ key: UInt64) -> [UInt8] {

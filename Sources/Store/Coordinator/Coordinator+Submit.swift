@@ -44,6 +44,9 @@ extension Coordinator {
         func unreadable(in version: ClusterVersion) -> [InvalidField] {
             transactions.flatMap { $0.transaction.unreadableFields(in: version) }
         }
+        if clusterVersion < .v0_4, transactions.contains(where: { $0.transaction.providerReference != nil }) {
+            try await require(.v0_4, for: "payments with a provider_reference")
+        }
         // Other payments do not wait for the fold, which on a new node takes as long as its snapshot.
         guard clusterVersion < .v0_3,
             !unreadable(in: clusterVersion).isEmpty
@@ -122,12 +125,12 @@ extension Coordinator {
         let group = try seal(submission)
         let deadline = ContinuousClock.now + .milliseconds(submission.deadlineMilliseconds)
         defer { latency.record(since: deadline - .milliseconds(submission.deadlineMilliseconds)) }
-        let (index, outcome) = try await forwarder.submit(.groups([group]), deadline: deadline)
-        guard case .groups(let outcomes) = outcome, outcomes.count == 1 else {
-            throw .internal("no outcome for a group")
+        var (index, outcome) = try await propose(group, deadline)
+        if outcome.isReuse, try await currentVersion() >= .v0_4 {
+            (index, outcome) = try await resend(submission, group, refusedAs: outcome, at: index, deadline)
         }
         let items: [SubmissionReceipt.Item]
-        switch outcomes[0] {
+        switch outcome {
         case .accepted(let outcomes):
             guard outcomes.count == group.records.count else {
                 throw .internal("\(outcomes.count) outcomes for \(group.records.count) records")
@@ -145,7 +148,7 @@ extension Coordinator {
             var ids = given.isEmpty ? (0..<count).map { first.advanced(by: $0) } : given
             // A reference may have named an even earlier payment.
             let named = zip(ids.indices, submission.transactions).compactMap { place, submitted in
-                submitted.transaction.reference.map { (place: place, reference: $0) }
+                submitted.transaction.references.first.map { (place: place, reference: $0) }
             }
             for (name, id) in zip(named, try await self.ids(ofReferences: named.map(\.reference))) {
                 if let id { ids[name.place] = id }
@@ -165,12 +168,22 @@ extension Coordinator {
             let reused = Set(ids)
             throw .referenceReused(
                 zip(group.records, submission.transactions).compactMap {
-                    reused.contains($0.id) ? $1.transaction.reference : nil
+                    reused.contains($0.id) ? $1.transaction.references.first : nil
                 })
         case .streamed, .streamRefused: throw .internal("a request was answered like a stretch of a stream")
         }
         let filled = submission.wantsDecisions ? await withDecisions(items, at: index, deadline) : items
         return SubmissionReceipt(items: filled, commitIndex: index.rawValue)
+    }
+
+    func propose(
+        _ group: ProposedGroup, _ deadline: ContinuousClock.Instant
+    ) async throws(BackendError) -> (LogIndex, GroupOutcome) {
+        let (index, outcome) = try await forwarder.submit(.groups([group]), deadline: deadline)
+        guard case .groups(let outcomes) = outcome, outcomes.count == 1 else {
+            throw .internal("no outcome for a group")
+        }
+        return (index, outcomes[0])
     }
 
     /// Converts a submission for the ledger: ids, blind indexes, fingerprints and sealed bodies. Throws
@@ -195,18 +208,23 @@ extension Coordinator {
                 isOccurrenceGiven: submitted.isOccurrenceGiven, sealer,
                 blindIndex)
         }
+        return group(of: records, for: submission)
+    }
+
+    func group(of records: [ProposedRecord], for submission: Submission) -> ProposedGroup {
+        let hasOwnIDs = submission.transactions.contains { $0.id != nil }
         guard let text = submission.idempotencyKey else {
-            return ProposedGroup(records: records, mayBeKnown: given > 0)
+            return ProposedGroup(records: records, mayBeKnown: hasOwnIDs)
         }
         // The fingerprint of the whole request covers its content and order. Ids count only if the client chose them.
         var content = ByteWriter(reservingCapacity: records.count * 24)
         for record in records {
             content.write(record.fingerprint)
-            if given > 0 { content.write(record.id.rawValue) }
+            if hasOwnIDs { content.write(record.id.rawValue) }
         }
         return ProposedGroup(
             key: IdempotencyKey(subject: submission.subject, key: text, blindIndex),
-            keyFingerprint: blindIndex.fingerprint(of: content.bytes), records: records, mayBeKnown: given > 0)
+            keyFingerprint: blindIndex.fingerprint(of: content.bytes), records: records, mayBeKnown: hasOwnIDs)
     }
 
     /// Adds the decisions of duplicates. The submission is already committed, so a failed read is no error.
@@ -231,7 +249,7 @@ extension Coordinator {
 
     /// Proposes a batch of a stream, `group.stream`. Answers once the batch is committed on a majority or the ledger
     /// has refused it: exactly once, on any thread, and possibly before this method returns. Batches that one thread
-    /// submits reach the ledger in their order.
+    /// submits reach the ledger in their order, but one with a reused id or reference goes there again.
     ///
     /// After an error the batch may or may not have been taken. Sending it again is safe, because each offset counts
     /// once.
@@ -242,6 +260,8 @@ extension Coordinator {
         guard let stream = group.stream else {
             return answer(.failure(.internal("a request is not a batch of a stream")))
         }
+        var group = group
+        group.isRefusedOnReuse = clusterVersion >= .v0_4
         let proposal = Proposal.groups([group])
         guard group.records.count + stream.deadLetters.count <= Self.streamRecordsPerRequest,
             proposal.byteCount <= Self.streamBytesPerRequest
@@ -250,8 +270,18 @@ extension Coordinator {
             return answer(.failure(.invalid([InvalidField(field: "records", reason: "must be at most \(limit)")])))
         }
         let deadline = ContinuousClock.now + .milliseconds(deadlineMilliseconds)
-        forwarder.submit(proposal, deadline: deadline) { result in
-            answer(result.flatMap { Self.outcome($0.outcome, at: $0.index) })
+        forwarder.submit(proposal, deadline: deadline) { [self, group] result in
+            guard case .groups(let outcomes)? = try? result.get().outcome, outcomes.contains(where: \.isReuse) else {
+                return answer(result.flatMap { Self.outcome($0.outcome, at: $0.index) })
+            }
+            Task {
+                do throws(BackendError) {
+                    let (index, outcome) = try await resend(stretch: group, deadline)
+                    answer(Self.outcome(.groups([outcome]), at: index))
+                } catch {
+                    answer(.failure(error))
+                }
+            }
         }
     }
 

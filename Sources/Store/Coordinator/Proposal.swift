@@ -1,4 +1,5 @@
 import Basics
+import Detection
 package import Ledger
 package import Raft
 
@@ -47,7 +48,7 @@ package enum ProposalOutcome: Sendable, Equatable {
         case .labels(let outcomes): outcomes.allSatisfy { $0 == .unknownTransaction }
         case .reviews(let outcomes):
             outcomes.allSatisfy { if case .conflict = $0 { true } else { $0 == .unknownAlert } }
-        case .outcomes(let results): results.allSatisfy { $0 == .unknownTransaction || $0 == .conflict }
+        case .outcomes(let results): results.allSatisfy(\.isRefusal)
         case .import(let outcome): !outcome.reused.isEmpty
         case .change(let outcome): outcome.outcome?.effect == .refused
         case .groups, .nothing, .repeated: false
@@ -89,7 +90,7 @@ extension Proposal {
             }
         // The leader adds the payments' bodies. So many that those which travel together fit an entry.
         case .labels(let labels): labels.count * 8_192
-        case .outcomes(let reports): reports.count * 8_192
+        case .outcomes(let reports): reports.reduce(0) { $0 + ($1.hasDetails ? 16_384 : 8_192) + $1.fields.bytes.count }
         case .reviews(let reviews): reviews.reduce(0) { $0 + 1_280 + ($1.note?.count ?? 0) }
         case .import(let batch): batch.records.reduce(64 + batch.labels.count * 320) { $0 + $1.body.count + 72 }
         case .audit(let batch): batch.byteCount

@@ -47,7 +47,13 @@ public struct Submission: Sendable, Equatable {
         self.deadlineMilliseconds = deadlineMilliseconds
     }
 
-    public var hasReferences: Bool { transactions.contains { $0.transaction.reference != nil } }
+    /// Whether a payment may be stored under another id, or without the outcome that it has here.
+    public var mayNameStoredPayments: Bool {
+        transactions.contains {
+            $0.transaction.reference != nil || $0.transaction.providerReference != nil
+                || ($0.id != nil && $0.transaction.outcome != nil)
+        }
+    }
 
     /// The same with transactions as they were sent, which is how version 0.1 stored them. Nil: none differs.
     func asSent(where isMeant: (SubmittedTransaction) -> Bool = { _ in true }) -> Submission? {
@@ -70,7 +76,7 @@ public struct SubmissionReceipt: Sendable, Equatable {
     /// The result for one transaction.
     public struct Item: Sendable, Equatable {
         public let id: TransactionID
-        /// The transaction had been taken before, and this request changed nothing.
+        /// The transaction had been taken before. This request has at most added its outcome.
         public let isDuplicate: Bool
         /// Nil for a duplicate, unless the client wants decisions.
         public let decision: ScoredDecision?

@@ -36,8 +36,8 @@ public struct HistoryLabel: Sendable, Equatable {
     /// Nil: the label is taken back.
     public let verdict: Verdict?
     public let previous: Verdict?
-    /// See `LabelEvent.course`.
-    public let course: Decision
+    /// Like the body, as it was when the label came.
+    public internal(set) var progress: PaymentProgress
     public let labelledAtMicroseconds: Int64
     /// Of the transaction.
     public let userKey: UInt64
@@ -65,6 +65,7 @@ public final class LedgerHistory {
 
     /// Those with items that the database has.
     private let tables: [LedgerTable]
+    private let hasAmendments: Bool
 
     /// Log entries read at once: as many as hold about so many rows.
     private static let rowsAtOnce = 5_000
@@ -113,7 +114,9 @@ public final class LedgerHistory {
         guard row.rowCount == 1 else { throw PostgresError(.unexpectedResult, "the database holds no ledger") }
         through = try row.index(0, 0)
         transactions = Int(try row.int8(0, 1))
-        tables = LedgerTable.all(inSchema: try LedgerSchema.foundVersion(connection))
+        let schema = try LedgerSchema.foundVersion(connection)
+        hasAmendments = schema >= LedgerSchema.amendmentsVersion
+        tables = LedgerTable.all(inSchema: schema)
             .filter { [.transactions, .labels, .detectionChanges, .outcomes, .counterFills].contains($0) }
     }
 
@@ -253,15 +256,15 @@ public final class LedgerHistory {
     }
 
     private func labels(_ range: [PostgresParameter]) throws(PostgresError) -> [Ranked] {
-        let outcome = """
-            (SELECT outcome FROM outcomes o
-                WHERE n.verdict IS NULL AND o.transaction_id = t.id AND o.log_index + 0 < n.log_index LIMIT 1)
-            """
+        let then = "n.log_index, 0"
+        let outcome =
+            tables.contains(.outcomes)
+            ? LaterFacts.outcome(before: then) : ", (SELECT NULL::text, NULL::text) o (outcome, code)"
         let result = try connection.query(
             """
-            SELECT n.transaction_id, n.log_index, n.verdict, n.previous, n.labelled_at, t.user_key, t.body, n.position,
-                t.decision, \(tables.contains(.outcomes) ? outcome : "NULL::text"), NULL::text
-            FROM labels n, \(LedgerStore.transaction(withID: "n.transaction_id"))
+            SELECT n.transaction_id, n.log_index, n.verdict, n.previous, n.labelled_at, t.user_key, \(body(before: then)),
+                n.position, \(LedgerStore.ruling), o.outcome, o.code
+            FROM labels n, \(LedgerStore.transaction(withID: "n.transaction_id")) \(outcome)
             WHERE n.log_index > $1 AND n.log_index <= $2 AND n.previous IS DISTINCT FROM n.verdict
             ORDER BY n.log_index, n.position LIMIT $3
             """, range)
@@ -272,24 +275,36 @@ public final class LedgerHistory {
                 logIndex: try result.index(row, 1),
                 verdict: try result.optional(row, 2, result.verdict),
                 previous: try result.optional(row, 3, result.verdict),
-                course: try result.decision(row, 8).course(after: reported?.outcome),
+                progress: PaymentProgress(try result.ruling(row, 8), outcome: reported),
                 labelledAtMicroseconds: try result.timestamp(row, 4),
                 userKey: try result.bits(row, 5), body: try result.bytea(row, 6))
             return (.label(label), ImportPosition.rank(ofLabel: try result.int4(row, 7)))
         }
     }
 
+    private func body(before place: String) -> String { hasAmendments ? LaterFacts.body(before: place) : "t.body" }
+
     private func outcomes(_ range: [PostgresParameter]) throws(PostgresError) -> [Ranked] {
+        let then = "r.log_index, r.position"
+        let amended =
+            hasAmendments ? "(SELECT body FROM amendments WHERE (log_index, position) = (\(then)))" : "NULL::bytea"
         let result = try connection.query(
             """
-            SELECT t.id, o.outcome, o.code, t.user_key, \(LedgerStore.ruling), t.body, o.log_index
-            FROM outcomes o, \(LedgerStore.transaction(withID: "o.transaction_id"))
-            WHERE o.log_index > $1 AND o.log_index <= $2 ORDER BY o.log_index, o.position LIMIT $3
+            SELECT t.id, r.outcome, r.code, t.user_key, \(LedgerStore.ruling), \(body(before: then)), r.log_index,
+                o.outcome, o.code, \(LaterFacts.verdict(before: then)), \(amended), t.fingerprint
+            FROM outcomes r, \(LedgerStore.transaction(withID: "r.transaction_id")) \(LaterFacts.outcome(before: then))
+            WHERE r.log_index > $1 AND r.log_index <= $2 ORDER BY r.log_index, r.position LIMIT $3
             """, range)
         return try result.mapRows { (row) throws(PostgresError) -> Ranked in
-            let outcome = try LedgerOutcome(
-                result.outcome(row, 1, of: result.id(row, 0))!, userKey: result.bits(row, 3),
-                ruling: result.ruling(row, 4), body: result.bytea(row, 5))
+            let id = try result.id(row, 0)
+            var outcome = try LedgerOutcome(
+                result.outcome(row, 1, of: id)!, userKey: result.bits(row, 3), ruling: result.ruling(row, 4),
+                body: result.bytea(row, 5))
+            outcome.earlier = try result.outcome(row, 7, of: id)
+            outcome.verdict = try result.optional(row, 9, result.verdict)
+            if !result.isNull(row, 10) {
+                outcome.amendment = try Amendment(body: result.bytea(row, 10), fingerprint: result.bits(row, 11))
+            }
             return (.outcome(outcome, try result.index(row, 6)), 0)
         }
     }

@@ -11,8 +11,10 @@ public struct LedgerHistoryReplay {
     private var opener: HistoryOpener
     private let sealer: Sealer
     private let trial: RuleProgram?
-    private var version = ClusterVersion.v0_1
+    private var version: ClusterVersion { opener.version }
     private var hasPayments = false
+    /// The rulings that were counted instead of the stored ones. Labels and outcomes must revise these.
+    private var otherRulings: [TransactionID: Ruling] = [:]
 
     /// - Parameters:
     ///   - configuration: the cluster's: what is forgotten when depends on it.
@@ -25,7 +27,7 @@ public struct LedgerHistoryReplay {
         profiles = Profiles(users: configuration.users, merchants: configuration.merchants, version: .v0_1)
         if let trial { profiles.counters.adopt(trial) }
         opener = HistoryOpener(sealer: sealer, merchantNames: merchantNames)
-        opener.countsArrival = false
+        opener.version = .v0_1
         opener.bodies.readsTexts = (trial ?? .standard).readsTexts
     }
 
@@ -54,14 +56,17 @@ public struct LedgerHistoryReplay {
                 Moment(transaction: transaction, event: event, observation: observation, history: tokens), self)
             profiles.fold(event, observation.token, ruling)
             hasPayments = true
+            if ruling != transaction.ruling { otherRulings[transaction.id] = ruling }
             guard profiles.counters.readDecisions else { return }
             profiles.counters.note(ruling, of: event)
-        case .label(let label):
+        case .label(var label):
+            if let ruling = otherRulings[label.id] { label.progress.ruling = ruling }
             let event = try opener.event(of: label)
             guard event.isNews else { return }
             profiles.fold(event)
             profiles.counters.fold(event)
-        case .outcome(let new, _):
+        case .outcome(var new, _):
+            if let ruling = otherRulings[new.report.id] { new.ruling = ruling }
             profiles.fold(try opener.event(of: new))
         case .fill(let step, _):
             guard trial == nil else { return }
@@ -72,7 +77,7 @@ public struct LedgerHistoryReplay {
                 change.change, author: change.author, timeMicroseconds: change.changedAtMicroseconds)
             guard case .changed = outcome else { throw LedgerError.impossibleChange(index: change.logIndex) }
             if case .upgrade(let new, _) = change.change {
-                (version, opener.countsArrival) = (new, true)
+                opener.version = new
                 profiles.upgrade(to: new)
             }
             guard version >= .v0_3 else { return }
@@ -86,29 +91,31 @@ public struct LedgerHistoryReplay {
 /// Opens what the history holds sealed: the numbers of payments and of what labels say of them.
 public struct HistoryOpener {
     fileprivate var bodies: BodyReader
-    /// Whether channels count and times are held against arrival, as in the ledger since version 0.2.
-    fileprivate var countsArrival = true
+    /// Events are as a cluster of this version makes them.
+    fileprivate var version = ClusterVersion.latest
 
     public init(sealer: Sealer, merchantNames: BlindIndex? = nil, readsTexts: Bool = false) {
         bodies = BodyReader(sealer: sealer, merchantNames: merchantNames, readsTexts: readsTexts)
     }
 
     public mutating func event(of outcome: LedgerOutcome) throws(LedgerError) -> OutcomeEvent {
-        let event = try bodies.event(outcome.report.id, outcome.userKey, outcome.body, group: 0)
-        return OutcomeEvent(
-            PaymentFacts(event, outcome.ruling), becomes: event.with(outcome.report.outcome, code: outcome.report.code))
+        var outcome = outcome
+        if version < .v0_4 { outcome.verdict = nil }
+        return try bodies.event(of: outcome, at: 0)
     }
 
     public mutating func event(of transaction: HistoryTransaction) throws(LedgerError) -> PaymentEvent {
         // An imported payment is stored with its own time, and did not arrive before those that it follows.
-        if countsArrival { bodies.arrival = max(bodies.arrival ?? 0, transaction.acceptedAtMicroseconds) }
+        if version >= .v0_2 { bodies.arrival = max(bodies.arrival ?? 0, transaction.acceptedAtMicroseconds) }
         return try bodies.event(transaction.id, transaction.userKey, transaction.body, group: 0)
     }
 
     public mutating func event(of label: HistoryLabel) throws(LedgerError) -> LabelEvent {
-        LabelEvent(
+        let course = label.progress.ruling.decision.course(after: label.progress.outcome?.outcome)
+        return LabelEvent(
             payment: try bodies.event(label.id, label.userKey, label.body, group: 0), verdict: label.verdict,
-            previous: label.previous, labelledAtMicroseconds: label.labelledAtMicroseconds, ruling: Ruling(label.course)
-        )
+            previous: label.previous, labelledAtMicroseconds: label.labelledAtMicroseconds,
+            ruling: label.verdict == nil ? Ruling(course) : .approve
+        ).with(version < .v0_4 ? nil : label.progress)
     }
 }

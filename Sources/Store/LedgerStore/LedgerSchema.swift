@@ -25,6 +25,7 @@ package enum LedgerSchema {
     static let countersVersion = 5
     /// The version from which digests, snapshots and backups are made of pieces.
     static let piecesVersion = 5
+    static let amendmentsVersion = 6
 
     package static let migrations: [Migration] = [
         Migration(
@@ -356,6 +357,24 @@ package enum LedgerSchema {
                 CREATE TABLE counter_fills (log_index bigint PRIMARY KEY, step bytea NOT NULL);
                 END $$
                 """),
+        Migration(
+            // The table is still empty, and its readers don't hold up a new trigger.
+            version: 6, script: PieceCatalog.triggers(on: .amendments),
+            ahead: """
+                DO $$ BEGIN
+                IF to_regclass('amendments') IS NOT NULL THEN RETURN; END IF;
+                -- Sealed bodies with what outcomes have added: see `Amendment`. Each has the key of its row in `outcomes`.
+                CREATE TABLE amendments (
+                    log_index bigint NOT NULL,
+                    position integer NOT NULL,
+                    transaction_id uuid NOT NULL,
+                    body bytea NOT NULL,
+                    CONSTRAINT amendments_pkey PRIMARY KEY (log_index, position)
+                );
+                ALTER TABLE amendments ALTER COLUMN body SET STORAGE EXTERNAL;
+                CREATE INDEX amendments_transaction_id ON amendments (transaction_id);
+                END $$
+                """),
     ]
 
     static var steps: [BackgroundStep] { migrations.flatMap(\.steps) }
@@ -402,6 +421,15 @@ package enum LedgerSchema {
                 """, [.text(step.name)])
         }
         return reached
+    }
+
+    /// Takes back the migrations after `version`, which must have pieces. A restore may meet the schema that an earlier
+    /// one has reached, and digests depend on it.
+    static func lower(_ connection: PostgresConnection, from found: Int, to version: Int) throws(PostgresError) {
+        for table in LedgerTable.all(inSchema: found).dropFirst(LedgerTable.all(inSchema: version).count) {
+            try connection.execute("TRUNCATE \(table.rawValue)")
+        }
+        try connection.query("DELETE FROM schema_migrations WHERE version > $1", [.int4(Int32(version))])
     }
 
     /// Empties what is derived from the tables of a snapshot, which is about to be installed. `raise` has it filled again.

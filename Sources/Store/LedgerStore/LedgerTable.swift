@@ -1,3 +1,4 @@
+package import Basics
 import Detection
 import Ledger
 import Postgres
@@ -17,6 +18,12 @@ package enum LedgerTable: String, CaseIterable, Codable, Sendable {
     case references = "payment_references"
     case outcomes
     case counterFills = "counter_fills"
+    case amendments
+
+    /// The tables that members compare in a cluster of this version. Comparisons began with version 0.3.
+    package static func compared(in version: ClusterVersion) -> [LedgerTable] {
+        all(inSchema: max(version, .v0_3).version(of: .schema))
+    }
 
     /// The tables that this version of the schema has.
     static func all(inSchema version: Int) -> [LedgerTable] { allCases.filter { $0.firstSchema <= version } }
@@ -25,6 +32,7 @@ package enum LedgerTable: String, CaseIterable, Codable, Sendable {
         switch self {
         case .auditLog: 4
         case .references, .outcomes, .counterFills: LedgerSchema.countersVersion
+        case .amendments: LedgerSchema.amendmentsVersion
         default: 0
         }
     }
@@ -51,6 +59,7 @@ package enum LedgerTable: String, CaseIterable, Codable, Sendable {
         case .references: "key, transaction_id, fingerprint"
         case .outcomes: "log_index, position, transaction_id, outcome, code"
         case .counterFills: "log_index, step"
+        case .amendments: "log_index, position, transaction_id, body"
         }
     }
 
@@ -60,7 +69,7 @@ package enum LedgerTable: String, CaseIterable, Codable, Sendable {
         case .transactions: "id"
         case .idempotencyKeys: "key"
         case .references: "transaction_id, key"
-        case .labels, .outcomes: "log_index, position"
+        case .labels, .outcomes, .amendments: "log_index, position"
         case .detectionChanges, .auditLog, .counterFills: "log_index"
         case .streamOffsets: "topic, partition"
         case .deadLetters, .alerts, .alertReviews: "log_index, position"

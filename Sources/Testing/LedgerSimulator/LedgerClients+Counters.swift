@@ -11,35 +11,29 @@ extension CounterFill: SimulatedChange {
     static var operations: [LedgerClients.Operation] { [] }
 }
 
-/// Own data, outcomes, and the counters that read them.
+/// Own data, and the counters that read it.
 extension LedgerClients {
-    /// Continues a list of rules. The model recounts the first three counters.
+    /// Continues a list of rules. The model recounts the first four counters.
     static let countingRules = """
 
           - { id: busy, when: counters.cards > 3 and counters.stops < 2, decision: challenge }
-        fields: { card: id }
+        fields: { card: id, cvc: text }
         counters:
           events: { by: user, within: 90d, capacity: 999 }
           declines: { by: user, where: outcome == declined, within: 90d, capacity: 999 }
           frauds: { by: user, where: label == fraud, within: 90d, capacity: 999 }
+          failed_frauds: { by: user, where: 'label == fraud and fields.cvc == "fail"', within: 90d, capacity: 999 }
           cards: { by: merchant, distinct: fields.card, where: not known(outcome), within: 1d, capacity: 100 }
           stops: { by: fields.card, sum: amount, where: decision != approve, within: 1h, capacity: 100 }
         """
 
     func addOwnData(to transaction: inout Transaction) {
         if random.chance(percent: 30) { transaction.reference = "order-\(nextNumber())" }
+        if version >= .v0_4, random.chance(percent: 15) { transaction.providerReference = "charge-\(nextNumber())" }
         if random.chance(percent: 70) { transaction.fields = OwnFields([.init("card", "\(random.next(below: 30))")]) }
         if random.chance(percent: 15) { transaction.outcome = random.pick(PaymentOutcome.allCases).name }
         if random.chance(percent: 10) { transaction[.kind] = random.pick(EventKind.allCases).name }
         if random.chance(percent: 10) { transaction.userID = "" }
-    }
-
-    func reportOutcomes(at machine: LedgerMachine) {
-        guard version >= .v0_3 else { return }
-        let reports = (0..<random.within(1...3)).map { _ in
-            OutcomeReport(id: anyID(), outcome: random.pick(PaymentOutcome.allCases), code: nil)
-        }
-        send(.outcomes(reports), to: machine)
     }
 
     /// As `CounterService.fill`, but any node may think that it leads.

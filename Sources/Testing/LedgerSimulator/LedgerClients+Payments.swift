@@ -65,7 +65,7 @@ extension LedgerClients {
     }
 
     /// Now and then another payment under its id.
-    private func earlierPayment(_ node: LedgerMachine.Process) -> ClientPayment {
+    func earlierPayment(_ node: LedgerMachine.Process) -> ClientPayment {
         guard var payment = recent(of: memory.payments, within: world.shape.memories.transactionIDs) else {
             return newPayment(node)
         }
@@ -134,7 +134,9 @@ extension LedgerClients {
         let first = memory.offsets[number]
         let last = min(Int64(memory.topic[number].count), first + Int64(random.within(1...8))) - 1
         guard first <= last, random.chance(percent: 70) else { return }
-        send(.groups([stretch(first...last, of: number, node)]), to: machine) { outcome in
+        var group = stretch(first...last, of: number, node)
+        group.isRefusedOnReuse = version >= .v0_4 && random.chance(percent: 30)
+        send(.groups([group]), to: machine) { outcome in
             switch outcome {
             case .groups(let outcomes):
                 if case .streamed(let receipt) = outcomes[0] { self.memory.offsets[number] = receipt.nextOffset }

@@ -2,19 +2,8 @@ internal import Basics
 internal import Detection
 internal import Ledger
 
-/// Outcomes and counters in the model.
+/// Counters in the model.
 extension LedgerModel {
-    mutating func answer(_ report: OutcomeReport, _ given: ReportResult) -> ReportResult {
-        // After a deletion the leader may miss a payment that its database has yet to get.
-        guard let payment = payments[report.id], given != .unknownTransaction || deletions == 0 else {
-            return .unknownTransaction
-        }
-        if let before = payment.outcome { return before == report.outcome ? .unchanged : .conflict }
-        payments[report.id]?.outcome = report.outcome
-        noteChange()
-        return .accepted
-    }
-
     /// A counter that calls itself exact must have the stored payments of its window, whenever it began.
     func recount(_ state: LedgerState) throws(Violation) {
         if state.profiles.counters.entries.contains(where: { $0.counter.evicted > 0 }) { count(Counted.evicted) }
@@ -23,6 +12,7 @@ extension LedgerModel {
         let filters: [(name: String, isMeant: (Payment) -> Bool)] = [
             ("events", { _ in true }), ("declines", { $0.outcome == .declined }),
             ("frauds", { $0.label?.verdict == .fraud }),
+            ("failed_frauds", { $0.label?.verdict == .fraud && $0.details["fields.cvc"] == "fail" }),
         ]
         let slot = 90 * SimulatedTime.day / 60
         for (name, isMeant) in filters {

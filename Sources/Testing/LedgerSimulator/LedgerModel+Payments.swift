@@ -32,7 +32,9 @@ extension LedgerModel {
 
     /// The payment that has the reference of a record whose id is not stored. A deleted one may keep it for a while.
     private func holder(of record: ProposedRecord, _ stored: Stored) -> (id: TransactionID, fingerprint: UInt64)? {
-        guard payments[record.id] == nil, let first = record.reference.flatMap({ references[$0] }) else { return nil }
+        guard payments[record.id] == nil, let first = record.references.compactMap({ references[$0] }).first else {
+            return nil
+        }
         let isNext = stored.records.first?.id == record.id && stored.records.first?.fingerprint == record.fingerprint
         return payments[first.id] != nil || !isNext ? first : nil
     }
@@ -51,10 +53,13 @@ extension LedgerModel {
             count(Counted.blocked)
             try require(row.decision, is: .block, "blocks: the decision about a blocked customer")
         }
-        if let reference = record.reference { references[reference] = (record.id, record.fingerprint) }
+        let sent = try? TransactionBody.open(row.body, of: row.id, sealer)
+        for reference in record.references { references[reference] = (record.id, record.fingerprint) }
         payments[record.id] = Payment(
             fingerprint: record.fingerprint, user: record.userKey, occurredAt: record.occurredAtMicroseconds,
-            takenAt: observed.at, alert: raisesAlert && row.ruling.isAlert ? .new : nil, outcome: event?.outcome)
+            takenAt: observed.at, alert: raisesAlert && row.ruling.isAlert ? .new : nil, outcome: event?.outcome,
+            details: Self.details(code: sent?.outcomeCode, reference: sent?.providerReference, sent?.fields),
+            references: Set(record.references))
         paymentCount += 1
         if event?.kind == .payment { paymentsOfUsers[record.userKey, default: 0] += 1 }
         noteChange()
@@ -67,7 +72,9 @@ extension LedgerModel {
         for record in records {
             let other = (payments[record.id]?.fingerprint ?? seen[record.id]).map { $0 != record.fingerprint }
             try require(other != true || refused.contains(record.id), "durability: a used id is taken: \(record.id)")
-            if other == nil, deleted[record.id] == nil, record.reference == nil { seen[record.id] = record.fingerprint }
+            if other == nil, deleted[record.id] == nil, record.references.isEmpty {
+                seen[record.id] = record.fingerprint
+            }
         }
         try checkCause(ofRefusing: refused, among: records)
     }
@@ -75,11 +82,10 @@ extension LedgerModel {
     /// Each must share its id or its reference with other content.
     private func checkCause(ofRefusing refused: [TransactionID], among records: [ProposedRecord]) throws(Violation) {
         for id in refused {
-            let reference = records.first { $0.id == id }?.reference
-            let known = [
-                payments[id]?.fingerprint, deleted[id]?.fingerprint, reference.flatMap { references[$0]?.fingerprint },
-            ]
-            let own = records.filter { $0.id == id || reference != nil && $0.reference == reference }.map(\.fingerprint)
+            let names = records.filter { $0.id == id }.flatMap(\.references)
+            let known =
+                [payments[id]?.fingerprint, deleted[id]?.fingerprint] + names.map { references[$0]?.fingerprint }
+            let own = records.filter { $0.id == id || $0.references.contains(where: names.contains) }.map(\.fingerprint)
             try require(
                 Set(own + known.compactMap(\.self)).count > 1, "answer: a payment is refused for its own id: \(id)")
         }
@@ -132,6 +138,10 @@ extension LedgerModel {
         let (partition, time) = (stream.range.partition, observed.take.timeMicroseconds)
         if let next = offsets[partition], next != stream.range.expectedOffset {
             return try require(outcome, is: .streamRefused(.offsetConflict(next: next)), "streams: the answer")
+        }
+        if group.isRefusedOnReuse {
+            if case .idReused(let ids) = outcome { return try checkCause(ofRefusing: ids, among: group.records) }
+            if case .referenceReused(let ids) = outcome { return try checkCause(ofRefusing: ids, among: group.records) }
         }
         let erased = unread[partition] ?? [:]
         func isErased(_ user: UInt64?, at offset: Int64) -> Bool { offset < user.flatMap { erased[$0] } ?? 0 }

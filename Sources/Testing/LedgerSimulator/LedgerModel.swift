@@ -27,6 +27,9 @@ struct LedgerModel {
         var report: Label?
         var alert: AlertStanding?
         var outcome: PaymentOutcome?
+        /// The code, the provider's reference and the fields, by their names in the API.
+        var details: [String: String]
+        var references: Set<IdempotencyKey>
     }
 
     /// Where a dead letter is from, whose it is, and when it was taken.
@@ -206,6 +209,7 @@ struct LedgerModel {
             let time = payment.label == nil ? nil : row?.label?.labelledAtMicroseconds
             try require(time, is: payment.label?.at, "content: the label's time of \(id)")
             try require(row?.alert, is: payment.alert, "content: the alert of \(id)")
+            try require(Set(row?.references ?? []), is: payment.references, "content: the references of \(id)")
         }
         try require(
             store.letters.elementsEqual(letters) { ($0.partition, $0.letter.offset) == ($1.partition, $1.offset) },

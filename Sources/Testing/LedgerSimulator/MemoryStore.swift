@@ -14,14 +14,15 @@ package struct MemoryStore: Equatable, Sendable {
         let occurredAt: Int64
         var body: [UInt8]
         let ruling: Ruling
-        let reference: IdempotencyKey?
+        var references: [IdempotencyKey]
         let index: LogIndex
         var label: LedgerLabel?
         var sources = LabelSources()
         var alert: AlertStanding?
-        /// These two by the entries that brought them.
+        /// These three by the entries that brought them.
         var labels: [LogIndex: LedgerLabel] = [:]
         var outcomes: [LogIndex: OutcomeReport] = [:]
+        var amendments: [LogIndex: [UInt8]] = [:]
     }
 
     struct Letter: Equatable {
@@ -44,8 +45,9 @@ package struct MemoryStore: Equatable, Sendable {
         for id in ids { known.ids[id] = payments[id]?.fingerprint }
         for key in keys { known.keys[key] = self.keys[key] }
         for (id, row) in payments {
-            guard let key = row.reference, keys.contains(key) else { continue }
-            known.keys[key] = KnownKey(first: id, count: 1, fingerprint: row.fingerprint, acceptedAtMicroseconds: 0)
+            for key in row.references where keys.contains(key) {
+                known.keys[key] = KnownKey(first: id, count: 1, fingerprint: row.fingerprint, acceptedAtMicroseconds: 0)
+            }
         }
         return known
     }
@@ -55,11 +57,13 @@ package struct MemoryStore: Equatable, Sendable {
         for id in ids {
             guard let row = payments[id] else { continue }
             known.payments[id] = KnownPayment(
-                userKey: row.userKey, body: row.body, judged: JudgedPayment(isFlagged: row.ruling.isFlagged),
+                userKey: row.userKey, body: row.amendments.newest() ?? row.body,
+                judged: JudgedPayment(isFlagged: row.ruling.isFlagged),
                 verdict: row.label?.verdict, alert: row.alert)
             known.payments[id]?.sources = row.sources
             known.payments[id]?.ruling = row.ruling
-            known.payments[id]?.outcome = row.outcomes.values.first
+            known.payments[id]?.outcome = row.outcomes.newest()
+            known.payments[id]?.fingerprint = row.fingerprint
             known.labelledAtMicroseconds[id] = row.label?.labelledAtMicroseconds
         }
         return known
@@ -76,10 +80,10 @@ package struct MemoryStore: Equatable, Sendable {
         }
         let settled = rows.filter { $1.index < began }.map { id, row in
             SettledPayment(
-                id: id, userKey: row.userKey, body: row.body, acceptedAtMicroseconds: row.occurredAt,
+                id: id, userKey: row.userKey, body: row.amendments.newest(before: began) ?? row.body,
+                acceptedAtMicroseconds: row.occurredAt,
                 ruling: row.ruling,
-                verdict: row.labels.filter { $0.key < began }.max { $0.key < $1.key }?.value.verdict,
-                outcome: row.outcomes.first { $0.key < began }?.value)
+                verdict: row.labels.newest(before: began)?.verdict, outcome: row.outcomes.newest(before: began))
         }
         return (FillStep(from: filling, through: end), settled)
     }
@@ -103,11 +107,7 @@ package struct MemoryStore: Equatable, Sendable {
             try insert(batch.records, raisesAlerts: false)
             try insert(batch.labels.map(\.label))
         case .labels(_, let labels): try insert(labels)
-        case .outcomes(_, let outcomes):
-            for report in outcomes.map(\.report) {
-                try require(payments[report.id]?.outcomes == [:], "outcomes: \(report.id) is deleted or has one")
-                payments[report.id]?.outcomes = [applied: report]
-            }
+        case .outcomes(_, let outcomes): for outcome in outcomes { try insert(outcome) }
         case .reviews(_, let reviews):
             try insert(reviews.compactMap(\.label))
             for review in reviews { payments[review.id]?.alert = review.standing }
@@ -121,13 +121,36 @@ package struct MemoryStore: Equatable, Sendable {
         for record in records {
             try require(payments[record.id] == nil, "exactly once: \(record.id) is stored a second time")
             try require(
-                record.reference == nil || !payments.values.contains { $0.reference == record.reference },
+                !record.references.contains(where: isStored),
                 "exactly once: the reference of \(record.id) is stored a second time")
             payments[record.id] = Payment(
                 fingerprint: record.fingerprint, userKey: record.userKey, occurredAt: record.occurredAtMicroseconds,
-                body: record.body, ruling: record.ruling, reference: record.reference, index: applied,
+                body: record.body, ruling: record.ruling, references: Array(record.references), index: applied,
                 alert: record.ruling.isAlert && raisesAlerts ? .new : nil)
         }
+    }
+
+    private func isStored(_ reference: IdempotencyKey) -> Bool {
+        payments.values.contains { $0.references.contains(reference) }
+    }
+
+    /// An entry must bring its payment as it is at that moment.
+    private func checkFacts(of id: TransactionID, _ progress: PaymentProgress, _ body: [UInt8]) throws(Violation) {
+        guard let row = payments[id] else { throw Violation(description: "erasure: \(id) is deleted") }
+        try require(progress, is: PaymentProgress(row.ruling, outcome: row.outcomes.newest()), "outcomes: the progress")
+        try require(
+            body.count, is: (row.amendments.newest() ?? row.body).count, "outcomes: the length of the newest body")
+    }
+
+    private mutating func insert(_ outcome: LedgerOutcome) throws(Violation) {
+        let id = outcome.report.id
+        try checkFacts(of: id, PaymentProgress(outcome.ruling, outcome: outcome.earlier), outcome.body)
+        payments[id]?.outcomes[applied] = outcome.report
+        guard let amendment = outcome.amendment else { return }
+        payments[id]?.amendments[applied] = amendment.body
+        guard let reference = amendment.reference else { return }
+        try require(!isStored(reference), "exactly once: the provider's reference of \(id) is stored a second time")
+        payments[id]?.references.append(reference)
     }
 
     private mutating func insert(_ labels: [LedgerLabel]) throws(Violation) {
@@ -136,6 +159,7 @@ package struct MemoryStore: Equatable, Sendable {
         for label in labels { counting[label.id] = payments[label.id]?.label?.verdict }
         for label in labels {
             try require(payments[label.id] != nil, "erasure: a label brings the deleted \(label.id) back")
+            if let progress = label.progress { try checkFacts(of: label.id, progress, label.body) }
             if label.verdict != label.previous {
                 try require(label.previous == counting[label.id], "labels: a wrong previous verdict")
                 counting[label.id] = label.verdict
@@ -166,10 +190,21 @@ package struct MemoryStore: Equatable, Sendable {
     }
 
     private mutating func apply(_ change: KeyChange, _ sealer: Sealer) throws {
-        guard case .reseal(let step) = change, step.first.table == .payments else { return }
+        guard case .reseal(let step) = change else { return }
         let resealer = try Resealer(sealer, to: step.key, from: step.earlierKeys)
-        for (id, row) in payments where step.first.row...step.last ~= id.rawValue {
-            payments[id]?.body = resealer.body(row.body, of: id)
+        for (id, row) in payments {
+            if step.first.table == .payments, step.first.row...step.last ~= id.rawValue {
+                payments[id]?.body = resealer.body(row.body, of: id)
+            } else if step.first.table == .amendments {
+                // One simulated step has all of them.
+                payments[id]?.amendments = row.amendments.mapValues { resealer.body($0, of: id) }
+            }
         }
+    }
+}
+
+extension Dictionary where Key == LogIndex {
+    func newest(before end: LogIndex = LogIndex(.max)) -> Value? {
+        filter { $0.key < end }.max { $0.key < $1.key }?.value
     }
 }

@@ -131,7 +131,7 @@ final class SimulatedHistory {
             case .import(_, let batch): batch.records.map(\.body) + batch.labels.map(\.label.body)
             case .labels(_, let labels): labels.map(\.body).filter { !$0.isEmpty }
             case .reviews(_, let reviews): reviews.compactMap(\.label?.body) + reviews.compactMap(\.note)
-            case .outcomes(_, let outcomes): outcomes.map(\.body)
+            case .outcomes(_, let outcomes): outcomes.map(\.body) + outcomes.compactMap(\.amendment?.body)
             default: []
             }
         try require(bodies.allSatisfy { KeyID(ofSealed: $0) == key }, "keys: an entry is sealed with an earlier key")

@@ -16,6 +16,8 @@ enum Counted {
     static let blocked = "a block stopped a payment"
     static let withdrawn = "a label was taken back"
     static let reportRestored = "a report counted again"
+    static let amended = "an outcome brought a reference or fields"
+    static let resent = "a payment was sent again with its outcome"
 
     static func entry(_ kind: String) -> String { "entry: \(kind)" }
     static func answer(_ kind: String) -> String { "answer: \(kind)" }
@@ -32,7 +34,7 @@ enum Counted {
     static let all: [String] =
         [
             clockOff, undo, snapshot, lookUp, storedAgain, droppedUnread, expired, recounted, evicted, blocked,
-            withdrawn, reportRestored,
+            withdrawn, reportRestored, amended, resent,
         ]
         + (entries + ControlState.kinds.map { $0.kind.name }).map(entry)
         + LedgerState().memoryTurns.map { turn($0.memory) }

@@ -42,13 +42,13 @@ import Testing
         let judge = Judge(trial: trial)
         var decisions: [Decision] = []
         try reader.read { item in
-            try repeated.take(item, of: reader) { moment, _ in moment.transaction.decision }
+            try repeated.take(item, of: reader) { moment, _ in moment.transaction.ruling }
             try tried.take(item, of: reader) { moment, replay in
                 judge.adopt(replay.registry)
                 judge.stage(moment.event, moment.observation, history: moment.history)
-                let decision = judge.judgeStaged()[0].assessment.decision
-                decisions.append(decision)
-                return decision
+                let ruling = judge.judgeStaged()[0].assessment.ruling
+                decisions.append(ruling.decision)
+                return ruling
             }
         }
         let later: [Decision] = [.block, .review, .review, .approve, .approve, .review]

@@ -43,6 +43,19 @@ final class CaseScene {
         return id
     }
 
+    /// An outcome that brings the card.
+    func report(card: String, of id: TransactionID, _ store: LedgerStore) async throws {
+        let payment = try await store.payments([id], atLeast: .zero, deadline: soon).payments[id]!
+        var transaction = try TransactionBody.open(payment.body, of: id, sealer)
+        transaction.fields = OwnFields([OwnFields.Field("card", card)])
+        var outcome = LedgerOutcome(
+            OutcomeReport(id: id, outcome: .authorised, code: nil), userKey: payment.userKey, ruling: payment.ruling,
+            body: payment.body)
+        let body = TransactionBody.seal(TransactionBody.encode(transaction, blindIndex), of: id, sealer)
+        outcome.amendment = Amendment(body: body, fingerprint: payment.fingerprint)
+        log.append(.outcomes(timeMicroseconds: TestCommands.start, [outcome]))
+    }
+
     func assign(_ id: TransactionID, to name: String) {
         review(id, .assigned, by: name, revision: 1)
     }

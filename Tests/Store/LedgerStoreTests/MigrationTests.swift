@@ -52,7 +52,7 @@ import struct Security.SHA256Digest
         let entry = log.finishUpgrade()
         log.append(payments.command(10))
         try await store.applyAll(log)
-        #expect(try schemaVersion(database) == 5)
+        #expect(try schemaVersion(database) == 6)
         let through = try connect(database).query("SELECT through FROM background_steps").int8(0, 0)
         #expect(LogIndex(UInt64(through)) == entry)
         try await awaitMigration(database)
@@ -224,7 +224,7 @@ import struct Security.SHA256Digest
         log.finishUpgrade()
         log.append(payments.command(300))
         try await store.applyAll(log)
-        #expect(try schemaVersion(database) == 5)
+        #expect(try schemaVersion(database) == 6)
         server.kill()
         store.close()
         try server.start()
@@ -251,7 +251,7 @@ import struct Security.SHA256Digest
         try await giver.applyAll(log)
         let receipt = try await giver.exportSnapshot(
             to: directory.file(), checkpoint: TestSnapshots.checkpoint(at: LogIndex(1)), id: 1)
-        #expect(receipt.header.schemaVersion == (isGiverUpgraded ? 5 : 3))
+        #expect(receipt.header.schemaVersion == (isGiverUpgraded ? 6 : 3))
 
         // The other one has what the giver lacks.
         let database = try SharedPostgres.get().makeDatabase()
@@ -262,7 +262,7 @@ import struct Security.SHA256Digest
         let before = try openStore(database, other)
         try await before.applyAll(other)
         before.close()
-        #expect(try schemaVersion(database) == (isGiverUpgraded ? 3 : 5))
+        #expect(try schemaVersion(database) == (isGiverUpgraded ? 3 : 6))
 
         let taker = try openStore(database, log)
         defer { taker.close() }

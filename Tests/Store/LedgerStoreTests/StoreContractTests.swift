@@ -25,13 +25,14 @@ import class Security.Sealer
         let entries = Mutex<[LogEntry]>([])
     }
 
-    @Test(arguments: seeds(4) as [UInt64]) func `answers every look-up as PostgreSQL does`(seed: UInt64) async throws {
+    @Test(arguments: seeds(8) as [UInt64]) func `answers every look-up as PostgreSQL does`(seed: UInt64) async throws {
         let (log, sealer, database) = (TestLog(), Sealer(Keys.ring), try SharedPostgres.get().makeDatabase())
         let store = try openStore(database, log, keys: Keys.ring)
         defer { store.close() }
         let (entries, admin) = (entries(seed: seed), try connect(database))
         var standIn = MemoryStore()
         var (ids, keys, time) = ([TransactionID](), [IdempotencyKey](), Int64(0))
+        var references: [IdempotencyKey] = []
         for entry in entries {
             _ = log.append(kind: entry.kind, payload: entry.payload)
             try standIn.apply(entry, sealer)
@@ -39,9 +40,11 @@ import class Security.Sealer
             time = command?.timeMicroseconds ?? time
             if case .transactions(_, let groups, _) = command {
                 ids += groups.flatMap { $0.records.map(\.id) }
+                references += groups.flatMap(\.records).flatMap(\.references)
                 keys += groups.compactMap(\.key?.key)
             }
             if case .import(_, let batch) = command { ids += batch.records.map(\.id) }
+            if case .outcomes(_, let outcomes) = command { references += outcomes.compactMap(\.amendment?.reference) }
             guard entry.index.rawValue.isMultiple(of: 20) || entry.index == entries.last?.index else { continue }
             try await store.applyAll(log)
             let (real, own) = (try await store.lookUp(ids: ids, keys: keys), standIn.lookUp(ids: ids, keys: keys))
@@ -51,6 +54,7 @@ import class Security.Sealer
             }
             try #require(real.ids == own.ids && live(real) == live(own) && real.through == own.through)
             try #require(try await store.payments(ids, atLeast: entry.index, deadline: soon) == standIn.payments(ids))
+            try #require(try await store.lookUp(ids: [], keys: references) == standIn.lookUp(ids: [], keys: references))
             try #require(try admin.query("TABLE dead_letters").rowCount == standIn.deadLetterCount)
         }
         #expect(!entries.isEmpty)

@@ -64,6 +64,12 @@ final class TestHistory {
         return taken.outcome
     }
 
+    func report(_ reports: [OutcomeReport], known: KnownPayments) throws -> [ReportResult] {
+        let taken = try state.takeOutcomes(reports, known: known, nowMicroseconds: 0, sealer: sealer)
+        append(taken.command)
+        return taken.outcome
+    }
+
     func change(_ change: RegistryChange) -> RegistryOutcome {
         let taken = state.take(change, author: "ada", nowMicroseconds: 0)
         append(taken.command)

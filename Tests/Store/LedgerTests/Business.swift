@@ -54,7 +54,7 @@ final class Business {
         for record in groups.flatMap(\.records) {
             known.payments[record.id] = KnownPayment(
                 userKey: record.userKey, body: record.body, judged: JudgedPayment(), verdict: nil)
-            known.payments[record.id]?.decision = record.decision
+            known.payments[record.id]?.ruling = record.ruling
         }
         return taken.outcome
     }

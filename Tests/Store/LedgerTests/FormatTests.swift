@@ -248,6 +248,30 @@ import Testing
             ])
     }
 
+    @Test("Second ids, amendments, and labels with their payment's progress")
+    func laterFacts() throws {
+        let id = TransactionID(rawValue: 1)
+        let report = OutcomeReport(id: id, outcome: .declined, code: "05")
+        var outcome = LedgerOutcome(report, userKey: 2, ruling: Ruling.block.with(.observed), body: [3])
+        outcome.earlier = OutcomeReport(id: id, outcome: .declined, code: nil)
+        outcome.verdict = .fraud
+        outcome.amendment = Amendment(body: [4, 5], reference: IdempotencyKey(digest: 6), fingerprint: 7)
+        let label = LedgerLabel(
+            id: id, userKey: 5, verdict: .fraud, previous: nil, source: "a", labelledAtMicroseconds: 6,
+            judged: JudgedPayment(), body: [7], progress: PaymentProgress(.challenge, outcome: report))
+        var record = ProposedRecord(id: id, fingerprint: 1, userKey: 2, occurredAtMicroseconds: 3, body: [4])
+        record.references = ReferenceKeys(IdempotencyKey(digest: 8), IdempotencyKey(digest: 9))
+        let detailed = OutcomeReport(
+            id: id, outcome: .authorised, code: nil, providerReference: "ch", fields: OwnFields([.init("a", "b")]))
+        func bytes<Value: ByteCodable & Equatable>(_ value: Value) throws -> [UInt8] {
+            #expect(try Value(decoding: value.encoded) == value)
+            return value.encoded
+        }
+        let results: [ReportResult] = [.conflict, .differs(field: "a"), .referenceTaken(by: id), .tooManyFields]
+        let all = try [bytes(outcome), bytes(label), bytes(record), bytes(detailed)] + results.map(bytes)
+        #expect(text(all.flatMap(\.self)) == "TODO")
+    }
+
     @Test("Blocks, and a label that is taken back")
     func blocksAndWithdrawals() throws {
         let label = LedgerLabel(

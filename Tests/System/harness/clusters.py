@@ -43,6 +43,7 @@ TABLES = {
     "payment_references": "transaction_id, key",
     "outcomes": "log_index, position",
     "counter_fills": "log_index",
+    "amendments": "log_index, position",
 }
 
 

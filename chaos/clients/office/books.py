@@ -60,6 +60,8 @@ class Books:
     blocks: dict[str, bool] = field(default_factory=dict)
     # The labels of payments whose verdicts were taken back.
     labels: dict[str, str | None] = field(default_factory=dict)
+    # The provider's references of payments that were sent again with their outcomes.
+    charges: dict[str, Customer] = field(default_factory=dict)
     revoked_tokens: list[str] = field(default_factory=list)
     # Changes by subject and route: those that were answered with success, and all tries.
     made: Counter[tuple[str, str]] = field(default_factory=Counter)

@@ -83,6 +83,11 @@ def _acts(books: Books, url: str) -> Iterator[str]:
         found = clerk.ask("GET /transactions/{id}", payment).body.get("label") or {}
         if (found.get("label"), found.get("source")) != (label, label and "chargeback"):
             yield f"the verdict on {payment} was taken back, and it has {found} instead of {label}"
+    for charge, customer in books.charges.items():
+        stored = clerk.ask("GET /transactions/{id}", charge, may=(404,)).body
+        expected = [customer.payments[0].id, "declined", {"avs": "yes", "card": customer.name, "cvc": "no"}]
+        if [stored.get(name) for name in ("transaction_id", "outcome", "fields")] != expected:
+            yield f"{charge} names {stored} instead of {expected}"
 
 
 def _audit(books: Books, url: str) -> Iterator[str]:
@@ -103,7 +108,7 @@ def results(books: Books, is_restored: bool) -> list[dict[str, object]]:
     checks = [
         ("customers", _customers, f"{len(books.customers)} customers, {erased} erased, {held} held"),
         ("access", _access, f"{len(books.requests)} requests, {len(books.revoked_tokens)} revoked tokens"),
-        ("acts", _acts, f"{len(books.blocks)} blocks, {len(books.labels)} verdicts taken back"),
+        ("acts", _acts, f"{len(books.blocks)} blocks, {len(books.labels)} verdicts taken back, {len(books.charges)} ids"),
         ("audit", _audit, f"{books.made.total()} changes"),
     ]
     found = [

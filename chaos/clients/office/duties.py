@@ -137,6 +137,19 @@ def take_verdict_back(books: Books, chance: random.Random) -> None:
     books.labels[payment] = label
 
 
+def resend_with_outcome(books: Books, chance: random.Random) -> None:
+    """A checkout has timed out. Its first request was stored, or was lost, or is late."""
+    clerk, customer = Clerk("office-checkout", books), Customer(f"office-retried-{len(books.charges)}")
+    bare = _payment(customer, 0, 25, chance) | chance.choice([{}, {"reference": customer.name}])
+    charge = f"charge-of-{customer.name}"
+    full = bare | {"outcome": "declined", "provider_reference": charge, "fields": {"card": customer.name, "cvc": "no"}}
+    for body in chance.choice([[bare, full], [full], [full, bare]]):
+        answer = clerk.ask("POST /transactions", body=body).body
+        assert answer["transaction_id"] == customer.payments[0].id, f"{charge} became another payment: {answer}"
+    clerk.ask("POST /transactions/{id}/outcome", charge, body={"outcome": "declined", "fields": {"avs": "yes"}})
+    books.charges[charge] = customer
+
+
 def revoke_token(books: Books, _: random.Random) -> None:
     token = mint(f"office-leaver-{len(books.revoked_tokens)}", "viewer")
 
@@ -173,6 +186,7 @@ RESTS: dict[Callable[[Books, random.Random], None], float] = {
     use_four_eyes: 2,
     block_device: 5,
     take_verdict_back: 4,
+    resend_with_outcome: 2,
     revoke_token: 5,
     change_key: 15,
     back_up: 15,

@@ -98,6 +98,13 @@ public struct OwnFields: Sendable, Equatable {
         }
     }
 
+    /// The limit that these fields exceed together, in words that continue "fields"; nil if there is none.
+    public static func excess(of fields: [Field]) -> String? {
+        if fields.count > maximumCount { return "must be at most \(maximumCount), are \(fields.count)" }
+        let bytes = fields.reduce(0) { $0 + $1.name.utf8.count + $1.value.utf8.count }
+        return bytes > maximumBytes ? "must have at most \(maximumBytes) bytes of names and values, have \(bytes)" : nil
+    }
+
     /// Letters of ASCII, digits and _, so that a rule can name it.
     public static func isValid(name: String) -> Bool {
         1...maximumNameLength ~= name.utf8.count

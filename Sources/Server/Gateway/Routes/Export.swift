@@ -50,9 +50,12 @@ extension Responder {
                 request.query[name].map { "\(name)=\($0)" }
             }
             request.notes?.describe((["payments=\(page.records.count)"] + given).joined(separator: " "))
-            // Until the finish, the next page may come from a node of version 0.2.
+            // Until the finish, the next page may come from an older node.
             let version = try await backend.ledger.currentVersion()
-            let columns = min(wanted, version < .v0_3 ? ExportColumn.countIn0_2 : ExportColumn.all.count)
+            var columns = min(wanted, ExportColumn.all.count)
+            if version < .v0_4 {
+                columns = min(columns, version < .v0_3 ? ExportColumn.countIn0_2 : ExportColumn.countIn0_3)
+            }
             var rows = ExportRows(isCSV: isCSV ?? false, columns: columns)
             if rows.isCSV, query.after == nil { rows.writeHeader() }
             rows.write(page.records)
@@ -108,7 +111,7 @@ private struct ExportRows {
     mutating func writeHeader() {
         var names = columns.map(\.column.name)
         // The quotes tell an import that the texts are not escaped for spreadsheets: see `SpreadsheetText.isEscaped`.
-        if names.count == ExportColumn.all.count, let last = names.popLast() { names.append("\"\(last)\"") }
+        if names.count >= ExportColumn.countIn0_3, let last = names.popLast() { names.append("\"\(last)\"") }
         bytes += (names.joined(separator: ",") + "\n").utf8
     }
 

@@ -88,9 +88,9 @@ private struct ImportLines {
     /// The id counts if a payment has it. But a line with the same reference may repeat a payment that has another id.
     mutating func chooseNames(stored: Set<TransactionID>) {
         guard !namedTwice.isEmpty else { return }
-        var own: [TransactionID?: String] = [:]
-        for payment in payments { own[payment.id] = payment.transaction.reference ?? "" }
-        for (place, id, reference) in namedTwice where !stored.contains(id) && (own[id] ?? reference) == reference {
+        var own: [TransactionID?: [String]] = [:]
+        for payment in payments { own[payment.id] = payment.transaction.references }
+        for (place, id, reference) in namedTwice where !stored.contains(id) && own[id]?.contains(reference) != false {
             names[place] = .reference(reference)
         }
     }
@@ -100,7 +100,7 @@ private struct ImportLines {
         var own: [PaymentName: TransactionID] = [:]
         if ids.contains(where: { $0 == nil }) {
             for payment in payments.reversed() {
-                if let reference = payment.transaction.reference { own[.reference(reference)] = payment.id }
+                for reference in payment.transaction.references { own[.reference(reference)] = payment.id }
             }
         }
         return labels.indices.map { place in
@@ -140,7 +140,7 @@ private struct ImportLines {
         guard faults.isEmpty, let label, let name else { throw .fields(faults) }
         guard fields.optionalString("labelled_at") != nil else { throw Self.required("labelled_at") }
         labels.append(ImportedLabel(label, after: payments.count))
-        if case .id(let id) = name, let reference = fields.optionalID("reference", as: .reference) {
+        if case .id(let id) = name, let reference = fields.anyReference() {
             namedTwice.append((names.count, id, reference))
         }
         names.append(name)

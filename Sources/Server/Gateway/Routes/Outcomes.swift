@@ -5,9 +5,14 @@ import Ledger
 import NIOHTTP1
 import Services
 
+/// An outcome may have as many fields as a payment.
+private let maximumOutcomeBytes = TransactionParser.defaultMaxDocumentBytes
+
 extension Route {
     static let outcomes: [Route] = [
-        Route(.POST, "/transactions/{id}/outcome", .ingest, body: .json(4096)) { try await $0.postOutcome($1) },
+        Route(.POST, "/transactions/{id}/outcome", .ingest, body: .json(maximumOutcomeBytes)) {
+            try await $0.postOutcome($1)
+        },
         Route(.POST, "/outcomes", .ingest, body: .lines) { responder, request in
             try .json(try await responder.batch { try await responder.outcomes(request) })
         },
@@ -17,36 +22,46 @@ extension Route {
 extension Responder {
     fileprivate func postOutcome(_ request: Request) async throws -> Reply {
         var fields = try DocumentFields(request.body)
-        let given = fields.outcome()
+        let given = fields.outcome(of: .unknown)
         try fields.finish()
         let id = try await transactionID(request)
-        let made = try await backend.payments.report(
-            [OutcomeReport(id: id, outcome: given!.outcome, code: given!.code)], by: request.author)
-        switch made.outcome[0] {
-        case .unknownTransaction: throw Problem(.notFound, "there is no transaction \(id)")
-        case .conflict:
-            throw Problem(
-                .outcomeDiffers, "\(id) has another outcome or code; post a new attempt as a transaction of its own")
-        case let result:
+        var report = given!
+        report.id = id
+        let made = try await backend.payments.report([report], by: request.author)
+        let result = made.outcome[0]
+        guard result != .unknownTransaction else { throw Problem(.notFound, "there is no transaction \(id)") }
+        guard let fault = result.fault else {
             return try .json(OutcomeAnswer(transactionID: "\(id)", status: OutcomeStatus(result), logIndex: made.index))
         }
+        let kind: Problem.Kind = if case .referenceTaken = result { .referenceReused } else { .outcomeDiffers }
+        throw Problem(
+            kind, "nothing was added to \(id): \(fault)", faults: [InputFault(field: fault.field, detail: fault.reason)]
+        )
     }
 
     /// Takes valid outcomes even if other lines have faults.
     fileprivate func outcomes(_ request: Request) async throws -> OutcomeResults {
-        let lines = try await lines(of: request.body, "outcome") { $0.outcome() }
+        let unknown = TransactionID.unknown
+        let lines = try await lines(of: request.body, "outcome", maxBytes: maximumOutcomeBytes) {
+            $0.outcome(of: unknown)
+        }
         var results = lines.map {
             OutcomeResults.Line(line: $0.number, transactionID: $0.id?.description, errors: $0.faults)
         }
-        let valid = lines.enumerated().compactMap { place, line in
-            line.content.map { (place: place, report: OutcomeReport(id: line.id ?? .unknown, outcome: $0, code: $1)) }
+        let valid = lines.enumerated().compactMap { place, line -> (place: Int, report: OutcomeReport)? in
+            guard var report = line.content else { return nil }
+            report.id = line.id ?? unknown
+            return (place, report)
         }
+        let hasDetails = valid.contains(where: \.report.hasDetails)
+        let partSize = hasDetails ? Coordinator.detailedReportsPerEntry : PaymentService.outcomesPerRequest
         var index: UInt64?
-        for start in stride(from: 0, to: valid.count, by: PaymentService.outcomesPerRequest) {
-            let part = valid[start...].prefix(PaymentService.outcomesPerRequest)
+        for start in stride(from: 0, to: valid.count, by: partSize) {
+            let part = valid[start...].prefix(partSize)
             let made = try await backend.payments.report(part.map(\.report), by: request.author.part(start))
             for (place, result) in zip(part.map(\.place), made.outcome) {
                 results[place].status = OutcomeStatus(result)
+                results[place].errors = result.fault.map { [InputFault(field: $0.field, detail: $0.reason)] }
             }
             index = made.index
         }
@@ -56,12 +71,29 @@ extension Responder {
 
 extension DocumentFields {
     /// Nil if a fault was added.
-    fileprivate mutating func outcome() -> (outcome: PaymentOutcome, code: String?)? {
+    fileprivate mutating func outcome(of id: TransactionID) -> OutcomeReport? {
         let outcome: PaymentOutcome? = string("outcome").flatMap { name in
             PaymentOutcome(name: name) ?? fault("outcome", "must be \"authorised\" or \"declined\"")
         }
-        let code = optionalID("outcome_code", as: .outcomeCode)
-        return outcome.map { ($0, code) }
+        let code = isEmpty("outcome_code") ? nil : optionalID("outcome_code", as: .outcomeCode)
+        let reference = providerReference()
+        guard let fields = ownFields(), let outcome else { return nil }
+        return OutcomeReport(id: id, outcome: outcome, code: code, providerReference: reference, fields: fields)
+    }
+}
+
+extension ReportResult {
+    /// Nil unless it is a conflict.
+    fileprivate var fault: InvalidField? {
+        let advice = "post a new attempt as a transaction of its own"
+        let limits = "\(OwnFields.maximumCount) fields or \(OwnFields.maximumBytes) bytes"
+        return switch self {
+        case .accepted, .unchanged, .unknownTransaction: nil
+        case .conflict: InvalidField(field: "outcome", reason: "or its code differs from the stored one; \(advice)")
+        case .differs(let field): InvalidField(field: field, reason: "differs from the stored value; \(advice)")
+        case .referenceTaken(let id): InvalidField(field: "provider_reference", reason: "belongs to \(id)")
+        case .tooManyFields: InvalidField(field: "fields", reason: "exceed \(limits) together with the stored ones")
+        }
     }
 }
 
@@ -71,7 +103,7 @@ extension OutcomeStatus {
             switch result {
             case .accepted: .accepted
             case .unchanged: .unchanged
-            case .conflict: .conflict
+            case .conflict, .differs, .referenceTaken, .tooManyFields: .conflict
             case .unknownTransaction: .unknownTransaction
             }
     }

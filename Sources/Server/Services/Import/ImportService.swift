@@ -34,7 +34,13 @@ public struct ImportService: LedgerService {
             return (made.index, made.outcome)
         }
         var (index, outcome) = try await commit()
+        var resending: Resending?
         if !outcome.reused.isEmpty, Self.isConsistent(records) {
+            if version >= .v0_4 { resending = try await coordinator.compare(payments, records) }
+            if let resending, resending.records != records {
+                records = resending.records
+                (index, outcome) = try await commit()
+            }
             var untried: [Int: ArraySlice<UInt64>] = [:]
             while !outcome.reused.isEmpty {
                 let reused = Set(outcome.reused)
@@ -45,19 +51,23 @@ public struct ImportService: LedgerService {
                     }
                     guard let fingerprint = untried[place]?.popFirst() else { continue }
                     // It keeps its id and its reference, so it can't pass for a new payment.
-                    records[place] = ProposedRecord(
-                        id: record.id, fingerprint: fingerprint, userKey: record.userKey,
-                        occurredAtMicroseconds: record.occurredAtMicroseconds, body: record.body)
-                    (records[place].reference, hasChanged) = (record.reference, true)
+                    records[place].fingerprint = fingerprint
+                    hasChanged = true
                 }
                 guard hasChanged else { break }
                 (index, outcome) = try await commit()
             }
         }
         let reused = Set(outcome.reused)
-        let named = payments.filter { reused.contains($0.id!) }.compactMap(\.transaction.reference)
+        let refused = payments.filter { reused.contains($0.id!) }
+        let taken = coordinator.references(of: refused, among: resending?.takenReferences ?? [])
+        let named = taken.isEmpty ? refused.flatMap(\.transaction.references) : taken
         guard named.isEmpty else { throw .referenceReused(named) }
         guard outcome.reused.isEmpty else { throw .transactionIDReused(outcome.reused) }
+        if let reports = resending?.reports.map(\.report) {
+            let deadline = ContinuousClock.now + .milliseconds(Self.importMilliseconds)
+            index = max(index, try await coordinator.commit(reports, deadline: deadline))
+        }
         var receipt = ImportReceipt()
         (receipt.payments, receipt.duplicates) = (outcome.payments, payments.count - outcome.payments)
         (receipt.labels, receipt.unknownLabels) = (outcome.labels, outcome.unknownLabels)
@@ -81,16 +91,19 @@ public struct ImportService: LedgerService {
         return records.allSatisfy { record in
             let own = record.fingerprint
             return (ids.updateValue(own, forKey: record.id) ?? own) == own
-                && (record.reference.flatMap { references.updateValue(own, forKey: $0) } ?? own) == own
+                && record.references.allSatisfy { (references.updateValue(own, forKey: $0) ?? own) == own }
         }
     }
 
     /// The other fingerprints that the cluster may have for this payment. An export gives the time of a payment that came
     /// without one, and an outcome that came later. The import of version 0.2 ignored newer columns, and added a table's
-    /// country to the location.
+    /// country to the location. That of version 0.3 knew no provider's reference.
     private func earlierFingerprints(of payment: Transaction, _ record: ProposedRecord) -> [UInt64] {
         var pending = payment
         (pending.outcome, pending.outcomeCode) = (nil, nil)
+        var unnamed = payment
+        unnamed.providerReference = nil
+        pending.providerReference = nil
         var old = pending
         (old.reference, old.kind, old.fields) = (nil, nil, OwnFields())
         (old[.merchant], old[.location]) = (old[.merchant] ?? old.merchantID, old[.location] ?? "unknown")
@@ -98,7 +111,7 @@ public struct ImportService: LedgerService {
         if let country = old.country { joined.location += ", \(country)" }
         (old.country, joined.country) = (nil, nil)
         var seen: Set = [record.fingerprint]
-        let forms = [(payment, false), (pending, true), (pending, false), (old, true), (joined, true)]
+        let forms = [(payment, false), (unnamed, true), (pending, true), (pending, false), (old, true), (joined, true)]
         return forms.map { form, hasTime in
             ProposedRecord(
                 form, id: record.id, body: TransactionBody.encode(form, blindIndex), sealed: [],

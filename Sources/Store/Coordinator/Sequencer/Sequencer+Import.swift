@@ -43,7 +43,7 @@ extension Sequencer {
             next.imported = ImportLookUp(
                 mark: mark, mayBeDeleted: speculations.isEmpty ? mayBeDeleted : [], waits: waits)
             let ids = needsIDs ? Array(mayBeDeleted.union(batch.records.map(\.id))) : []
-            let keys = needsIDs ? batch.records.compactMap(\.reference) : []
+            let keys = needsIDs ? batch.records.flatMap(\.references) : []
             return lookUp(
                 LookUp(ids: ids, keys: keys, payments: labels.map(\.id), atLeast: waits ? folded : .zero), for: next)
         }

@@ -2,12 +2,15 @@ import Basics
 import Ledger
 import Logging
 import Raft
+import Security
 
 /// Labels, reviews and outcomes.
 extension Sequencer {
-    /// Nil before the lookup, and if payments were deleted since: an entry must not bring an erased one back.
+    /// Nil before the lookup, and if payments were deleted since: an entry must not bring an erased one back. Nil
+    /// too if one of them was amended since.
     func payments(of proposal: QueuedProposal) -> KnownPayments? {
         var known = proposal.deletions == state.privacy.deletions ? proposal.payments : nil
+        if let known, state.hasAmended(known) { return nil }
         known?.distrustsClock = clock.agreedTime == nil
         return known
     }
@@ -71,12 +74,17 @@ extension Sequencer {
     }
 
     func take(_ next: QueuedProposal, _ reports: [OutcomeReport], term: Term) throws {
+        let keys = reports.referenceKeys(sealer.blindIndex)
         guard let known = payments(of: next) else {
-            return lookUp(LookUp(payments: reports.map(\.id), atLeast: folded), for: next)
+            return lookUp(LookUp(keys: keys, payments: reports.map(\.id), atLeast: folded), for: next)
         }
-        guard state.isCovered(by: known, reports) else { return next.reply(.refused(.lookUpUnavailable)) }
+        let references = next.known ?? .none
+        guard state.isCovered(by: known, reports), keys.isEmpty || state.isCovered(by: references) else {
+            return next.reply(.refused(.lookUpUnavailable))
+        }
         do throws(LedgerError) {
-            let taken = try state.takeOutcomes(reports, known: known, nowMicroseconds: now, sealer: sealer)
+            let taken = try state.takeOutcomes(
+                reports, known: known, references: references, nowMicroseconds: now, sealer: sealer)
             conclude(taken, .outcomes(taken.outcome), of: [next], term: term)
         } catch {
             logger.error("refused outcomes of what can't be opened", metadata: ["error": "\(error)"])

@@ -1,3 +1,4 @@
+internal import Basics
 internal import Detection
 internal import Raft
 public import Security
@@ -47,7 +48,8 @@ extension LedgerState {
             label = LedgerLabel(
                 id: review.id, userKey: payment.userKey, verdict: verdict, previous: latest?.verdict,
                 source: LedgerReview.labelSource(of: review.author),
-                labelledAtMicroseconds: Self.date(after: latest, at: time), judged: payment.judged, body: payment.body)
+                labelledAtMicroseconds: Self.date(after: latest, at: time), judged: payment.judged, body: payment.body,
+                progress: progress(of: payment))
         } else if case .assign = review.action, standing.state.hasVerdict {
             label = withdrawal(of: review.id, payment, by: LedgerReview.labelSource(of: review.author), at: time)
         }
@@ -66,7 +68,8 @@ extension LedgerState {
     }
 
     /// What closes the alerts of labelled payments, which need no analyst any more; to be taken right after the labels.
-    /// A decided alert whose payment has lost its label is reopened.
+    /// A decided alert whose payment has lost its label is reopened. If a report counts again instead, the alert
+    /// follows that.
     ///
     /// Reviews like an analyst's, in an entry of their own: version 0.1 folds them too.
     public func reviewsThatClose(
@@ -75,14 +78,19 @@ extension LedgerState {
         var closed: Set<TransactionID> = []
         return zip(labels, outcomes).compactMap { label, outcome -> ProposedReview? in
             let latest = latestLabel(of: label.id, known, at: timeMicroseconds)
-            guard let standing = standing(of: label.id, known), standing.state.hasVerdict == (latest == nil),
+            guard let standing = standing(of: label.id, known) else { return nil }
+            let isOverruled =
+                control.clusterVersion >= .v0_4 && label.verdict == nil && latest != nil
+                && standing.state == (latest?.verdict == .fraud ? .dismissed : .confirmed)
+            let source = isOverruled ? known.payments[label.id]?.sources.newest : nil
+            guard isOverruled || standing.state.hasVerdict == (latest == nil),
                 // An analyst may have taken the alert up again, and the same labels may come every day.
                 outcome == .accepted || outcome == .changed || standing.revision == 0,
                 closed.insert(label.id).inserted
             else { return nil }
             return ProposedReview(
                 number: UInt128(label.number), id: label.id,
-                author: "label:\(label.source)".bounded(toBytes: Command.maximumAuthorBytes),
+                author: "label:\(source ?? label.source)".bounded(toBytes: Command.maximumAuthorBytes),
                 action: latest == nil ? .assign(to: nil) : latest?.verdict == .fraud ? .confirm : .dismiss,
                 expecting: nil, note: nil)
         }

@@ -17,6 +17,7 @@ public enum ExportColumn: Equatable, Sendable {
 
     /// Its Parquet export takes no other number.
     public static let countIn0_2 = 23
+    public static let countIn0_3 = 29
 
     /// Programs rely on the places of released columns, so later fields come last.
     public static let all: [ExportColumn] = {

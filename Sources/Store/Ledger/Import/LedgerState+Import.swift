@@ -8,9 +8,10 @@ public import Security
 /// than an arrival, and the cluster may have newer payments.
 extension LedgerState {
     /// Whether a database's answer has all that these labels need, although it may lack the newest entries: their payments
-    /// were not labelled lately, and none can have been deleted.
+    /// got no label or outcome lately, and none can have been deleted.
     public func isComplete(_ stored: KnownPayments, for labels: [ProposedLabel]) -> Bool {
-        control.privacy.deletions == 0 && labels.allSatisfy { verdicts[$0.id] == nil } && isCovered(by: stored, labels)
+        control.privacy.deletions == 0 && labels.allSatisfy { verdicts[$0.id] == nil && outcomes[$0.id] == nil }
+            && isCovered(by: stored, labels)
     }
 
     private var mayRestoreDeleted: Bool { control.clusterVersion >= .v0_3 && control.privacy.deletions > 0 }
@@ -19,7 +20,7 @@ extension LedgerState {
     /// Only the database knows which were.
     public func mayBeDeleted(among records: [ProposedRecord]) -> Set<TransactionID> {
         guard mayRestoreDeleted else { return [] }
-        let named: [TransactionID] = records.compactMap(\.reference).compactMap { keys[$0]?.first }
+        let named: [TransactionID] = records.flatMap(\.references).compactMap { keys[$0]?.first }
         return Set(records.map(\.id).filter { ids[$0] != nil } + named)
     }
 
@@ -41,10 +42,10 @@ extension LedgerState {
             switch step {
             case .payment(let place):
                 let record = batch.records[place]
-                let named = record.reference.flatMap { keys[$0] ?? known.keys[$0] }
+                let named = record.references.compactMap { keys[$0] ?? known.keys[$0] }
                 try draft.add(
                     record, known: deleted.contains(record.id) ? nil : ids[record.id] ?? known.ids[record.id],
-                    reference: named.flatMap { deleted.contains($0.first) ? nil : $0 })
+                    holder: named.first { $0.first != record.id && !deleted.contains($0.first) })
             case .label(let place):
                 let label = batch.labels[place].label
                 try draft.add(
@@ -71,15 +72,20 @@ extension LedgerState {
             case .payment(let place):
                 let record = draft.records[place]
                 undo.ids.append(insert(record.id, record.fingerprint, .pending(undo.ordinal)))
-                if let change = insert(record.reference, of: record.id, record.fingerprint, .pending(undo.ordinal)) {
-                    undo.keys.append(change)
+                for key in record.references {
+                    undo.keys.append(insert(key, of: record.id, record.fingerprint, .pending(undo.ordinal)))
                 }
                 let own = LedgerImport.acceptance(of: record.occurredAtMicroseconds, at: time)
                 scoring.take(draft.events, at: place, ownTime: own, &self, &undo)
             case .label(let place):
                 let label = draft.labels[place].label
                 scoring.prepare(for: draft.labelEvents[place].payment, &self)
-                take(draft.labelEvents[place], &undo)
+                var event = draft.labelEvents[place]
+                if control.clusterVersion >= .v0_4 {
+                    let own = draft.places[label.id].map { PaymentProgress(scoring.ruling(at: $0, &self)) }
+                    event = event.with(own ?? stored.payments[label.id].flatMap(progress))
+                }
+                take(event, &undo)
                 undo.verdicts.append(
                     remember(
                         label.verdict, of: label.id, source: label.source, labelledAt: label.labelledAtMicroseconds,
@@ -98,7 +104,7 @@ extension LedgerState {
             let new = LedgerLabel(
                 id: label.id, userKey: payment.userKey, verdict: label.verdict, previous: event.previous,
                 source: label.source, labelledAtMicroseconds: label.labelledAtMicroseconds, judged: payment.judged,
-                body: payment.body)
+                body: payment.body, progress: progress(of: payment))
             labels.append(ImportedLabel(new, after: proposed.after))
             control.reports.note(new)
         }
@@ -119,7 +125,7 @@ extension LedgerState {
             case .payment(let place):
                 let record = batch.records[place]
                 _ = insert(record.id, record.fingerprint, .settled(index))
-                _ = insert(record.reference, of: record.id, record.fingerprint, .settled(index))
+                for key in record.references { _ = insert(key, of: record.id, record.fingerprint, .settled(index)) }
                 fold(events, at: place, record)
             case .label(let place):
                 let label = batch.labels[place].label
@@ -154,17 +160,17 @@ private struct ImportDraft {
 
     /// - Parameters:
     ///   - known: the fingerprint that the ledger has for the id.
-    ///   - reference: what it has for the reference. That may be the record itself, which was deleted.
-    mutating func add(_ record: ProposedRecord, known: UInt64?, reference: KnownKey?) throws(LedgerError) {
-        let other = reference?.first == record.id ? nil : reference?.fingerprint
-        let earlier = places[record.id].map { records[$0].fingerprint } ?? record.reference.flatMap { references[$0] }
-        if let fingerprint = known ?? earlier ?? other {
+    ///   - holder: the other payment that has one of its references.
+    mutating func add(_ record: ProposedRecord, known: UInt64?, holder: KnownKey?) throws(LedgerError) {
+        let earlier =
+            places[record.id].map { records[$0].fingerprint } ?? record.references.compactMap { references[$0] }.first
+        if let fingerprint = known ?? earlier ?? holder?.fingerprint {
             if fingerprint != record.fingerprint { outcome.reused.append(record.id) }
             return
         }
         events.append(try bodies.event(record.id, record.userKey, record.body, group: 0))
         places[record.id] = records.count
-        if let reference = record.reference { references[reference] = record.fingerprint }
+        for reference in record.references { references[reference] = record.fingerprint }
         records.append(record)
     }
 

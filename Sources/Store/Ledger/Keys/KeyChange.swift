@@ -56,6 +56,7 @@ extension KeyChange: Change {
     /// `LedgerStore` reseals the tables.
     public func apply(to state: inout ControlState, _ entry: ChangeEntry) throws(SecurityError) -> KeyOutcome {
         let time = entry.timeMicroseconds
+        let version = state.clusterVersion
         switch self {
         case .activate(let key, let indexKey, let earlierKeys):
             let resealer = try Resealer(entry.sealer, to: key, from: earlierKeys)
@@ -66,7 +67,7 @@ extension KeyChange: Change {
             state.rotation = KeyRotation(
                 indexKey: indexKey, key: key, earlierKeys: earlierKeys, startMicroseconds: time)
         case .reseal(let step):
-            state.rotation?.next = step.next
+            state.rotation?.next = step.next(in: version)
             state.rotation?.rows += UInt64(step.rows)
         case .finishResealing(_, let index):
             state.purges.due += 1
@@ -106,6 +107,8 @@ public struct ResealStep: Sendable, Equatable {
     /// The tables with sealed values, in the order of resealing.
     public enum Table: UInt8, Sendable, CaseIterable, ByteCodable {
         case payments, reviews, deadLetters, changes
+        /// From version 0.4 on.
+        case amendments
     }
 
     public struct Place: Sendable, Equatable {
@@ -130,8 +133,9 @@ public struct ResealStep: Sendable, Equatable {
         self.rows = rows
     }
 
-    var next: Place? {
+    func next(in version: ClusterVersion) -> Place? {
         guard last == .max else { return Place(table: first.table, row: last + 1) }
+        if first.table == .changes, version < .v0_4 { return nil }
         return Table(rawValue: first.table.rawValue + 1).map { Place(table: $0, row: 0) }
     }
 }

@@ -92,13 +92,16 @@ public struct LedgerLabel: Sendable, Equatable {
     public let judged: JudgedPayment
     /// The payment's, sealed as in `LedgerRecord`. Empty in those of `LedgerState.keeping`.
     public let body: [UInt8]
-    /// See `LabelEvent.course`. Kept only without a verdict.
+    /// See `Decision.course`. Kept only without a verdict, and read only without `progress`.
     public let course: Decision
+    /// From version 0.4 on, if it has a body.
+    public let progress: PaymentProgress?
 
     public init(
         number: UInt64? = nil, id: TransactionID, userKey: UInt64, verdict: Verdict?, previous: Verdict?,
         source: String,
-        labelledAtMicroseconds: Int64, judged: JudgedPayment, body: [UInt8], course: Decision = .approve
+        labelledAtMicroseconds: Int64, judged: JudgedPayment, body: [UInt8], course: Decision = .approve,
+        progress: PaymentProgress? = nil
     ) {
         self.number = number
         self.id = id
@@ -110,6 +113,7 @@ public struct LedgerLabel: Sendable, Equatable {
         self.judged = judged
         self.body = body
         self.course = verdict == nil ? course : .approve
+        self.progress = progress
     }
 
     var outcome: LabelOutcome { previous == nil ? .accepted : previous == verdict ? .unchanged : .changed }
@@ -145,6 +149,7 @@ extension LedgerLabel: ByteCodable {
     private static let hasShadow: UInt8 = 8
     private static let shadowFlagged: UInt8 = 16
     private static let hasNumber: UInt8 = 32
+    private static let hasProgress: UInt8 = 64
 
     public func encode(into writer: inout ByteWriter) {
         writer.write(id.rawValue)
@@ -153,7 +158,8 @@ extension LedgerLabel: ByteCodable {
         writer.write(
             (previous == nil ? 0 : Self.hasPrevious) | (judged.model == nil ? 0 : Self.hasModel)
                 | (judged.isFlagged ? Self.flagged : 0) | (judged.shadowModel == nil ? 0 : Self.hasShadow)
-                | (judged.isFlaggedByShadow ? Self.shadowFlagged : 0) | (number == nil ? 0 : Self.hasNumber))
+                | (judged.isFlaggedByShadow ? Self.shadowFlagged : 0) | (number == nil ? 0 : Self.hasNumber)
+                | (progress == nil ? 0 : Self.hasProgress))
         if let number { writer.write(number) }
         if let previous { writer.write(previous.rawValue) }
         if let model = judged.model { writer.write(model.rawValue) }
@@ -162,6 +168,7 @@ extension LedgerLabel: ByteCodable {
         writer.write(labelledAtMicroseconds)
         writer.writeBlock(body)
         if verdict == nil { writer.write(course.rawValue) }
+        progress?.encode(into: &writer)
     }
 
     public init(from reader: inout ByteReader) throws(MalformedBytes) {
@@ -169,7 +176,7 @@ extension LedgerLabel: ByteCodable {
         userKey = try reader.read()
         verdict = try reader.readVerdict()
         let flags = try reader.read(UInt8.self)
-        guard flags < 64 else { throw MalformedBytes(offset: reader.offset - 1, reason: "unknown flags") }
+        guard flags < 128 else { throw MalformedBytes(offset: reader.offset - 1, reason: "unknown flags") }
         number = flags & Self.hasNumber == 0 ? nil : try reader.read()
         previous = flags & Self.hasPrevious == 0 ? nil : try Verdict(from: &reader)
         judged = JudgedPayment(
@@ -181,6 +188,7 @@ extension LedgerLabel: ByteCodable {
         labelledAtMicroseconds = try reader.readEventTime()
         body = [UInt8](try reader.readBlock())
         course = verdict == nil ? try Decision(from: &reader) : .approve
+        progress = flags & Self.hasProgress == 0 ? nil : try PaymentProgress(from: &reader)
     }
 }
 

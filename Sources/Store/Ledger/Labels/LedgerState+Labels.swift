@@ -65,7 +65,7 @@ extension LedgerState {
             number: label.number, id: label.id, userKey: payment.userKey, verdict: label.verdict,
             previous: latest?.verdict, source: label.source,
             labelledAtMicroseconds: isDated ? label.labelledAtMicroseconds : Self.date(after: latest, at: time),
-            judged: payment.judged, body: payment.body)
+            judged: payment.judged, body: payment.body, progress: progress(of: payment))
         return (new.outcome, [new])
     }
 

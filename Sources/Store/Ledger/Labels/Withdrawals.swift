@@ -21,7 +21,7 @@ package struct LabelSources: Sendable, Equatable {
     package init() {}
 
     /// Compares bytes, as PostgreSQL does.
-    static func isAnalyst(_ source: String) -> Bool { source.utf8.starts(with: verdictPrefix.utf8) }
+    package static func isAnalyst(_ source: String) -> Bool { source.utf8.starts(with: verdictPrefix.utf8) }
 
     package mutating func note(_ verdict: Verdict?, source: String, at time: Int64) {
         newest = source
@@ -52,7 +52,7 @@ extension LedgerState {
             number: number, id: id, userKey: payment.userKey, verdict: report?.verdict, previous: payment.verdict,
             source: report?.source ?? source, labelledAtMicroseconds: report?.time ?? Self.date(after: nil, at: time),
             judged: payment.judged, body: payment.body,
-            course: payment.ruling.decision.course(after: payment.outcome?.outcome)
+            course: payment.ruling.decision.course(after: payment.outcome?.outcome), progress: progress(of: payment)
         )
     }
 

@@ -1,36 +1,33 @@
+import Basics
 import Detection
 import Raft
 public import Security
 
 extension LedgerState {
-    /// Makes the entry of the reports whose payments have no outcome yet. `known` and errors are as in `takeLabels`.
+    /// Makes the entry of the reports that say something new. `known` and errors are as in `takeLabels`.
+    ///
+    /// - Parameter references: what the database knows of the providers' references. It must cover what memory has
+    ///   forgotten.
     public mutating func takeOutcomes(
-        _ reports: [OutcomeReport], known: KnownPayments, nowMicroseconds: Int64, sealer: Sealer
+        _ reports: [OutcomeReport], known: KnownPayments, references: KnownDuplicates = .none, nowMicroseconds: Int64,
+        sealer: Sealer
     ) throws(LedgerError) -> Taken<[ReportResult]> {
         let time = max(nowMicroseconds, timeMicroseconds)
-        var (results, news, known) = ([ReportResult](), [LedgerOutcome](), completing(known))
-        var bodies = BodyReader(sealer: sealer, arrival: time, readsTexts: true)
+        var draft = OutcomeDraft(
+            known: completing(known), version: control.clusterVersion, sealer: sealer, sealingKey: control.rotation?.key
+        )
+        for key in reports.referenceKeys(sealer.blindIndex) {
+            draft.holders[key] = (keys[key] ?? references.keys[key])?.first
+        }
+        var results: [ReportResult] = []
+        for (position, report) in reports.enumerated() { results.append(try draft.add(report, at: position)) }
+        let news = draft.news
+        let events = try events(of: news, time, sealer)
         let undo = try propose { state, undo throws(LedgerError) in
-            for (position, report) in reports.enumerated() {
-                guard let payment = known.payments[report.id] else {
-                    results.append(.unknownTransaction)
-                    continue
-                }
-                let event = try bodies.event(report.id, payment.userKey, payment.body, group: position)
-                if let before = payment.outcome?.outcome ?? event.outcome {
-                    let isSameCode =
-                        report.code == nil || report.code == payment.outcome?.code ?? event.texts?.outcomeCode
-                    results.append(before == report.outcome && isSameCode ? .unchanged : .conflict)
-                    continue
-                }
-                let new = LedgerOutcome(
-                    report, userKey: payment.userKey, ruling: payment.ruling, body: payment.body)
-                let (outcome, profile) = state.take(new, event, .pending(undo.ordinal))
-                undo.outcomes.append(outcome)
-                undo.profiles.append(profile)
-                known.payments[report.id]?.outcome = report
-                results.append(.accepted)
-                news.append(new)
+            for (new, event) in zip(news, events) {
+                undo.profiles.append(state.profiles.fold(event))
+                undo.outcomes.append(state.remember(new, .pending(undo.ordinal)))
+                if let change = state.insertReference(of: new, .pending(undo.ordinal)) { undo.keys.append(change) }
             }
             state.timeMicroseconds = time
             return !news.isEmpty
@@ -39,18 +36,94 @@ extension LedgerState {
     }
 
     mutating func fold(_ news: [LedgerOutcome], _ time: Int64, at index: LogIndex, sealer: Sealer) throws(LedgerError) {
-        var (bodies, events) = (bodyReader(sealer, at: time), [PaymentEvent]())
-        for new in news { events.append(try bodies.event(new.report.id, new.userKey, new.body, group: events.count)) }
-        for (new, event) in zip(news, events) { _ = take(new, event, .settled(index)) }
+        for (new, event) in zip(news, try events(of: news, time, sealer)) {
+            profiles.fold(event)
+            _ = remember(new, .settled(index))
+            _ = insertReference(of: new, .settled(index))
+        }
     }
 
-    private mutating func take(
-        _ new: LedgerOutcome, _ event: PaymentEvent, _ mark: EntryMark
-    ) -> (GenerationalMap<TransactionID, Recent<OutcomeReport>>.Undo, Profiles.Undo) {
-        let profile = profiles.fold(
-            OutcomeEvent(
-                PaymentFacts(event, new.ruling), becomes: event.with(new.report.outcome, code: new.report.code)))
-        let recent = Recent(value: new.report, deletions: control.privacy.deletions)
-        return (outcomes.set(new.report.id, recent, mark, at: timeMicroseconds), profile)
+    private func events(of news: [LedgerOutcome], _ time: Int64, _ sealer: Sealer) throws(LedgerError) -> [OutcomeEvent]
+    {
+        var bodies = bodyReader(sealer, at: time)
+        var events: [OutcomeEvent] = []
+        for new in news { events.append(try bodies.event(of: new, at: events.count)) }
+        return events
+    }
+
+    private mutating func insertReference(of new: LedgerOutcome, _ mark: EntryMark)
+        -> GenerationalMap<IdempotencyKey, KnownKey>.Undo?
+    {
+        guard let amendment = new.amendment, let key = amendment.reference else { return nil }
+        return insert(key, of: new.report.id, amendment.fingerprint, mark)
+    }
+}
+
+extension [OutcomeReport] {
+    package func referenceKeys(_ blindIndex: BlindIndex) -> [IdempotencyKey] {
+        compactMap(\.providerReference).map { IdempotencyKey(reference: $0, blindIndex) }
+    }
+}
+
+/// What is new of the reports of one entry. Each report meets its payment as those before it have left it.
+private struct OutcomeDraft {
+    var known: KnownPayments
+    let version: ClusterVersion
+    let sealer: Sealer
+    /// The state's. The sealer learns of a new key only when its activation is committed.
+    let sealingKey: KeyID?
+    /// The payments that have the reports' references.
+    var holders: [IdempotencyKey: TransactionID] = [:]
+    var news: [LedgerOutcome] = []
+
+    mutating func add(_ report: OutcomeReport, at position: Int) throws(LedgerError) -> ReportResult {
+        do {
+            return try add(report)
+        } catch let error as SecurityError {
+            throw .sealedBody(group: position, id: report.id, cause: error)
+        } catch {
+            throw .malformedBody(group: position, id: report.id, reason: "\(error)")
+        }
+    }
+
+    private mutating func add(_ report: OutcomeReport) throws -> ReportResult {
+        let id = report.id
+        guard let payment = known.payments[id] else { return .unknownTransaction }
+        let before = try TransactionBody.open(payment.body, of: id, sealer).with(payment.outcome)
+        var after = before
+        let result = after.add(report)
+        // Version 0.3 takes one report for a payment, and knows one kind of conflict.
+        if version < .v0_4, result != .unchanged, before.outcome != nil || report.hasDetails { return .conflict }
+        guard result == .accepted else { return result }
+
+        let reference = report.providerReference.flatMap { before.references.contains($0) ? nil : $0 }
+        let key = reference.map { IdempotencyKey(reference: $0, sealer.blindIndex) }
+        if let key {
+            if let holder = holders[key], holder != id { return .referenceTaken(by: holder) }
+            holders[key] = id
+        }
+        var new = LedgerOutcome(
+            OutcomeReport(id: id, outcome: report.outcome, code: after.outcomeCode), userKey: payment.userKey,
+            ruling: payment.ruling, body: payment.body)
+        if version >= .v0_4 {
+            new.earlier = payment.outcome
+            new.verdict = payment.verdict
+        }
+        if after.providerReference != before.providerReference || after.fields != before.fields {
+            let body = try seal(after, of: id)
+            new.amendment = Amendment(body: body, reference: key, fingerprint: payment.fingerprint)
+            known.payments[id]?.body = body
+        }
+        known.payments[id]?.outcome = new.report
+        news.append(new)
+        return .accepted
+    }
+
+    private func seal(_ transaction: Transaction, of id: TransactionID) throws -> [UInt8] {
+        // An invalid body could never be read again.
+        if let fault = transaction.validate().first { throw fault }
+        let body = TransactionBody.seal(TransactionBody.encode(transaction, sealer.blindIndex), of: id, sealer)
+        guard let sealingKey, KeyID(ofSealed: body) != sealingKey else { return body }
+        return try Resealer(sealer, to: sealingKey, from: sealer.ring.keyIDs).body(body, of: id)
     }
 }

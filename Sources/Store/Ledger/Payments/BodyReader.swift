@@ -53,7 +53,17 @@ package struct BodyReader {
         LabelEvent(
             payment: try event(label.id, label.userKey, label.body, group: position), verdict: label.verdict,
             previous: label.previous, labelledAtMicroseconds: label.labelledAtMicroseconds, ruling: Ruling(label.course)
-        )
+        ).with(label.progress)
+    }
+
+    package mutating func event(of outcome: LedgerOutcome, at position: Int) throws(LedgerError) -> OutcomeEvent {
+        let id = outcome.report.id
+        let before = try event(id, outcome.userKey, outcome.body, group: position)
+        var after = before
+        if let body = outcome.amendment?.body { after = try event(id, outcome.userKey, body, group: position) }
+        return OutcomeEvent(
+            PaymentFacts(before.with(outcome.earlier), outcome.ruling, verdict: outcome.verdict),
+            becomes: after.with(outcome.report))
     }
 
     /// The event in `body`, which must be that of the user and the id around it.

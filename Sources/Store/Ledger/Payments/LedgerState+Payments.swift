@@ -75,6 +75,18 @@ private struct Admission {
         case duplicateOf(TransactionID)
     }
 
+    /// What `admit` changes, before a group.
+    struct Savepoint {
+        let ids, keys: (stamps: EvictionStamps, changes: Int)
+        let transactionCount: UInt64
+
+        init(_ state: borrowing LedgerState, _ undo: borrowing LedgerUndo) {
+            ids = (state.ids.stamps, undo.ids.count)
+            keys = (state.keys.stamps, undo.keys.count)
+            transactionCount = state.control.transactionCount
+        }
+    }
+
     /// What a group comes to, before its records are judged.
     enum Draft {
         case answered(GroupOutcome)
@@ -88,22 +100,9 @@ private struct Admission {
         if let stream = group.stream { return try take(stream, group, at: position, into: &state, &undo) }
         if let key = group.key, let answer = answer(to: key, group.keyFingerprint, state) { return .answered(answer) }
 
-        let (ids, keys) = ((state.ids.stamps, undo.ids.count), (state.keys.stamps, undo.keys.count))
-        let savedTransactions = state.control.transactionCount
+        let start = Savepoint(state, undo)
         let standings = group.records.map { admit($0, into: &state, &undo) }
-        if let conflict = standings.first(where: { $0 == .idReused || $0 == .referenceReused }) {
-            state.ids.undo(undo.ids[ids.1...], restoring: ids.0)
-            state.keys.undo(undo.keys[keys.1...], restoring: keys.0)
-            undo.ids.removeSubrange(ids.1...)
-            undo.keys.removeSubrange(keys.1...)
-            state.control.transactionCount = savedTransactions
-            for (record, standing) in zip(group.records, standings) where standing == .new {
-                known.note(record.id, nil)
-                if let reference = record.reference { known.takeBack(reference) }
-            }
-            let reused = zip(group.records, standings).filter { $1 == conflict }.map(\.0.id)
-            return .answered(conflict == .idReused ? .idReused(reused) : .referenceReused(reused))
-        }
+        if let refusal = refuseReuse(in: group, standings, backTo: start, &state, &undo) { return .answered(refusal) }
         try open(group, standings, at: position)
         let key = group.key.map {
             LedgerKey(
@@ -121,7 +120,7 @@ private struct Admission {
         _ undo: inout LedgerUndo
     ) throws(LedgerError) -> Draft {
         if let refusal = state.control.streams.refusal(of: stream.range) { return .answered(.streamRefused(refusal)) }
-        state.control.streams.advance(stream.range)
+        let start = Savepoint(state, undo)
         var standings: [Standing] = []
         standings.reserveCapacity(group.records.count)
         let erased = state.control.privacy.unread.ends(in: stream.range)
@@ -137,9 +136,32 @@ private struct Admission {
                     offset: offset, reason: DeadLetter.idReused, detail: "the ledger holds \(held) with other content",
                     transactionID: record.id, content: record.body))
         }
+        if group.isRefusedOnReuse, let refusal = refuseReuse(in: group, standings, backTo: start, &state, &undo) {
+            return .answered(refusal)
+        }
+        state.control.streams.advance(stream.range)
         if deadLetters.count > unreadable { deadLetters.sort { $0.offset < $1.offset } }
         try open(group, standings, at: position)
         return .streamed(stream, standings, deadLetters: deadLetters, reused: deadLetters.count - unreadable)
+    }
+
+    /// Takes back all records of a group in which an id or a reference belongs to other content. Nil for other groups.
+    private mutating func refuseReuse(
+        in group: ProposedGroup, _ standings: [Standing], backTo start: Savepoint, _ state: inout LedgerState,
+        _ undo: inout LedgerUndo
+    ) -> GroupOutcome? {
+        guard let conflict = standings.first(where: { $0 == .idReused || $0 == .referenceReused }) else { return nil }
+        state.ids.undo(undo.ids[start.ids.changes...], restoring: start.ids.stamps)
+        state.keys.undo(undo.keys[start.keys.changes...], restoring: start.keys.stamps)
+        undo.ids.removeSubrange(start.ids.changes...)
+        undo.keys.removeSubrange(start.keys.changes...)
+        state.control.transactionCount = start.transactionCount
+        for (record, standing) in zip(group.records, standings) where standing == .new {
+            known.note(record.id, nil)
+            for reference in record.references { known.takeBack(reference) }
+        }
+        let reused = zip(group.records, standings).filter { $1 == conflict }.map(\.0.id)
+        return conflict == .idReused ? .idReused(reused) : .referenceReused(reused)
     }
 
     /// - Parameter erased: see `UnreadErasures.ends`.
@@ -156,11 +178,12 @@ private struct Admission {
         if let fingerprint = known.fingerprint(of: record.id, state) {
             return fingerprint == record.fingerprint ? .dropped : .idReused
         }
-        if let reference = record.reference {
-            if let before = known.key(reference, state) {
-                return before.fingerprint == record.fingerprint ? .duplicateOf(before.first) : .referenceReused
-            }
-            undo.keys.append(state.insert(reference, of: record.id, record.fingerprint, .pending(undo.ordinal))!)
+        for reference in record.references {
+            guard let before = known.key(reference, state) else { continue }
+            return before.fingerprint == record.fingerprint ? .duplicateOf(before.first) : .referenceReused
+        }
+        for reference in record.references {
+            undo.keys.append(state.insert(reference, of: record.id, record.fingerprint, .pending(undo.ordinal)))
             known.note(reference, state)
         }
         undo.ids.append(state.insert(record.id, record.fingerprint, .pending(undo.ordinal)))

@@ -43,6 +43,12 @@ struct Scoring {
         if lessons.areDue(before: event) { finish(&state) }
     }
 
+    /// That of an event that was taken.
+    mutating func ruling(at position: Int, _ state: inout LedgerState) -> Ruling {
+        if position >= judged.count { finish(&state) }
+        return judged[position].decision.ruling
+    }
+
     /// The decisions about all events so far.
     @discardableResult
     mutating func finish(_ state: inout LedgerState) -> [Judge.Judged] {

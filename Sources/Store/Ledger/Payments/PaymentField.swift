@@ -6,7 +6,7 @@ public import Detection
 /// Faults are listed in the order of the cases. docs/internals/extending.md lists the steps to a new field.
 public enum PaymentField: Int, CaseIterable, Sendable {
     case userID, amount, currency, merchant, location, occurredAt, merchantID, deviceID, ip, channel, transactionID
-    case reference, country, kind, outcome, outcomeCode, fields
+    case reference, country, kind, outcome, outcomeCode, fields, providerReference
 
     public enum Form: Equatable, Sendable {
         /// A text of at most so many characters, which is stored in its normal form.
@@ -59,6 +59,7 @@ public enum PaymentField: Int, CaseIterable, Sendable {
         case .outcome: Row("outcome", .word, isPersonal: false, since: .v0_3)
         case .outcomeCode: Row("outcome_code", .id(limit: 64), isPersonal: false, flag: 16, since: .v0_3)
         case .fields: Row("fields", .object, since: .v0_3)
+        case .providerReference: Row("provider_reference", .id(limit: 128), flag: 32, since: .v0_4)
         }
     }
 
@@ -66,6 +67,8 @@ public enum PaymentField: Int, CaseIterable, Sendable {
     public static let texts = allCases.filter { $0.limit != nil || $0.row.form == .word || $0.row.form == .address }
 
     public var name: String { row.key.description }
+    /// Whether its value names the payment.
+    public var isReference: Bool { self == .reference || self == .providerReference }
     public var takesIntegers: Bool { if case .id = row.form { true } else { self == .country } }
 
     public func isRequired(for kind: EventKind) -> Bool {
@@ -129,6 +132,7 @@ extension Transaction {
             case .ip: ip
             case .channel: channel
             case .reference: reference
+            case .providerReference: providerReference
             case .country: understoodCountry.code
             case .kind: kind
             case .outcome: outcome
@@ -147,6 +151,7 @@ extension Transaction {
             case .ip: ip = newValue
             case .channel: channel = newValue
             case .reference: reference = newValue
+            case .providerReference: providerReference = newValue
             case .kind: kind = newValue == EventKind.payment.name ? nil : newValue
             case .outcome: outcome = newValue
             case .outcomeCode: outcomeCode = newValue

@@ -27,12 +27,12 @@ public struct ProposedRecord: Sendable, Equatable {
     public let id: TransactionID
     /// Keyed hash of the plain content without the id: distinguishes a repetition from another payment under the same
     /// id.
-    public let fingerprint: UInt64
+    public package(set) var fingerprint: UInt64
     public let userKey: UInt64
     public let occurredAtMicroseconds: Int64
     /// A sealed `TransactionBody`; the associated data are the id's 16 big-endian bytes.
     public var body: [UInt8]
-    public var reference: IdempotencyKey?
+    public var references = ReferenceKeys()
 
     public init(id: TransactionID, fingerprint: UInt64, userKey: UInt64, occurredAtMicroseconds: Int64, body: [UInt8]) {
         self.id = id
@@ -66,7 +66,7 @@ public struct ProposedRecord: Sendable, Equatable {
             id: id, fingerprint: blindIndex.fingerprint(of: TransactionBody.lastingContent(lasting, of: transaction)),
             userKey: blindIndex.index(transaction.customer(of: id), in: .user),
             occurredAtMicroseconds: transaction.occurredAtMicroseconds, body: sealed)
-        reference = transaction.reference.map { IdempotencyKey(reference: $0, blindIndex) }
+        references = ReferenceKeys(of: transaction, blindIndex)
     }
 }
 
@@ -86,6 +86,9 @@ public struct ProposedGroup: Sendable, Equatable {
     public var mayBeKnown: Bool
     /// Nil: a request brought it.
     public var stream: StreamOrigin?
+    /// For a stream, from version 0.4 on: a reused id or reference refuses the group as it would a request, and makes no
+    /// dead letter. See `Resending`.
+    public var isRefusedOnReuse = false
 
     public init(key: IdempotencyKey? = nil, keyFingerprint: UInt64 = 0, records: [ProposedRecord], mayBeKnown: Bool) {
         self.key = key
@@ -96,7 +99,7 @@ public struct ProposedGroup: Sendable, Equatable {
     }
 
     /// Its own key, and the references of its records.
-    public var allKeys: [IdempotencyKey] { records.compactMap(\.reference) + (key.map { [$0] } ?? []) }
+    public var allKeys: [IdempotencyKey] { records.flatMap(\.references) + (key.map { [$0] } ?? []) }
 
     /// One offset of the stream for each record.
     public init(stream: StreamOrigin, records: [ProposedRecord], mayBeKnown: Bool) {
@@ -135,6 +138,14 @@ public enum GroupOutcome: Sendable, Equatable {
     case streamed(StreamReceipt)
     /// A stretch of a stream does not fit: nothing of it was taken.
     case streamRefused(StreamRefusal)
+
+    /// Whether a key, an id or a reference belongs to other content.
+    package var isReuse: Bool {
+        switch self {
+        case .keyReused, .idReused, .referenceReused: true
+        case .accepted, .duplicateKey, .streamed, .streamRefused: false
+        }
+    }
 }
 
 // MARK: - Between nodes
@@ -145,10 +156,12 @@ extension ProposedGroup: ByteCodable {
     private static let knownFlag: UInt8 = 2
     private static let streamFlag: UInt8 = 4
     private static let lastRecordFlag: UInt8 = 8
+    private static let refusedOnReuseFlag: UInt8 = 16
 
     public func encode(into writer: inout ByteWriter) {
         var flags = (key == nil ? 0 : Self.hasKey) | (mayBeKnown ? Self.knownFlag : 0)
         if let stream { flags |= Self.streamFlag | (stream.range.lastRecord == nil ? 0 : Self.lastRecordFlag) }
+        if isRefusedOnReuse { flags |= Self.refusedOnReuseFlag }
         writer.write(flags)
         if let key { writer.write(key.digest) }
         writer.write(keyFingerprint)
@@ -160,11 +173,12 @@ extension ProposedGroup: ByteCodable {
         let start = reader.offset
         let flags = try reader.read(UInt8.self)
         let isStream = flags & Self.streamFlag != 0
-        guard flags < 16, flags & (isStream ? Self.hasKey : Self.lastRecordFlag) == 0 else {
+        guard flags < 32, flags & (isStream ? Self.hasKey : Self.lastRecordFlag | Self.refusedOnReuseFlag) == 0 else {
             throw MalformedBytes(offset: start, reason: "unknown flags")
         }
         key = flags & Self.hasKey == 0 ? nil : IdempotencyKey(digest: try reader.read())
         mayBeKnown = flags & Self.knownFlag != 0
+        isRefusedOnReuse = flags & Self.refusedOnReuseFlag != 0
         keyFingerprint = try reader.read()
         records = try reader.readArray()
         stream = isStream ? try StreamOrigin(from: &reader, hasLastRecord: flags & Self.lastRecordFlag != 0) : nil
@@ -182,7 +196,7 @@ extension ProposedRecord: ByteCodable {
         writer.write(fingerprint)
         writer.write(userKey)
         writer.write(occurredAtMicroseconds)
-        writer.write(body: body, reference)
+        writer.write(body: body, references)
     }
 
     public init(from reader: inout ByteReader) throws(MalformedBytes) {
@@ -190,26 +204,7 @@ extension ProposedRecord: ByteCodable {
         fingerprint = try reader.read()
         userKey = try reader.read()
         occurredAtMicroseconds = try reader.read()
-        (body, reference) = try reader.readBody()
-    }
-}
-
-/// The highest bit of a body's length says that a reference follows the body. From version 0.3 on.
-private let hasReference: UInt32 = 1 << 31
-
-extension ByteWriter {
-    mutating func write(body: [UInt8], _ reference: IdempotencyKey?) {
-        write(UInt32(body.count) | (reference == nil ? 0 : hasReference))
-        append(body)
-        reference?.encode(into: &self)
-    }
-}
-
-extension ByteReader {
-    mutating func readBody() throws(MalformedBytes) -> ([UInt8], IdempotencyKey?) {
-        let length = try read(UInt32.self)
-        let body = [UInt8](try take(Int(length & ~hasReference)))
-        return (body, length & hasReference == 0 ? nil : try IdempotencyKey(from: &self))
+        (body, references) = try reader.readBody()
     }
 }
 

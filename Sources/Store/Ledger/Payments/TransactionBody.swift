@@ -36,6 +36,7 @@ public enum TransactionBody {
         let isFirstVersion =
             !transaction.userID.isEmpty && !transaction.location.isEmpty && transaction.reference == nil
             && transaction.kind == nil && transaction.outcome == nil && transaction.fields.isEmpty
+            && transaction.providerReference == nil
         writer.write(UInt8(isFirstVersion ? 1 : 2))
         writer.write(transaction.channel.flatMap { PaymentChannel(name: $0)?.rawValue } ?? 0)
         writer.write(transaction.amount.currency.exponent)
@@ -60,6 +61,12 @@ public enum TransactionBody {
     /// An encoded body, sealed for the id: it opens with no other.
     public static func seal(_ body: [UInt8], of id: TransactionID, _ sealer: Sealer) -> [UInt8] {
         body.withUnsafeBytes { plain in id.withBigEndianBytes { sealer.seal(plain, associatedData: $0) } }
+    }
+
+    /// The whole transaction in a sealed body.
+    package static func open(_ sealed: [UInt8], of id: TransactionID, _ sealer: Sealer) throws -> Transaction {
+        let plain = try sealer.open(sealed, associatedData: id.withBigEndianBytes(Array.init))
+        return try plain.withUnsafeBytes { try decode($0) }
     }
 
     /// What the rules need.

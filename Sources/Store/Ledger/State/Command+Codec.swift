@@ -175,7 +175,8 @@ extension Command {
         case .audit(_, let block): block.links.count + 64
         case .change(_, _, let change): change.byteCount + 512
         case .reviews(_, let reviews): reviews.reduce(64) { $0 + $1.byteCount }
-        case .outcomes(_, let outcomes): outcomes.reduce(64) { $0 + 64 + $1.body.count }
+        case .outcomes(_, let outcomes):
+            outcomes.reduce(64) { $0 + 64 + $1.body.count + ($1.amendment?.body.count ?? 0) }
         case .verify, .answer: 32
         }
     }
@@ -256,7 +257,7 @@ extension LedgerRecord {
         writer.write(decision.rawValue)
         writer.write(score)
         ReasonsCodec.write(reasons, into: &writer)
-        writer.write(body: body, reference)
+        writer.write(body: body, references)
         if form.isObserved, let token { withUnsafeBytes(of: token) { writer.append($0) } }
         if form.isScored { scores.encode(into: &writer) }
     }
@@ -270,7 +271,7 @@ extension LedgerRecord {
         ruling = scored.ruling
         score = scored.score
         reasons = scored.reasons
-        (body, reference) = try reader.readBody()
+        (body, references) = try reader.readBody()
         token = form.isObserved ? try reader.take(16).loadUnaligned(as: Token.self) : nil
         guard token?.min() != .min else { throw MalformedBytes(offset: reader.offset, reason: "no payment's token") }
         scores = form.isScored ? try RecordScores(from: &reader) : .none

@@ -14,7 +14,7 @@ public struct LedgerRecord: Sendable, Equatable {
     public let reasons: [UInt8]
     /// Sealed, as in `ProposedRecord`.
     public let body: [UInt8]
-    public let reference: IdempotencyKey?
+    public let references: ReferenceKeys
     /// What the leader's observation left for the user's history: a node that folds the record need not observe it
     /// again. Nil in entries of earlier versions of the program alone.
     public var token: Token?
@@ -30,7 +30,8 @@ public struct LedgerRecord: Sendable, Equatable {
         ruling = scored.ruling
         score = scored.score
         reasons = scored.reasons
-        (body, reference) = (proposed.body, proposed.reference)
+        body = proposed.body
+        references = proposed.references
         self.token = token
         self.scores = scores
     }

@@ -41,8 +41,9 @@ public struct KnownDuplicates: Sendable, Equatable {
 /// What a database knows of a payment that is to be labelled, or whose alert is reviewed.
 public struct KnownPayment: Sendable, Equatable {
     public let userKey: UInt64
-    /// Sealed, as in `LedgerRecord`.
+    /// The newest: see `Amendment`. Sealed, as in `LedgerRecord`.
     public var body: [UInt8]
+    package var fingerprint: UInt64 = 0
     public let judged: JudgedPayment
     /// Of its newest label.
     public internal(set) var verdict: Verdict?
@@ -128,13 +129,13 @@ extension LedgerState {
 
     /// The same for their outcomes.
     public func isCovered(by known: KnownPayments, _ reports: [OutcomeReport]) -> Bool {
-        outcomes.stamps.evicted.index.map { $0 <= known.through } == true
-            && isCovered(by: known, reports.lazy.map(\.id))
+        isCovered(by: known, reports.lazy.map(\.id))
     }
 
     private func isCovered(by known: KnownPayments, _ payments: some Sequence<TransactionID>) -> Bool {
         guard let labelsForgotten = verdicts.stamps.evicted.index, labelsForgotten <= known.through,
             let reviewsForgotten = standings.stamps.evicted.index, reviewsForgotten <= known.through,
+            let outcomesForgotten = outcomes.stamps.evicted.index, outcomesForgotten <= known.through,
             let idsForgotten = ids.stamps.evicted.index
         else { return false }
         // Memory keeps the ids of deleted payments.

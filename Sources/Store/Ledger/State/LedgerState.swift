@@ -212,7 +212,7 @@ public struct LedgerState: Sendable {
         for position in events.indices { fold(events, at: position, records[position]) }
         for group in groups {
             for record in group.records {
-                _ = insert(record.reference, of: record.id, record.fingerprint, .settled(index))
+                for key in record.references { _ = insert(key, of: record.id, record.fingerprint, .settled(index)) }
             }
             if let key = group.key { _ = insert(key, time, .settled(index)) }
         }
@@ -238,11 +238,10 @@ public struct LedgerState: Sendable {
         return keys.set(key.key, known, mark, at: timeMicroseconds)
     }
 
-    /// Nil without a reference.
-    mutating func insert(_ reference: IdempotencyKey?, of id: TransactionID, _ fingerprint: UInt64, _ mark: EntryMark)
-        -> GenerationalMap<IdempotencyKey, KnownKey>.Undo?
+    mutating func insert(_ reference: IdempotencyKey, of id: TransactionID, _ fingerprint: UInt64, _ mark: EntryMark)
+        -> GenerationalMap<IdempotencyKey, KnownKey>.Undo
     {
-        reference.map { insert(LedgerKey(key: $0, fingerprint: fingerprint, first: id, count: 1), 0, mark) }
+        insert(LedgerKey(key: reference, fingerprint: fingerprint, first: id, count: 1), 0, mark)
     }
 
     func beginUndo() -> LedgerUndo {

@@ -7,10 +7,12 @@ internal import Detection
 /// that deletion, so the database then knows better.
 struct Recent<Value: ByteCodable & Sendable>: Sendable {
     let value: Value
-    // These two are not in a checkpoint. A look-up waits for the entries that the node's state began with.
+    // These three are not in a checkpoint. A look-up waits for the entries that the node's state began with.
     /// `PrivacyState.deletions` when it was written.
     var deletions: UInt64 = 0
     var labelledAtMicroseconds: Int64?
+    /// For an outcome, the length of the payment's newest body.
+    var bodyBytes: Int32 = 0
 }
 
 extension Recent: ByteCodable {
@@ -71,6 +73,12 @@ extension LedgerState {
         return known
     }
 
+    /// Whether one of these payments has got an `Amendment` since the database answered, so that it must be asked again.
+    /// Memory holds no bodies, because erasures and new keys would have to find them there.
+    public func hasAmended(_ answer: KnownPayments) -> Bool {
+        answer.payments.contains { id, payment in payment.body.count < current(outcomes[id])?.bodyBytes ?? 0 }
+    }
+
     /// By memory and the database's answer. `time` is that of the entry that is being made.
     func latestLabel(of id: TransactionID, _ known: KnownPayments, at time: Int64) -> LatestLabel? {
         let recent = current(verdicts[id])
@@ -103,6 +111,14 @@ extension LedgerState {
         label.sources.note(verdict, source: source, at: time)
         let recent = Recent(value: label, deletions: control.privacy.deletions, labelledAtMicroseconds: time)
         return verdicts.set(id, recent, mark, at: timeMicroseconds)
+    }
+
+    mutating func remember(
+        _ outcome: LedgerOutcome, _ mark: EntryMark
+    ) -> GenerationalMap<TransactionID, Recent<OutcomeReport>>.Undo {
+        let body = outcome.amendment?.body ?? outcome.body
+        let recent = Recent(value: outcome.report, deletions: control.privacy.deletions, bodyBytes: Int32(body.count))
+        return outcomes.set(outcome.report.id, recent, mark, at: timeMicroseconds)
     }
 
     mutating func remember(

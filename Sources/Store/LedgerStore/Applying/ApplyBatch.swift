@@ -162,10 +162,10 @@ extension ApplyBatch {
             }
             if hasSearch { try insertLinks(way, &links, connection) }
             try insertReferences(way, connection)
-            if position.schema >= LedgerSchema.piecesVersion {
-                let horizon = PieceCatalog.Horizon(applied: position.index, lastEntryMicroseconds: previousTime)
-                try touchOldIDs(before: horizon, connection)
-            }
+        }
+        if transactions + outcomes > 0, position.schema >= LedgerSchema.piecesVersion {
+            let horizon = PieceCatalog.Horizon(applied: position.index, lastEntryMicroseconds: previousTime)
+            try touchOldIDs(before: horizon, connection)
         }
         try upsertKeys(connection)
         if labels > 0 { try insertLabels(schema: position.schema, connection) }

@@ -68,7 +68,7 @@ package struct RestoredDatabase: Sendable {
     package func prepareForBackupWithoutPieces() throws {
         let connection = try connect()
         guard try connection.query("SELECT to_regclass('piece_edition') IS NOT NULL").bool(0, 0),
-            try LedgerSchema.foundVersion(connection) == LedgerSchema.piecesVersion
+            try LedgerSchema.piecesVersion...LedgerSchema.latestVersion ~= LedgerSchema.foundVersion(connection)
         else { return }
         try empty()
         try connection.execute(PieceCatalog.removal)

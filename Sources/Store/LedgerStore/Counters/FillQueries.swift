@@ -28,8 +28,7 @@ extension FillOrder {
         var (bodies, events) = (BodyReader(sealer: sealer, readsTexts: true), [SettledEvent]())
         for payment in payments {
             bodies.arrival = payment.acceptedAtMicroseconds
-            var event = try bodies.event(payment.id, payment.userKey, payment.body, group: 0)
-            if let report = payment.outcome { event = event.with(report.outcome, code: report.code) }
+            let event = try bodies.event(payment.id, payment.userKey, payment.body, group: 0).with(payment.outcome)
             events.append(SettledEvent(event, payment.ruling, label: payment.verdict))
         }
         return parts(of: events)
@@ -82,13 +81,12 @@ extension PostgresConnection {
             range.add("occurred_at >=", .timestamp(end.occurredAtMicroseconds))
         }
         let start = range.place(.int8(try began.int8(0, 0)))
+        let then = "\(start), 0"
         let rows = try query(
             """
-            SELECT t.id, t.user_key, t.body, t.accepted_at, \(LedgerStore.ruling), (
-                SELECT verdict FROM labels WHERE transaction_id = t.id AND log_index + 0 < \(start)
-                ORDER BY log_index + 0 DESC, position DESC LIMIT 1
-            ), CASE WHEN o.log_index < \(start) THEN o.outcome END, o.code
-            FROM (SELECT * FROM transactions \(range.condition) OFFSET 0) t \(LedgerStore.laterOutcome)
+            SELECT t.id, t.user_key, \(LaterFacts.body(before: then)), t.accepted_at, \(LedgerStore.ruling),
+                \(LaterFacts.verdict(before: then)), o.outcome, o.code
+            FROM (SELECT * FROM transactions \(range.condition) OFFSET 0) t \(LaterFacts.outcome(before: then))
             WHERE t.log_index < \(start) ORDER BY t.occurred_at DESC, t.log_index DESC, t.position DESC
             """, range.parameters)
         return try rows.mapRows { row throws(PostgresError) in

@@ -58,9 +58,11 @@ extension LedgerStore {
             let result = try connection.query(
                 """
                 SELECT (SELECT applied_index FROM ledger), \(Self.transactionColumns) FROM (
-                    SELECT *, sum(octet_length(body)) OVER (ORDER BY occurred_at, id ROWS UNBOUNDED PRECEDING) AS total
-                    FROM (SELECT * FROM transactions \(query.condition) ORDER BY occurred_at, id \(end)) oldest
-                ) t \(Self.attachments) WHERE t.total - octet_length(t.body) < \(export.bodyBytes)
+                    SELECT *, sum(bytes) OVER (ORDER BY occurred_at, id ROWS UNBOUNDED PRECEDING) AS total FROM (
+                        SELECT *, octet_length(\(LaterFacts.body())) AS bytes
+                        FROM transactions t \(query.condition) ORDER BY occurred_at, id \(end)
+                    ) oldest
+                ) t \(Self.attachments) WHERE t.total - t.bytes < \(export.bodyBytes)
                 ORDER BY t.occurred_at, t.id
                 """, query.parameters)
             let transactions = try result.mapRows { row throws(PostgresError) in try StoredTransaction(result, row) }

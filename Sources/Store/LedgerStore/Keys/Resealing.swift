@@ -11,12 +11,13 @@ extension ResealStep.Table {
         case .reviews: "alert_reviews"
         case .deadLetters: "dead_letters"
         case .changes: "detection_changes"
+        case .amendments: "amendments"
         }
     }
 
     fileprivate var sealedColumn: String {
         switch self {
-        case .payments: "body"
+        case .payments, .amendments: "body"
         case .reviews: "note"
         case .deadLetters: "content"
         case .changes: "change"
@@ -27,7 +28,7 @@ extension ResealStep.Table {
     fileprivate var key: String {
         switch self {
         case .payments: "id"
-        case .reviews, .deadLetters: "log_index, position"
+        case .reviews, .deadLetters, .amendments: "log_index, position"
         case .changes: "log_index"
         }
     }
@@ -37,6 +38,7 @@ extension ResealStep.Table {
         switch self {
         case .payments: "id"
         case .reviews: "number"
+        case .amendments: "transaction_id"
         case .deadLetters: "topic, partition, stream_offset, transaction_id"
         case .changes: "log_index"
         }
@@ -57,7 +59,7 @@ extension ResealStep.Table {
         switch self {
         case .payments: query.add("id \(comparison)", .uuid(row))
         case .changes: query.add("log_index \(comparison)", index)
-        case .reviews, .deadLetters:
+        case .reviews, .deadLetters, .amendments:
             query.add("(\(key)) \(comparison)", index, .int4(Int32(clamping: UInt32(truncatingIfNeeded: row))))
         }
     }
@@ -67,7 +69,7 @@ extension ResealStep.Table {
         switch self {
         case .payments: try result.uuid(row, 0)
         case .changes: UInt128(try result.bits(row, 0))
-        case .reviews, .deadLetters: try UInt128(result.bits(row, 0)) << 32 | UInt128(result.int4(row, 1))
+        case .reviews, .deadLetters, .amendments: try UInt128(result.bits(row, 0)) << 32 | UInt128(result.int4(row, 1))
         }
     }
 }
@@ -160,7 +162,7 @@ extension PostgresConnection {
             let sealed = try rows.bytea(row, 1)
             places.append(try rows.text(row, 0))
             switch table {
-            case .payments: values.append(resealer.body(sealed, of: try rows.id(row, 2)))
+            case .payments, .amendments: values.append(resealer.body(sealed, of: try rows.id(row, 2)))
             case .reviews: values.append(resealer.note(sealed, of: try rows.uuid(row, 2)))
             case .changes: values.append(try RegistryChange(stored: sealed).resealed(by: resealer).encoded)
             case .deadLetters:

@@ -6,8 +6,7 @@ import Raft
 extension ApplyBatch {
     func insertOutcomes(_ connection: PostgresConnection) throws(PostgresError) {
         try copy(.outcomes, connection) { entry, encoder in
-            guard case .outcomes(_, let outcomes) = entry.command else { return }
-            for (position, report) in outcomes.map(\.report).enumerated() {
+            for (position, report) in entry.outcomes.map(\.report).enumerated() {
                 encoder.beginRow(fields: 5)
                 encoder.append(bits: entry.index.rawValue)
                 encoder.append(Int32(position))
@@ -16,5 +15,46 @@ extension ApplyBatch {
                 encoder.append(report.code)
             }
         }
+        guard entries.contains(where: { $0.outcomes.contains { $0.amendment != nil } }) else { return }
+        try insertAmendments(connection)
+        try insertLateReferences(connection)
+    }
+
+    private func insertAmendments(_ connection: PostgresConnection) throws(PostgresError) {
+        try copy(.amendments, connection) { entry, encoder in
+            for (position, outcome) in entry.outcomes.enumerated() {
+                guard let amendment = outcome.amendment else { continue }
+                encoder.beginRow(fields: 4)
+                encoder.append(bits: entry.index.rawValue)
+                encoder.append(Int32(position))
+                encoder.appendUUID(outcome.report.id.rawValue)
+                encoder.append(amendment.body)
+            }
+        }
+    }
+
+    /// Those that outcomes bring.
+    var lateReferences: [(key: IdempotencyKey, id: TransactionID, fingerprint: UInt64)] {
+        entries.flatMap(\.outcomes).compactMap { outcome in
+            guard let amendment = outcome.amendment, let key = amendment.reference else { return nil }
+            return (key, outcome.report.id, amendment.fingerprint)
+        }
+    }
+
+    private func insertLateReferences(_ connection: PostgresConnection) throws(PostgresError) {
+        let rows = lateReferences
+        guard !rows.isEmpty else { return }
+        try connection.query(
+            "INSERT INTO payment_references SELECT * FROM unnest($1::uuid[], $2::uuid[], $3::int8[]) ON CONFLICT DO NOTHING",
+            [
+                .uuidArray(rows.map(\.key.digest)), .uuidArray(rows.map(\.id.rawValue)),
+                .int8Array(rows.map { Int64(bitPattern: $0.fingerprint) }),
+            ])
+    }
+}
+
+extension ApplyBatch.Entry {
+    fileprivate var outcomes: [LedgerOutcome] {
+        if case .outcomes(_, let outcomes) = command { outcomes } else { [] }
     }
 }

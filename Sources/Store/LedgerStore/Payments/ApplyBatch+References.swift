@@ -7,10 +7,11 @@ extension ApplyBatch {
         var (keys, ids, fingerprints) = ([UInt128](), [UInt128](), [Int64]())
         for group in entries.lazy.flatMap(\.groups) {
             for place in group.records.indices {
-                guard let reference = group.records[place].reference else { continue }
-                keys.append(reference.digest)
-                ids.append(group.records[place].id.rawValue)
-                fingerprints.append(Int64(bitPattern: group.records[place].fingerprint))
+                for reference in group.records[place].references {
+                    keys.append(reference.digest)
+                    ids.append(group.records[place].id.rawValue)
+                    fingerprints.append(Int64(bitPattern: group.records[place].fingerprint))
+                }
             }
         }
         guard !keys.isEmpty else { return }

@@ -102,7 +102,7 @@ extension PostgresConnection {
         if ids == nil { try execute("SET LOCAL enable_sort = off") }
         let result = try self.query(
             """
-            SELECT l.applied_index, t.id, t.occurred_at, t.body, \(LedgerStore.ruling), \(verdict), \(hasReason)
+            SELECT l.applied_index, t.id, t.occurred_at, \(LaterFacts.body()), \(LedgerStore.ruling), \(verdict), \(hasReason)
             FROM ledger l LEFT JOIN LATERAL (
                 SELECT * FROM transactions \(query.condition) ORDER BY occurred_at DESC, id DESC LIMIT \(Glance.stretch)
             ) t ON true \(label) ORDER BY t.occurred_at DESC, t.id DESC

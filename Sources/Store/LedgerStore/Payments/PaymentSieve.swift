@@ -22,7 +22,9 @@ public struct PaymentSieve: Equatable, Sendable {
     public var fieldName, fieldValue: String?
 
     public static let noLabel = "none"
-    private static let names: [PaymentField] = [.userID, .merchant, .merchantID, .deviceID, .ip, .reference, .location]
+    private static let names: [PaymentField] = [
+        .userID, .merchant, .merchantID, .deviceID, .ip, .reference, .providerReference, .location,
+    ]
 
     public init() {}
 

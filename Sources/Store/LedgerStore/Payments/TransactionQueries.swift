@@ -20,7 +20,7 @@ public struct StoredTransaction: Equatable, Sendable {
     /// A JSON array, as PostgreSQL writes it.
     public let reasons: [UInt8]
     public let fingerprint: UInt64
-    /// Sealed; the associated data are the id's 16 big-endian bytes.
+    /// The newest: see `Amendment`. Sealed; the associated data are the id's 16 big-endian bytes.
     public let body: [UInt8]
     public let judging: StoredScores
     /// The newest; nil: there is none.
@@ -150,7 +150,7 @@ public struct TransactionCursor: Equatable, Sendable, CustomStringConvertible {
 extension LedgerStore {
     /// Of the transaction `t`, its label `n` and its outcome `o`: 23 of them.
     static let transactionColumns = """
-        t.id, t.log_index, t.accepted_at, t.occurred_at, t.decision, t.score, t.reasons, t.fingerprint, t.body,
+        t.id, t.log_index, t.accepted_at, t.occurred_at, t.decision, t.score, t.reasons, t.fingerprint, \(LaterFacts.body()),
         t.model_id, t.rules_score, t.forest_score, t.transformer_score, t.probability, t.shadow_model_id,
         t.shadow_probability, t.shadow_decision, n.verdict, n.source, n.labelled_at, n.log_index, o.outcome, o.code
         """
@@ -167,7 +167,7 @@ extension LedgerStore {
         ) n ON true
         """
 
-    static let laterOutcome = "LEFT JOIN LATERAL (SELECT * FROM outcomes WHERE transaction_id = t.id LIMIT 1) o ON true"
+    static let laterOutcome = LaterFacts.outcome()
     /// What `transactionColumns` needs beside `t`.
     static let attachments = "\(newestLabel) \(laterOutcome)"
 
@@ -258,10 +258,11 @@ extension LedgerStore {
                 """
                 SELECT applied_index, NULL::uuid, NULL::int8, NULL::bytea, NULL::int4, NULL::int8, NULL::int8,
                     NULL::decision, NULL::verdict, NULL::text, NULL::text, NULL::int4, NULL::uuid, NULL::timestamptz,
-                    NULL::text, NULL::text, NULL::verdict, NULL::text, NULL::timestamptz, NULL::text FROM ledger
-                UNION ALL SELECT NULL, t.id, t.user_key, t.body, \(Self.ruling), t.model_id, t.shadow_model_id,
+                    NULL::text, NULL::text, NULL::verdict, NULL::text, NULL::timestamptz, NULL::text, NULL::int8
+                    FROM ledger
+                UNION ALL SELECT NULL, t.id, t.user_key, \(LaterFacts.body()), \(Self.ruling), t.model_id, t.shadow_model_id,
                     t.shadow_decision, n.verdict, a.state::text, a.assignee, a.revision, a.last_review, n.labelled_at,
-                    o.outcome, o.code, r.verdict, r.source, r.labelled_at, n.source
+                    o.outcome, o.code, r.verdict, r.source, r.labelled_at, n.source, t.fingerprint
                     FROM transactions t \(Self.attachments) \(Self.newestReport)
                     LEFT JOIN alerts a ON a.id = t.id WHERE t.id = ANY($1)
                 """, [.uuidArray(ids.map(\.rawValue))])
@@ -281,6 +282,7 @@ extension LedgerStore {
                     userKey: try result.bits(row, 2), body: try result.bytea(row, 3), judged: judged,
                     verdict: try result.optional(row, 8, result.verdict),
                     alert: result.isNull(row, 9) ? nil : try AlertStanding(result, row, 9))
+                payment.fingerprint = try result.bits(row, 20)
                 payment.ruling = try result.ruling(row, 4)
                 payment.outcome = try result.outcome(row, 14, of: id)
                 if !result.isNull(row, 17) {

@@ -135,7 +135,7 @@ extension PostgresConnection {
         return try query("DELETE FROM transactions WHERE id = ANY($1)", parameters).affectedRows
     }
 
-    /// Deletes the references, outcomes, labels, alerts and reviews of payments.
+    /// Deletes the references, outcomes, amendments, labels, alerts and reviews of payments.
     ///
     /// - Parameter isMeant: the condition on the column with a payment's id.
     func deleteAttachments(where isMeant: (String) -> String, _ parameters: [PostgresParameter]) throws(PostgresError) {
@@ -148,6 +148,7 @@ extension PostgresConnection {
             -- A new version of this row shows `CaseIndex` that payments are gone.
             noted AS (UPDATE background_steps SET done = done WHERE name = 'alert_search' AND is_finished),
             reported AS (DELETE FROM outcomes WHERE \(isMeant("transaction_id"))),
+            amended AS (DELETE FROM amendments WHERE \(isMeant("transaction_id"))),
             named AS (DELETE FROM payment_references WHERE \(isMeant("transaction_id"))),
             reviewed AS (DELETE FROM alert_reviews WHERE \(isMeant("transaction_id")))
             DELETE FROM labels WHERE \(isMeant("transaction_id"))

@@ -76,7 +76,7 @@ package final class Repair: TransferPart {
     private func repairAll(from source: NodeID?) async throws {
         doubtful.withLock { $0 = nil }
         if store.progress.hasBadPage { try await salvage(for: source) }
-        for table in LedgerTable.allCases {
+        for table in exchange.tables {
             progress.withLock { $0?.table = table.rawValue }
             var passes = 1
             while try await !repair(table, from: source) {

@@ -69,7 +69,7 @@ struct CopyCheck: TransferPart {
         let equal = own.intersection(await exchange.remembered(by: peer) ?? []).map(\.piece)
             .sorted { $0.keys.lowerBound < $1.keys.lowerBound }
         var ranges: [Piece] = []
-        for table in LedgerTable.allCases {
+        for table in exchange.tables {
             var first: UInt128 = 0
             // The last piece of a table is never remembered.
             for piece in equal where piece.table == table {

@@ -125,10 +125,13 @@ package final class ScrubExchange: TransferPart {
         return Piece(table: range.table, keys: (0...end).clamped(to: range.keys))
     }
 
+    /// Those that all members know.
+    var tables: [LedgerTable] { LedgerTable.compared(in: coordinator.clusterVersion) }
+
     /// The pieces whose digests a member knows without reading them; nil if it does not say.
     func remembered(by member: NodeID) async -> Set<PieceSummary>? {
         var found: Set<PieceSummary> = []
-        for table in LedgerTable.allCases {
+        for table in tables {
             var first: UInt128? = 0
             while let key = first {
                 guard case .remembered(let pieces, let next) = await ask(member, .remembered(table, first: key)) else {

@@ -79,9 +79,9 @@ package final class Scrubber: TransferPart {
             while isInUse, leads, !Task.isCancelled,
                 let (table, first) = state.withLock({ $0.schedule.next(now: .now) })
             {
-                if await !scrubFirstPiece(of: Piece(table: table, keys: first...UInt128.max), isScheduled: true) {
-                    state.withLock { $0.schedule.postpone(table, now: .now) }
-                }
+                let rest = Piece(table: table, keys: first...UInt128.max)
+                if exchange.tables.contains(table), await scrubFirstPiece(of: rest, isScheduled: true) { continue }
+                state.withLock { $0.schedule.postpone(table, now: .now) }
             }
         }
     }

@@ -58,7 +58,8 @@ extension LedgerTable {
         case .idempotencyKeys: .key
         case .references: .transactionID
         case .streamOffsets: nil
-        case .labels, .detectionChanges, .deadLetters, .alerts, .alertReviews, .auditLog, .outcomes, .counterFills:
+        case .labels, .detectionChanges, .deadLetters, .alerts, .alertReviews, .auditLog, .outcomes, .counterFills,
+            .amendments:
             .logIndex
         }
     }
@@ -79,6 +80,7 @@ extension LedgerTable {
         case .transactions: "greatest(400, 150 + octet_length(body))"
         case .idempotencyKeys, .labels, .streamOffsets, .alerts, .references, .outcomes, .counterFills: "150"
         case .detectionChanges: "150 + octet_length(change)"
+        case .amendments: "150 + octet_length(body)"
         case .deadLetters: "300 + octet_length(content)"
         case .alertReviews: "150 + coalesce(octet_length(note), 0)"
         case .auditLog: "150 + octet_length(records)"

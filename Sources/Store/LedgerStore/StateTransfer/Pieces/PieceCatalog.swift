@@ -71,7 +71,7 @@ enum PieceCatalog {
     /// Takes the migration back.
     static let removal = """
         DROP FUNCTION note_touches, touch_pieces CASCADE; DROP TABLE pieces, piece_edition, piece_touches;
-        DELETE FROM schema_migrations WHERE version = \(LedgerSchema.piecesVersion)
+        DELETE FROM schema_migrations WHERE version >= \(LedgerSchema.piecesVersion)
         """
 
     static func triggers(on table: LedgerTable) -> String {
@@ -144,7 +144,8 @@ extension [PieceSummary] {
 }
 
 extension ApplyBatch {
-    /// Notes the payments whose ids may belong to remembered pieces: imports, and ids that clients chose.
+    /// Notes the payments whose ids may belong to remembered pieces: imports, ids that clients chose, and payments
+    /// that get a further reference.
     func touchOldIDs(before horizon: PieceCatalog.Horizon, _ connection: PostgresConnection) throws(PostgresError) {
         let limit = horizon.firstOpenID
         var minutes: [UInt128: ClosedRange<UInt128>] = [:]
@@ -153,6 +154,9 @@ extension ApplyBatch {
                 let id = group.records[place].id.rawValue
                 if id < limit { minutes[id >> 96] = (id...id).including(minutes[id >> 96]) }
             }
+        }
+        for id in lateReferences.map(\.id.rawValue) where id < limit {
+            minutes[id >> 96] = (id...id).including(minutes[id >> 96])
         }
         guard !minutes.isEmpty else { return }
         // An import may have few payments in each of thousands of minutes, and a row costs as much as a payment.

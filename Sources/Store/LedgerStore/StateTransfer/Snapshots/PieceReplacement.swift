@@ -77,6 +77,7 @@ struct PieceReplacement {
             try connection.partitionPayments(for: PaymentExtent())
         }
         _ = try LedgerSchema.raise(connection, from: found, to: header.schemaVersion)
+        if found > header.schemaVersion { try LedgerSchema.lower(connection, from: found, to: header.schemaVersion) }
         for change in try TableChange.pending(connection) { try connection.execute(change.statement) }
         if !keepingRows {
             let tables = LedgerTable.all(inSchema: header.schemaVersion).map(\.rawValue).joined(separator: ", ")

@@ -19,6 +19,8 @@ enum SnapshotSection: UInt8 {
     case auditLog
     /// From format 5 on.
     case references, outcomes, counterFills
+    /// From format 6 on.
+    case amendments
     /// From format 5 on, instead of all tables.
     case pieces = 64
 

@@ -1,0 +1,160 @@
+import Basics
+package import Ledger
+import LedgerStore
+import Raft
+
+/// Payments that are sent again with their outcomes: see `Resending`.
+///
+/// The payments of a request are committed first and its outcomes afterwards. If the request fails in between, its
+/// repetition is refused by the leader as the request was, and comes here again.
+extension Coordinator {
+    /// So many reports fit an entry with two of the largest bodies each.
+    package static let detailedReportsPerEntry = 250
+
+    /// What becomes of a group that the leader has refused for its key, its ids or its references.
+    func resend(
+        _ submission: Submission, _ original: ProposedGroup, refusedAs refusal: GroupOutcome, at index: LogIndex,
+        _ deadline: ContinuousClock.Instant
+    ) async throws(BackendError) -> (LogIndex, GroupOutcome) {
+        var index = index
+        var outcome = refusal
+        var tried = original.records
+        // A first request may arrive at any moment. So there is another turn as long as more payments are found.
+        while true {
+            let key = outcome == .keyReused ? original.key : nil
+            guard let found = try await compare(submission.transactions, original.records, key: key) else {
+                return (index, outcome)
+            }
+            if key != nil {
+                let ids = found.matches.compactMap(\.self)
+                guard ids.count == tried.count, found.records != original.records else { return (index, outcome) }
+                outcome = .accepted(ids.map(RecordOutcome.duplicateOf))
+            } else if found.records != tried {
+                tried = found.records
+                var group = group(of: tried, for: submission)
+                group.mayBeKnown = true
+                (index, outcome) = try await propose(group, deadline)
+            } else {
+                let taken = references(of: submission.transactions, among: found.takenReferences)
+                if case .referenceReused = outcome, !taken.isEmpty { throw .referenceReused(taken) }
+                return (index, outcome)
+            }
+            // The key has come in the meantime, and names the payments.
+            if case .duplicateKey = outcome { outcome = .keyReused }
+            guard case .accepted(let results) = outcome else { continue }
+            let reports = found.reports.map { place, report in
+                var report = report
+                if case .duplicateOf(let id) = results[place] { report.id = id }
+                return report
+            }
+            return (max(index, LogIndex(try await commit(reports, deadline: deadline))), outcome)
+        }
+    }
+
+    /// The same for a batch of a stream. It never comes again once its offsets are committed, so here the outcomes come
+    /// first. Records that contradict their payments become dead letters.
+    func resend(stretch original: ProposedGroup, _ deadline: ContinuousClock.Instant) async throws(BackendError)
+        -> (LogIndex, GroupOutcome)
+    {
+        var group = original
+        group.mayBeKnown = true
+        while true {
+            let tried = group.records.map(\.fingerprint)
+            do throws(BackendError) {
+                if var found = try await compare(original.records.map(submitted), original.records) {
+                    found.completeNewPayments(sealer)
+                    _ = try await commit(found.reports.map(\.report), deadline: deadline)
+                    group.records = found.records
+                }
+            } catch {
+                // Another report was faster, which the next comparison sees.
+                if case .transactionIDReused = error, ContinuousClock.now < deadline { continue }
+                // A body that can't be opened must not stop the stream.
+                guard case .internal = error else { throw error }
+            }
+            group.isRefusedOnReuse = group.records.map(\.fingerprint) != tried
+            let (index, outcome) = try await propose(group, deadline)
+            guard outcome.isReuse else { return (index, outcome) }
+        }
+    }
+
+    private func submitted(_ record: ProposedRecord) throws(BackendError) -> SubmittedTransaction {
+        let transaction = try open(record.body, of: record.id)
+        let withoutTime = ProposedRecord(
+            transaction, id: record.id, body: TransactionBody.encode(transaction, blindIndex), sealed: [],
+            isOccurrenceGiven: false, blindIndex)
+        return SubmittedTransaction(
+            transaction: transaction, id: record.id, isOccurrenceGiven: record.fingerprint != withoutTime.fingerprint)
+    }
+
+    /// Compares the transactions, whose records these are, with the stored payments that they name.
+    ///
+    /// - Parameter key: that of an earlier request, which names its payments by their places.
+    /// - Returns: nil if that request had other ids or another number of payments.
+    package func compare(
+        _ transactions: [SubmittedTransaction], _ records: [ProposedRecord], key: IdempotencyKey? = nil
+    ) async throws(BackendError) -> Resending? {
+        let keys = ProposedGroup(key: key, records: records, mayBeKnown: true).allKeys
+        let known = try await query(.linearizable) {
+            try await $0.lookUp(ids: [], keys: keys, atLeast: $1, deadline: $2)
+        }
+        var ids = records.map(\.id)
+        if let key {
+            guard let earlier = known.keys[key], earlier.count == ids.count,
+                transactions[0].id ?? earlier.first == earlier.first
+            else { return nil }
+            if transactions[0].id == nil { ids = ids.indices.map { earlier.first.advanced(by: $0) } }
+        }
+        let holders = known.keys.mapValues(\.first)
+        let wanted = Set(ids + holders.values).map(\.rawValue)
+        let rows = try await query(.linearizable) {
+            try await $0.transactions(listed: wanted, atLeast: $1, deadline: $2)
+        }
+        var payments: [TransactionID: Resending.Payment] = [:]
+        for row in rows {
+            let transaction = try open(row.body, of: row.id).with(row.outcome)
+            payments[row.id] = Resending.Payment(transaction, fingerprint: row.fingerprint)
+        }
+        var resending = Resending(payments: payments, holders: holders)
+        for (place, sent) in transactions.enumerated() {
+            resending.add(
+                records[place], sent.transaction, isOccurrenceGiven: sent.isOccurrenceGiven, firstID: ids[place])
+        }
+        return resending
+    }
+
+    package func references(of transactions: [SubmittedTransaction], among keys: Set<IdempotencyKey>) -> [String] {
+        Set(transactions.flatMap(\.transaction.references)).sorted().filter {
+            keys.contains(IdempotencyKey(reference: $0, blindIndex))
+        }
+    }
+
+    /// Commits the reports of a `Resending`. Returns an index at or after their entries; zero without reports.
+    package func commit(_ reports: [OutcomeReport], deadline: ContinuousClock.Instant) async throws(BackendError)
+        -> UInt64
+    {
+        var last = LogIndex.zero
+        for start in stride(from: 0, to: reports.count, by: Self.detailedReportsPerEntry) {
+            let part = Array(reports[start...].prefix(Self.detailedReportsPerEntry))
+            // Other errors say that nothing was taken, but the request's new payments are committed.
+            guard let (index, outcome) = try? await forwarder.submit(.outcomes(part), deadline: deadline) else {
+                throw .deadlineExceeded
+            }
+            guard case .outcomes(let results) = outcome else { throw .internal("no results for outcomes") }
+            // Another report has come since the comparison. A payment that was deleted since needs none.
+            let refused = zip(part, results).filter { $1.isRefusal && $1 != .unknownTransaction }
+            guard refused.isEmpty else { throw .transactionIDReused(refused.map(\.0.id)) }
+            last = index
+        }
+        return last.rawValue
+    }
+
+    /// Decrypts a transaction's body.
+    package func open(_ body: [UInt8], of id: TransactionID) throws(BackendError) -> Transaction {
+        do {
+            return try TransactionBody.open(body, of: id, sealer)
+        } catch {
+            throw .internal("the body of \(id) can't be opened: \(error)")
+        }
+    }
+}

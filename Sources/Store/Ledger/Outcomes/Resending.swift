@@ -1,0 +1,100 @@
+import Detection
+package import Security
+
+/// Recognises payments that are sent again with their outcomes, and first requests that such a repetition has overtaken.
+///
+/// After a time-out a client can't know whether its payment was stored, so it sends it again with all that it has learned
+/// since. The leader compares only fingerprints and refuses that. The receiving node then reads the stored payments and
+/// compares their content here. A record that describes a stored payment gets that payment's fingerprint, so the leader
+/// takes it for a duplicate, and what it adds becomes a report. So ordinary payments pay nothing for this.
+package struct Resending {
+    package struct Payment {
+        /// With all that was reported.
+        var transaction: Transaction
+        let fingerprint: UInt64
+
+        package init(_ transaction: Transaction, fingerprint: UInt64) {
+            self.transaction = transaction
+            self.fingerprint = fingerprint
+        }
+    }
+
+    private var payments: [TransactionID: Payment]
+    private var holders: [IdempotencyKey: TransactionID]
+    /// The places of the records that are not stored yet.
+    private var newPlaces: [TransactionID: Int] = [:]
+
+    /// All that were added, to be proposed again.
+    package private(set) var records: [ProposedRecord] = []
+    /// For each record the payment that it describes; nil if it is new or a conflict.
+    package private(set) var matches: [TransactionID?] = []
+    /// What records add to their payments, with their places.
+    package private(set) var reports: [(place: Int, report: OutcomeReport)] = []
+    /// The references that belong to another payment than the one that their record describes.
+    package private(set) var takenReferences: Set<IdempotencyKey> = []
+
+    /// - Parameters:
+    ///   - payments: the stored ones that the records may name.
+    ///   - holders: which of them has each reference.
+    package init(payments: [TransactionID: Payment], holders: [IdempotencyKey: TransactionID]) {
+        self.payments = payments
+        self.holders = holders
+    }
+
+    /// - Parameter id: the id that the first request has given the payment, as far as that is known.
+    package mutating func add(
+        _ record: ProposedRecord, _ transaction: Transaction, isOccurrenceGiven: Bool, firstID id: TransactionID
+    ) {
+        var record = record
+        var match: TransactionID?
+        let named = payments[id] == nil ? record.references.compactMap { holders[$0] }.first : id
+        if let named, let payment = payments[named] {
+            var sent = transaction
+            if !isOccurrenceGiven { sent.occurredAtMicroseconds = payment.transaction.occurredAtMicroseconds }
+            let isFree = record.references.allSatisfy { holders[$0] ?? named == named }
+            if record.fingerprint == payment.fingerprint || (isFree && merge(sent, into: named)) {
+                record.fingerprint = payment.fingerprint
+                match = named
+                for key in record.references { holders[key] = named }
+            } else {
+                let taken = record.references.filter { holders[$0] != nil && (isFree || holders[$0] != named) }
+                takenReferences.formUnion(taken)
+            }
+        } else {
+            // A later record of the same request may repeat it.
+            newPlaces[record.id] = records.count
+            payments[record.id] = Payment(transaction, fingerprint: record.fingerprint)
+            for key in record.references { holders[key] = record.id }
+        }
+        records.append(record)
+        matches.append(match)
+    }
+
+    /// Puts the reports about new payments into their records, as if these had come with their outcomes. All reports that
+    /// are left can then be committed before the records.
+    package mutating func completeNewPayments(_ sealer: Sealer) {
+        for id in Set(reports.map(\.report.id)) {
+            guard let place = newPlaces[id], let payment = payments[id] else { continue }
+            records[place] = ProposedRecord(
+                sealing: payment.transaction, id: id, isOccurrenceGiven: true, sealer, sealer.blindIndex)
+            records[place].fingerprint = payment.fingerprint
+        }
+        reports = reports.filter { newPlaces[$0.report.id] == nil }
+    }
+
+    /// False if the two contradict each other.
+    private mutating func merge(_ sent: Transaction, into id: TransactionID) -> Bool {
+        guard var stored = payments[id]?.transaction, sent.isSameAttempt(as: stored),
+            let outcome = (sent.outcome ?? stored.outcome).flatMap({ PaymentOutcome(name: $0) })
+        else { return false }
+        let report = OutcomeReport(
+            id: id, outcome: outcome, code: sent.outcomeCode, providerReference: sent.providerReference,
+            fields: sent.fields)
+        let result = stored.add(report)
+        // Only an outcome brings news.
+        guard result == .accepted, sent.outcome != nil else { return result == .unchanged }
+        payments[id]?.transaction = stored
+        reports.append((records.count, report))
+        return true
+    }
+}

@@ -1,0 +1,53 @@
+import Detection
+
+/// What reports do to a payment: they add what is missing, and change nothing.
+extension Transaction {
+    /// With the outcome and the code of its newest stored report.
+    public func with(_ report: OutcomeReport?) -> Transaction {
+        guard let report else { return self }
+        var reported = self
+        reported.outcome = report.outcome.name
+        reported.outcomeCode = report.code
+        return reported
+    }
+
+    /// Changes nothing unless the result is `accepted`.
+    package mutating func add(_ report: OutcomeReport) -> ReportResult {
+        guard outcome ?? report.outcome.name == report.outcome.name else { return .conflict }
+        var merged = self
+        merged.outcome = report.outcome.name
+        let texts: [(PaymentField, String?)] = [
+            (.outcomeCode, report.code), (.providerReference, report.providerReference),
+        ]
+        for case (let field, let text?) in texts {
+            guard self[field] ?? text == text else { return .differs(field: field.name) }
+            merged[field] = text
+        }
+        if !report.fields.isEmpty {
+            var all = fields.all
+            for field in report.fields.all {
+                let known = all.first { $0.name == field.name }
+                guard known?.value ?? field.value == field.value else { return .differs(field: "fields.\(field.name)") }
+                if known == nil { all.append(field) }
+            }
+            guard OwnFields.excess(of: all) == nil else { return .tooManyFields }
+            merged.fields = OwnFields(all)
+        }
+        guard merged != self else { return .unchanged }
+        self = merged
+        return .accepted
+    }
+
+    /// Whether both differ at most in what a report can bring.
+    func isSameAttempt(as other: Transaction) -> Bool { withoutReport == other.withoutReport }
+
+    private var withoutReport: Transaction {
+        var bare = self
+        bare.outcome = nil
+        bare.outcomeCode = nil
+        bare.providerReference = nil
+        bare.fields = OwnFields()
+        bare.country = understoodCountry
+        return bare
+    }
+}
