@@ -37,6 +37,7 @@ struct CaseIndex: Sendable {
             "SELECT pg_relation_filenode('alert_search')::text, s.xmin::text FROM ledger \(SearchableAlert.ready)", [])
         let (newContent, newDeletions) = (try marks.text(0, 0), try marks.text(0, 1))
         if newContent != content { self = CaseIndex(capacity: capacity) }
+        if index > applied, !alerts.isEmpty { try readLateCards(connection, reader) }
         if newDeletions != deletions || index < applied {
             let all = try read(after: .zero, connection, reader)
             // Fewer payments make no origin public.
@@ -98,7 +99,7 @@ struct CaseIndex: Sendable {
             }
             let bodies = try connection.query(
                 """
-                SELECT t.id, t.body, (
+                SELECT t.id, \(LaterFacts.body()), (
                     SELECT coalesce(string_agg(reason ->> 'code', ' '), '') FROM jsonb_array_elements(t.reasons) AS reason
                 ) FROM unnest($1::uuid[]) AS w (wanted), \(LedgerStore.transaction(withID: "wanted"))
                 """,
@@ -121,6 +122,25 @@ struct CaseIndex: Sendable {
             }
         }
         return found
+    }
+
+    /// An outcome may bring the card of a known alert. The graph takes keys only in order, so it is then built again.
+    private mutating func readLateCards(_ connection: PostgresConnection, _ reader: LinkReader) throws {
+        let rows = try connection.query(
+            """
+            SELECT a.id, m.body FROM amendments m JOIN alerts a ON a.id = m.transaction_id
+            WHERE m.log_index > $1 AND a.log_index <= $1
+            """, [.bits(applied.rawValue)])
+        var reader = reader
+        var hasNewCard = false
+        for row in 0..<rows.rowCount {
+            let id = try rows.id(row, 0)
+            guard let known = place(of: id), alerts[known].payment.card == 0 else { continue }
+            let card = try CasePayment(id, try rows.bytea(row, 1), &reader).card
+            alerts[known].payment.card = card
+            if card != 0 { hasNewCard = true }
+        }
+        if hasNewCard { replaceAlerts(with: Array(alerts[start...])) }
     }
 
     private mutating func readReviews(_ connection: PostgresConnection) throws {

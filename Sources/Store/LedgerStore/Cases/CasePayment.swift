@@ -12,7 +12,9 @@ struct CasePayment: Sendable {
     /// Of occurrence.
     let time: Int64
     /// Zero: it has none. Each guest is a customer.
-    let user, device, ip, card, merchant, merchantID: UInt64
+    let user, device, ip, merchant, merchantID: UInt64
+    /// It may come with the outcome.
+    var card: UInt64
     let amount: Amount
     let euros: Double
     /// For an alert, the hash values of its reasons' codes.
@@ -62,7 +64,7 @@ struct CaseKey: Hashable, Sendable {
 }
 
 struct CaseAlert: Sendable {
-    let payment: CasePayment
+    var payment: CasePayment
     let position: EntryPosition
     let createdAt: Int64
     let score: Float
