@@ -39,7 +39,9 @@ paths:
         decision. To repeat a request safely, send the same Idempotency-Key (remembered for 24 hours) or the
         same transaction_id or reference (both remembered while the transaction is stored). With
         Kafka, a node answers 202 once all in-sync replicas of the brokers have the payment. Requests with an
-        Idempotency-Key, a reference or `Prefer: wait` bypass Kafka.
+        Idempotency-Key, either reference, both a transaction_id and an outcome, or `Prefer: wait` bypass Kafka.
+        A repetition may add an outcome, and with it outcome_code, provider_reference and further fields. They are added
+        to the stored transaction, and the answer has the first decision.
       parameters:
         - $ref: "#/components/parameters/IdempotencyKey"
         - $ref: "#/components/parameters/Prefer"
@@ -327,7 +329,7 @@ paths:
       operationId: postLabels
       summary: Labels many transactions, each line independently. Role ingest or analyst.
       description: >-
-        One JSON object on each line, a label with the field transaction_id or reference. At most 10,000 lines,
+        One JSON object on each line, a label with transaction_id, reference or provider_reference. At most 10,000 lines,
         8 MiB, and 4 KiB a line. Invalid lines are listed with their errors; the others take effect.
       parameters:
         - $ref: "#/components/parameters/IdempotencyKey"
@@ -406,8 +408,10 @@ paths:
       operationId: postOutcome
       summary: Reports that a transaction was authorised or declined. Role ingest.
       description: >-
-        An outcome is final. Repeating it changes nothing, and another outcome or code is a 409 of the type
-        urn:redoubt:problem:outcome-differs. Also a 409 until an upgrade from 0.2 is finished.
+        An outcome is final. A further report with the same outcome may add a code, a provider_reference or fields that
+        are missing. Another value is a 409 of the type urn:redoubt:problem:outcome-differs that names the field. A
+        provider_reference of another transaction is a 409 of the type urn:redoubt:problem:reference-reused. Also a 409
+        until an upgrade from 0.2 is finished, and for provider_reference and fields until one from 0.3 is.
       parameters:
         - $ref: "#/components/parameters/TransactionID"
         - $ref: "#/components/parameters/IdempotencyKey"
@@ -438,8 +442,9 @@ paths:
       operationId: postOutcomes
       summary: Reports the outcomes of many transactions, each line independently. Role ingest.
       description: >-
-        One JSON object on each line, an outcome with the field transaction_id or reference. At most 10,000 lines,
-        8 MiB, and 4 KiB a line. Invalid lines are listed with their errors; the others take effect. A 409 until an
+        One JSON object on each line, an outcome with transaction_id, reference or a known provider_reference. At most
+        10,000 lines, 8 MiB, and 64 KiB a line. Invalid lines and conflicts are listed with their errors;
+        the others take effect. A 409 until an
         upgrade from 0.2 is finished.
       parameters:
         - $ref: "#/components/parameters/IdempotencyKey"
@@ -578,7 +583,7 @@ paths:
         - name: Redoubt-Columns
           in: header
           schema: { type: integer, minimum: 23 }
-          description: The most columns to send; there are 29. Without it CSV has the first 23, and NDJSON has all.
+          description: The most columns to send; there are 30. Without it CSV has the first 23, and NDJSON has all.
       responses:
         "200":
           description: A line for each payment. The first page of CSV begins with the names of the columns.
@@ -3955,7 +3960,7 @@ components:
       name: id
       in: path
       required: true
-      description: The transaction's id, or its reference. Reading by reference takes the role analyst.
+      description: The transaction's id, its reference or its provider_reference. Reading by reference takes the role analyst.
       schema: { type: string }
     ProfileID:
       name: id
@@ -4197,6 +4202,12 @@ components:
           type: [string, integer, "null"]
           description: 'A country of ISO 3166: "US", "USA", 840 or "United States".'
         kind: { enum: [payment, refund, incoming, payout, login, signup, account_change, null], default: payment }
+        provider_reference:
+          type: [string, integer, "null"]
+          maxLength: 128
+          description: >-
+            The id at your payment provider, not in the form of a transaction_id. It names the transaction wherever a
+            reference does, and no other transaction may have it as either. A 409 until an upgrade from 0.3 is finished.
         outcome: { enum: [authorised, authorized, declined, null], description: If it is known already. }
         outcome_code: { type: [string, integer, "null"], minLength: 1, maxLength: 64, description: Needs an outcome. }
         fields:
@@ -4258,6 +4269,7 @@ components:
         ip: { type: string }
         channel: { type: string }
         reference: { type: string, description: Viewers don't get it. }
+        provider_reference: { type: string, description: Viewers don't get it. }
         country: { type: string, description: The two-letter code; absent if it is unknown. Viewers don't get it. }
         kind: { enum: [payment, refund, incoming, payout, login, signup, account_change], description: Only a node before 0.3 leaves it out. }
         outcome: { enum: [authorised, declined] }
@@ -4433,7 +4445,7 @@ components:
       properties:
         label: { enum: [fraud, legitimate] }
         labelled_at: { type: [string, "null"], format: date-time, description: "When it became known, at most a day ahead; now if absent. The latest label counts." }
-        source: { type: [string, "null"], minLength: 1, maxLength: 64, description: "Who or what says so; api if absent." }
+        source: { type: [string, "null"], minLength: 1, maxLength: 64, description: "Who or what says so; api if absent. Outside an import only the analyst NAME may give review:NAME." }
     LabelStatus:
       description: >-
         accepted for the first label, changed if the transaction had the opposite label, unchanged if it had the
@@ -4483,9 +4495,14 @@ components:
       required: [outcome]
       properties:
         outcome: { enum: [authorised, authorized, declined] }
-        outcome_code: { type: [string, integer, "null"], minLength: 1, maxLength: 64, description: Such as the issuer's response code. }
+        outcome_code: { type: [string, integer, "null"], maxLength: 64, description: Such as the issuer's response code. }
+        provider_reference: { type: [string, integer, "null"], maxLength: 128, description: The id at your payment provider. It names the transaction from now on. }
+        fields:
+          type: [object, "null"]
+          additionalProperties: { type: [string, number, boolean, "null"] }
+          description: Further own fields, such as the result of the CVC check. The limits of a transaction's fields hold for all together.
     OutcomeStatus:
-      description: unchanged if the transaction had this outcome, conflict if it has another outcome or code.
+      description: unchanged if the transaction had all of this, conflict if the report contradicts what is stored.
       enum: [accepted, unchanged, conflict, unknown_transaction, invalid]
     OutcomeAnswer:
       type: object
