@@ -237,7 +237,7 @@ import Testing
         let report = OutcomeReport(id: TransactionID(rawValue: 1), outcome: .declined, code: "05")
         let step = FillStep(from: Filling(revision: 3), through: .init(occurredAtMicroseconds: newYear, id: 9))
         let commands: [Command] = [
-            .outcomes(timeMicroseconds: 1, [LedgerOutcome(report, userKey: 2, decision: .challenge, body: [3])]),
+            .outcomes(timeMicroseconds: 1, [LedgerOutcome(report, userKey: 2, ruling: .challenge, body: [3])]),
             .change(timeMicroseconds: 1, author: "", CounterFill(step, parts: [], afterErasures: 4)),
         ]
         let body = TransactionBody.encode(
@@ -246,6 +246,30 @@ import Testing
             [body, commands.flatMap { $0.encode() }, profiles.bytes].map(text) == [
                 "2b5e141dd53e87a3", "98102a6a1034f985", "6f1c8ede06378a1a",
             ])
+    }
+
+    @Test("Second ids, amendments, and labels with their payment's progress")
+    func laterFacts() throws {
+        let id = TransactionID(rawValue: 1)
+        let report = OutcomeReport(id: id, outcome: .declined, code: "05")
+        var outcome = LedgerOutcome(report, userKey: 2, ruling: Ruling.block.with(.observed), body: [3])
+        outcome.earlier = OutcomeReport(id: id, outcome: .declined, code: nil)
+        outcome.verdict = .fraud
+        outcome.amendment = Amendment(body: [4, 5], reference: IdempotencyKey(digest: 6), fingerprint: 7)
+        let label = LedgerLabel(
+            id: id, userKey: 5, verdict: .fraud, previous: nil, source: "a", labelledAtMicroseconds: 6,
+            judged: JudgedPayment(), body: [7], progress: PaymentProgress(.challenge, outcome: report))
+        var record = ProposedRecord(id: id, fingerprint: 1, userKey: 2, occurredAtMicroseconds: 3, body: [4])
+        record.references = ReferenceKeys(IdempotencyKey(digest: 8), IdempotencyKey(digest: 9))
+        let detailed = OutcomeReport(
+            id: id, outcome: .authorised, code: nil, providerReference: "ch", fields: OwnFields([.init("a", "b")]))
+        func bytes<Value: ByteCodable & Equatable>(_ value: Value) throws -> [UInt8] {
+            #expect(try Value(decoding: value.encoded) == value)
+            return value.encoded
+        }
+        let results: [ReportResult] = [.conflict, .differs(field: "a"), .referenceTaken(by: id), .tooManyFields]
+        let all = try [bytes(outcome), bytes(label), bytes(record), bytes(detailed)] + results.map(bytes)
+        #expect(text(all.flatMap(\.self)) == "TODO")
     }
 
     @Test("Blocks, and a label that is taken back")

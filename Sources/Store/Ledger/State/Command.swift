@@ -6,14 +6,15 @@ public struct LedgerRecord: Sendable, Equatable {
     public let fingerprint: UInt64
     public let userKey: UInt64
     public let occurredAtMicroseconds: Int64
-    public let decision: Decision
+    public let ruling: Ruling
+    public var decision: Decision { ruling.decision }
     /// 0...1.
     public let score: Float
     /// A JSON array of reasons, in UTF-8.
     public let reasons: [UInt8]
     /// Sealed, as in `ProposedRecord`.
     public let body: [UInt8]
-    public let reference: IdempotencyKey?
+    public let references: ReferenceKeys
     /// What the leader's observation left for the user's history: a node that folds the record need not observe it
     /// again. Nil in entries of earlier versions of the program alone.
     public var token: Token?
@@ -26,10 +27,11 @@ public struct LedgerRecord: Sendable, Equatable {
         fingerprint = proposed.fingerprint
         userKey = proposed.userKey
         occurredAtMicroseconds = proposed.occurredAtMicroseconds
-        decision = scored.decision
+        ruling = scored.ruling
         score = scored.score
         reasons = scored.reasons
-        (body, reference) = (proposed.body, proposed.reference)
+        body = proposed.body
+        references = proposed.references
         self.token = token
         self.scores = scores
     }
