@@ -11,7 +11,7 @@ extension DocumentFields {
         var found: [OwnFields.Field] = []
         for (name, value) in document.members {
             switch value {
-            case .null: break
+            case .null, .array([]), .object(StrictDocument()): break
             case .string(let text): found.append(OwnFields.Field(name, text.inNormalForm))
             case .number(let digits): found.append(OwnFields.Field(name, digits, as: .number))
             case .boolean(let truth): found.append(OwnFields.Field(name, "\(truth)", as: .boolean))

@@ -80,11 +80,12 @@ extension Coordinator {
 
     private func submitted(_ record: ProposedRecord) throws(BackendError) -> SubmittedTransaction {
         let transaction = try open(record.body, of: record.id)
-        let withoutTime = ProposedRecord(
+        // The fingerprint of a record that had placeholders does not show who set its time, which is then not compared.
+        let withTime = ProposedRecord(
             transaction, id: record.id, body: TransactionBody.encode(transaction, blindIndex), sealed: [],
-            isOccurrenceGiven: false, blindIndex)
+            isOccurrenceGiven: true, blindIndex)
         return SubmittedTransaction(
-            transaction: transaction, id: record.id, isOccurrenceGiven: record.fingerprint != withoutTime.fingerprint)
+            transaction: transaction, id: record.id, isOccurrenceGiven: record.fingerprint == withTime.fingerprint)
     }
 
     /// Compares the transactions, whose records these are, with the stored payments that they name.
@@ -111,8 +112,11 @@ extension Coordinator {
             try await $0.transactions(listed: wanted, atLeast: $1, deadline: $2)
         }
         var payments: [TransactionID: Resending.Payment] = [:]
+        let placeholders = intake.placeholders
         for row in rows {
-            let transaction = try open(row.body, of: row.id).with(row.outcome)
+            var transaction = try open(row.body, of: row.id).with(row.outcome)
+            // It may have been stored before one of its values became a placeholder.
+            _ = transaction.remove(placeholders)
             payments[row.id] = Resending.Payment(transaction, fingerprint: row.fingerprint)
         }
         var resending = Resending(payments: payments, holders: holders)

@@ -79,6 +79,12 @@ class Checkout(ImportTest):
         self.pay(reference="g2", user_id=0)
         self.assertEqual(self.stored("g2")["user_id"], "0")
         self.shop.redoubt("placeholders", "reset", "user_id")
+        self.shop.ask("GET", "/placeholders")
+        self.pay(reference="g2", user_id=0, outcome="authorised")
+        report = {"outcome": "declined", "provider_reference": "undefined", "fields": {"cvc": "null", "avs": []}}
+        self.shop.ask("POST", "/transactions/g1/outcome", json.dumps(report))
+        self.assertEqual(self.stored("g2")["outcome"], "authorised")
+        self.assertFalse({"provider_reference", "fields"} & set(self.stored("g1")))
         self.assertEqual(self.imported(self.file(self.shop.run(PROGRAM, "export", "--format", "csv"))), (0, 2, 0))
         file = self.file("id,timestamp,user_id,amount,ip", "g3,2025-02-01,guest,5,unknown")
         self.assertEqual(self.imported(file), (1, 0, 0))

@@ -66,8 +66,8 @@ extension ImportService {
                 var known = ImportMatches.Known(line: row.line, transactionID: id.description)
                 known.occurredAt = RFC3339.text(payment.occurredAtMicroseconds)
                 known.outcome = payment.outcome
-                known.references = PaymentField.references.compactMap { payment[$0] }
-                known.hasProviderReference = known.references != payment.reference.map { [$0] }
+                known.references = payment.references
+                known.hasProviderReference = payment.providerReference != nil
                 matches.known.append(known)
             } else {
                 matches.takenReferences.append(row.line)
@@ -80,11 +80,6 @@ extension ImportService {
     /// A stored payment with what its outcome has added.
     func content(of id: TransactionID, in stored: KnownPayments) throws(BackendError) -> Transaction? {
         guard let payment = stored.payments[id] else { return nil }
-        var content = try open(payment.body, of: id)
-        if let later = payment.outcome {
-            content.outcome = later.outcome.name
-            content.outcomeCode = later.code
-        }
-        return content
+        return try open(payment.body, of: id).with(payment.outcome)
     }
 }

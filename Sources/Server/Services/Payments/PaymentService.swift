@@ -72,6 +72,7 @@ public struct PaymentService: LedgerService {
         _ reports: [OutcomeReport], by author: Author
     ) async throws(BackendError) -> Committed<[ReportResult]> {
         try await coordinator.require(.v0_3, for: "outcomes")
+        let reports = reports.map(coordinator.prepared)
         if reports.contains(where: \.hasDetails) {
             try await coordinator.require(.v0_4, for: "outcomes with a provider_reference or fields")
         }

@@ -1,6 +1,6 @@
 import Basics
 import Detection
-import Ledger
+package import Ledger
 import Replica
 
 /// Why payments pass the `Intake`.
@@ -29,6 +29,19 @@ extension Coordinator {
             let removed = intake.prepare(&payments[index])
             if purpose != .dryRun { intakeWatch.count(payments[index], removed: removed, isLive: purpose == .live) }
         }
+    }
+
+    /// The same for what an outcome adds to its payment.
+    package func prepared(_ report: OutcomeReport) -> OutcomeReport {
+        guard report.hasDetails else { return report }
+        var details = SubmittedTransaction(transaction: Transaction(amount: .noMoney, occurredAtMicroseconds: 0))
+        details.transaction.providerReference = report.providerReference
+        details.transaction.fields = report.fields
+        let removed = intake.prepare(&details)
+        intakeWatch.count(details, removed: removed, isLive: false)
+        return OutcomeReport(
+            id: report.id, outcome: report.outcome, code: report.code,
+            providerReference: details.transaction.providerReference, fields: details.transaction.fields)
     }
 
     /// A new cluster gets its version, and with it its placeholders, a moment after all its members have started.

@@ -1,12 +1,11 @@
 public import Detection
 
 extension PaymentField {
-    /// The ids by which a client finds a payment.
-    package static let references = texts.filter { $0.name.hasSuffix("reference") }
-
     fileprivate static let withPlaceholders: [(field: PaymentField, list: Placeholders.Field)] =
-        [(.userID, .userID), (.merchantID, .merchantID), (.deviceID, .deviceID), (.ip, .ip)]
-        + references.map { ($0, .reference) }
+        [
+            (.userID, .userID), (.merchantID, .merchantID), (.deviceID, .deviceID), (.ip, .ip),
+            (.reference, .reference), (.providerReference, .reference),
+        ]
 }
 
 extension Transaction {
