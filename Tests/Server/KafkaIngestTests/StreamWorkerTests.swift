@@ -1,4 +1,6 @@
 import API
+import Coordinator
+import Detection
 import Kafka
 import KafkaIngest
 import Ledger
@@ -35,15 +37,16 @@ import Testing
         #expect(worker.report.state == .stopped)
     }
 
-    @Test func `makes no dead letter by rules that are old`() async throws {
+    @Test func `makes no dead letter by placeholders that are old`() async throws {
         let brokers = try MockBrokers()
         try brokers.createTopic("payments")
-        try await brokers.send([KafkaRecord(topic: "payments", partition: 0, value: json(5, id: id(5)))])
+        let text = #"{"transaction_id":"\#(id(5))","kind":"login","ip":"unknown"}"#
+        try await brokers.send([KafkaRecord(topic: "payments", partition: 0, value: Array(text.utf8))])
         let ledger = LedgerOfOffsets()
         let isOld = Atomic(true)
         let worker = try StreamWorker(
             brokers.configuration(), memberID: "node-1", sink: ledger, sealer: sealer, blindIndex: blindIndex,
-            faults: { _ in isOld.exchange(false, ordering: .relaxed) ? [InvalidField(field: "n", reason: "old")] : [] },
+            intake: { Intake(placeholders: isOld.exchange(false, ordering: .relaxed) ? Placeholders([:]) : .standard) },
             logger: quiet)
         worker.start()
         try await eventually { ledger.ids(first) == [id(5)] }
