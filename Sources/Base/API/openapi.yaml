@@ -39,7 +39,9 @@ paths:
         decision. To repeat a request safely, send the same Idempotency-Key (remembered for 24 hours) or the
         same transaction_id or reference (both remembered while the transaction is stored). With
         Kafka, a node answers 202 once all in-sync replicas of the brokers have the payment. Requests with an
-        Idempotency-Key, a reference or `Prefer: wait` bypass Kafka.
+        Idempotency-Key, either reference, both a transaction_id and an outcome, or `Prefer: wait` bypass Kafka.
+        A repetition may add an outcome, and with it outcome_code, provider_reference and further fields. They are added
+        to the stored transaction, and the answer has the first decision.
       parameters:
         - $ref: "#/components/parameters/IdempotencyKey"
         - $ref: "#/components/parameters/Prefer"
@@ -72,6 +74,7 @@ paths:
                 required: [status, transaction_id]
                 properties:
                   status: { const: processing }
+                  warnings: { $ref: "#/components/schemas/FieldWarnings" }
                   transaction_id: { $ref: "#/components/schemas/TransactionID" }
         "400": { $ref: "#/components/responses/Problem" }
         "401": { $ref: "#/components/responses/Unauthorized" }
@@ -213,6 +216,7 @@ paths:
                 required: [status, accepted, duplicates, results]
                 properties:
                   status: { const: done }
+                  warnings: { $ref: "#/components/schemas/FieldWarnings" }
                   accepted: { type: integer }
                   duplicates: { type: integer }
                   results:
@@ -227,6 +231,7 @@ paths:
                 required: [status, accepted, duplicates, transaction_ids]
                 properties:
                   status: { const: processing }
+                  warnings: { $ref: "#/components/schemas/FieldWarnings" }
                   accepted: { type: integer, description: Taken by this request. }
                   duplicates: { type: integer, description: Taken before. }
                   transaction_ids:
@@ -327,7 +332,7 @@ paths:
       operationId: postLabels
       summary: Labels many transactions, each line independently. Role ingest or analyst.
       description: >-
-        One JSON object on each line, a label with the field transaction_id or reference. At most 10,000 lines,
+        One JSON object on each line, a label with transaction_id, reference or provider_reference. At most 10,000 lines,
         8 MiB, and 4 KiB a line. Invalid lines are listed with their errors; the others take effect.
       parameters:
         - $ref: "#/components/parameters/IdempotencyKey"
@@ -406,8 +411,10 @@ paths:
       operationId: postOutcome
       summary: Reports that a transaction was authorised or declined. Role ingest.
       description: >-
-        An outcome is final. Repeating it changes nothing, and another outcome or code is a 409 of the type
-        urn:redoubt:problem:outcome-differs. Also a 409 until an upgrade from 0.2 is finished.
+        An outcome is final. A further report with the same outcome may add a code, a provider_reference or fields that
+        are missing. Another value is a 409 of the type urn:redoubt:problem:outcome-differs that names the field. A
+        provider_reference of another transaction is a 409 of the type urn:redoubt:problem:reference-reused. Also a 409
+        until an upgrade from 0.2 is finished, and for provider_reference and fields until one from 0.3 is.
       parameters:
         - $ref: "#/components/parameters/TransactionID"
         - $ref: "#/components/parameters/IdempotencyKey"
@@ -438,8 +445,9 @@ paths:
       operationId: postOutcomes
       summary: Reports the outcomes of many transactions, each line independently. Role ingest.
       description: >-
-        One JSON object on each line, an outcome with the field transaction_id or reference. At most 10,000 lines,
-        8 MiB, and 4 KiB a line. Invalid lines are listed with their errors; the others take effect. A 409 until an
+        One JSON object on each line, an outcome with transaction_id, reference or a known provider_reference. At most
+        10,000 lines, 8 MiB, and 64 KiB a line. Invalid lines and conflicts are listed with their errors;
+        the others take effect. A 409 until an
         upgrade from 0.2 is finished.
       parameters:
         - $ref: "#/components/parameters/IdempotencyKey"
@@ -496,6 +504,7 @@ paths:
                     type: integer
                     description: Labels that were left out. Their payment has them already, or a label that is not older, such as an analyst's verdict.
                   unknown_labels: { type: integer, description: Labels of payments that the cluster does not have. }
+                  warnings: { $ref: "#/components/schemas/FieldWarnings" }
                   log_index: { type: integer }
         "400": { $ref: "#/components/responses/Problem" }
         "401": { $ref: "#/components/responses/Unauthorized" }
@@ -541,6 +550,10 @@ paths:
                       properties:
                         line: { type: integer }
                         transaction_id: { type: string, description: The id of the stored payment. }
+                        occurred_at: { type: string, format: date-time, description: This and the following come only with a payment that was found by its reference. }
+                        outcome: { enum: [authorised, declined] }
+                        references: { type: array, items: { type: string }, description: Its reference and its provider reference. }
+                        has_provider_reference: { type: boolean }
                   taken_references:
                     type: array
                     items: { type: integer }
@@ -578,7 +591,7 @@ paths:
         - name: Redoubt-Columns
           in: header
           schema: { type: integer, minimum: 23 }
-          description: The most columns to send; there are 29. Without it CSV has the first 23, and NDJSON has all.
+          description: The most columns to send; there are 30. Without it CSV has the first 23, and NDJSON has all.
       responses:
         "200":
           description: A line for each payment. The first page of CSV begins with the names of the columns.
@@ -1304,6 +1317,76 @@ paths:
           content:
             application/json:
               schema: { $ref: "#/components/schemas/BlockSetting" }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "413": { $ref: "#/components/responses/Problem" }
+        "415": { $ref: "#/components/responses/Problem" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
+  /placeholders:
+    get:
+      tags: [lists]
+      operationId: getPlaceholders
+      summary: Lists the values that count as absent. Role analyst.
+      parameters:
+        - $ref: "#/components/parameters/Consistency"
+      responses:
+        "200":
+          description: The placeholders by field.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [active, placeholders]
+                properties:
+                  active: { type: boolean, description: False until the upgrade to 0.4 is finished. }
+                  placeholders:
+                    type: array
+                    items:
+                      type: object
+                      required: [field, values]
+                      properties:
+                        field: { type: string }
+                        values: { type: array, items: { type: string } }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
+    post:
+      tags: [lists]
+      operationId: changePlaceholders
+      summary: Changes the placeholders of one field. Role supervisor.
+      description: Stored payments stay as they are. While four eyes are on, a change is a 403.
+      parameters:
+        - $ref: "#/components/parameters/IdempotencyKey"
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [field]
+              properties:
+                field: { type: string, description: "user_id, merchant_id, device_id, ip, country, reference, fields, or fields.NAME." }
+                reset: { type: boolean, description: The field first gets the values of a new cluster. }
+                add: { type: array, maxItems: 256, items: { type: [string, integer], minLength: 1, maxLength: 128 } }
+                remove: { type: array, maxItems: 256, items: { type: [string, integer], minLength: 1, maxLength: 128 } }
+      responses:
+        "200":
+          description: Committed.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [changed, log_index]
+                properties:
+                  changed: { type: boolean }
+                  log_index: { type: integer }
         "400": { $ref: "#/components/responses/Problem" }
         "401": { $ref: "#/components/responses/Unauthorized" }
         "403": { $ref: "#/components/responses/Problem" }
@@ -3292,6 +3375,7 @@ paths:
                 type: object
                 properties:
                   status: { const: processing }
+                  warnings: { $ref: "#/components/schemas/FieldWarnings" }
                   index: { type: integer }
         "401": { $ref: "#/components/responses/Unauthorized" }
         "403": { $ref: "#/components/responses/Problem" }
@@ -3955,7 +4039,7 @@ components:
       name: id
       in: path
       required: true
-      description: The transaction's id, or its reference. Reading by reference takes the role analyst.
+      description: The transaction's id, its reference or its provider_reference. Reading by reference takes the role analyst.
       schema: { type: string }
     ProfileID:
       name: id
@@ -4143,6 +4227,7 @@ components:
       description: >-
         A payment or another event. Until an upgrade from 0.2 is finished, user_id, amount, currency, merchant and
         location are required, and reference, country, kind, outcome, outcome_code and fields are refused.
+        An optional field is absent if it is null, blank, an empty array or object, or one of GET /placeholders.
       type: object
       additionalProperties: false
       properties:
@@ -4179,7 +4264,7 @@ components:
           description: The time of arrival if absent. At most a day after the arrival.
         merchant_id: { type: [string, integer, "null"], minLength: 1, maxLength: 128 }
         device_id: { type: [string, integer, "null"], minLength: 1, maxLength: 128 }
-        ip: { type: [string, "null"], description: An IPv4 or IPv6 address. }
+        ip: { type: [string, "null"], description: An IPv4 or IPv6 address. A port and brackets are dropped. }
         channel: { enum: [card_present, online, mobile, atm, transfer, other, null] }
         transaction_id:
           description: A client's own id. Makes retries safe.
@@ -4197,6 +4282,12 @@ components:
           type: [string, integer, "null"]
           description: 'A country of ISO 3166: "US", "USA", 840 or "United States".'
         kind: { enum: [payment, refund, incoming, payout, login, signup, account_change, null], default: payment }
+        provider_reference:
+          type: [string, integer, "null"]
+          maxLength: 128
+          description: >-
+            The id at your payment provider, not in the form of a transaction_id. It names the transaction wherever a
+            reference does, and no other transaction may have it as either. A 409 until an upgrade from 0.3 is finished.
         outcome: { enum: [authorised, authorized, declined, null], description: If it is known already. }
         outcome_code: { type: [string, integer, "null"], minLength: 1, maxLength: 64, description: Needs an outcome. }
         fields:
@@ -4204,7 +4295,7 @@ components:
           description: >-
             Your own data: at most 64 values of at most 1,024 characters, and 16 KiB with their names. A name has 1 to 64
             ASCII letters, digits and underscores. Null is the same as absent. A value that contradicts the type that
-            the active rules declare is a 422.
+            the active rules declare is stored, counts as unknown, and gets a warning.
           propertyNames: { pattern: "^[A-Za-z0-9_]{1,64}$" }
           additionalProperties: { type: [string, number, boolean, "null"], maxLength: 1024 }
       examples:
@@ -4230,13 +4321,25 @@ components:
         engine: { $ref: "#/components/schemas/Engine" }
         scores: { $ref: "#/components/schemas/Scores" }
         duplicate: { type: boolean, description: It had been taken before. }
+        warnings: { $ref: "#/components/schemas/FieldWarnings" }
         country: { type: [string, "null"], description: The two-letter code of the country that was understood. }
         reference: { type: string }
+    FieldWarnings:
+      description: One for each own field that does not fit its declared type. Absent if there is none.
+      type: array
+      items:
+        type: object
+        required: [detail]
+        properties:
+          field: { type: string }
+          detail: { type: string }
+
     DryRun:
       type: object
       required: [dry_run, decision, score, reasons, engine, country]
       properties:
         dry_run: { const: true }
+        warnings: { $ref: "#/components/schemas/FieldWarnings" }
         decision: { $ref: "#/components/schemas/Decision" }
         score: { type: number, minimum: 0, maximum: 1 }
         reasons: { $ref: "#/components/schemas/Reasons" }
@@ -4258,6 +4361,7 @@ components:
         ip: { type: string }
         channel: { type: string }
         reference: { type: string, description: Viewers don't get it. }
+        provider_reference: { type: string, description: Viewers don't get it. }
         country: { type: string, description: The two-letter code; absent if it is unknown. Viewers don't get it. }
         kind: { enum: [payment, refund, incoming, payout, login, signup, account_change], description: Only a node before 0.3 leaves it out. }
         outcome: { enum: [authorised, declined] }
@@ -4345,7 +4449,7 @@ components:
             type: object
             required: [kind, detail, takes_out_of_service]
             properties:
-              kind: { type: string, examples: [log_disk, database, clock, content, unchecked, lock, log_time] }
+              kind: { type: string, examples: [log_disk, database, clock, content, unchecked, lock, log_time, one_device, one_ip] }
               detail: { type: string }
               takes_out_of_service: { type: boolean, description: The node is not ready and does not lead. }
         repair: { $ref: "#/components/schemas/Repair" }
@@ -4433,7 +4537,7 @@ components:
       properties:
         label: { enum: [fraud, legitimate] }
         labelled_at: { type: [string, "null"], format: date-time, description: "When it became known, at most a day ahead; now if absent. The latest label counts." }
-        source: { type: [string, "null"], minLength: 1, maxLength: 64, description: "Who or what says so; api if absent." }
+        source: { type: [string, "null"], minLength: 1, maxLength: 64, description: "Who or what says so; api if absent. Outside an import only the analyst NAME may give review:NAME." }
     LabelStatus:
       description: >-
         accepted for the first label, changed if the transaction had the opposite label, unchanged if it had the
@@ -4483,9 +4587,14 @@ components:
       required: [outcome]
       properties:
         outcome: { enum: [authorised, authorized, declined] }
-        outcome_code: { type: [string, integer, "null"], minLength: 1, maxLength: 64, description: Such as the issuer's response code. }
+        outcome_code: { type: [string, integer, "null"], maxLength: 64, description: Such as the issuer's response code. }
+        provider_reference: { type: [string, integer, "null"], maxLength: 128, description: The id at your payment provider. It names the transaction from now on. }
+        fields:
+          type: [object, "null"]
+          additionalProperties: { type: [string, number, boolean, "null"] }
+          description: Further own fields, such as the result of the CVC check. The limits of a transaction's fields hold for all together.
     OutcomeStatus:
-      description: unchanged if the transaction had this outcome, conflict if it has another outcome or code.
+      description: unchanged if the transaction had all of this, conflict if the report contradicts what is stored.
       enum: [accepted, unchanged, conflict, unknown_transaction, invalid]
     OutcomeAnswer:
       type: object

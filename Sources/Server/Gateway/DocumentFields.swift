@@ -93,6 +93,8 @@ struct DocumentFields {
         guard isPresent(name) else { return nil }
         let text: String
         switch required(name) {
+        case .string(let given) where given.inNormalForm.isEmpty: return nil
+        case .array([]): return nil
         case .string(let given): text = given.inNormalForm
         case .number(let digits) where JSONNumber.isInteger(digits.utf8): text = digits
         default: return fault(name, "must be a string or an integer")
@@ -194,7 +196,14 @@ struct DocumentFields {
         return document.members.contains { $0.name == name && $0.value != .null }
     }
 
-    private mutating func required(_ name: String) -> StrictDocument.Value? {
+    /// Whether an optional field is absent, a blank text or an empty array.
+    mutating func isEmpty(_ name: String) -> Bool {
+        guard isPresent(name), let value = required(name) else { return true }
+        if case .string(let text) = value { return text.inNormalForm.isEmpty }
+        return value == .array([])
+    }
+
+    mutating func required(_ name: String) -> StrictDocument.Value? {
         if !asked.contains(name) { asked.append(name) }
         switch document.members.first(where: { $0.name == name })?.value {
         case nil: return fault(name, "is required")
@@ -203,7 +212,7 @@ struct DocumentFields {
         }
     }
 
-    private mutating func wrongType<Value>(
+    mutating func wrongType<Value>(
         _ name: String, _ expected: String, _ value: StrictDocument.Value
     ) -> Value? {
         fault(name, "must be \(expected), not \(value.name)")

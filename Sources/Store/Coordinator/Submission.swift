@@ -3,14 +3,18 @@ public import Ledger
 
 /// A validated transaction of a client, before it is sealed, ordered and scored.
 public struct SubmittedTransaction: Sendable, Equatable {
-    public let transaction: Transaction
+    public internal(set) var transaction: Transaction
     /// The client's own id, which makes retries safe; nil if the node is to make one.
-    public let id: TransactionID?
+    public package(set) var id: TransactionID?
     /// Whether the client gave the time of occurrence. Otherwise the node used its own clock, and a retry gets another
     /// time.
     public let isOccurrenceGiven: Bool
     /// The transaction as it was sent, if that may not be its normal form.
     public let sent: Transaction?
+    /// The transaction before `Intake` removed placeholders; nil if it had none.
+    public internal(set) var withPlaceholders: Transaction?
+    /// The own fields that do not fit their declared types, as `Intake` found them.
+    public package(set) var warnings: [InvalidField] = []
 
     public init(
         transaction: Transaction, id: TransactionID? = nil, isOccurrenceGiven: Bool = true, sent: Transaction? = nil
@@ -47,7 +51,13 @@ public struct Submission: Sendable, Equatable {
         self.deadlineMilliseconds = deadlineMilliseconds
     }
 
-    public var hasReferences: Bool { transactions.contains { $0.transaction.reference != nil } }
+    /// Whether a payment may be stored under another id, or without the outcome that it has here.
+    public var mayNameStoredPayments: Bool {
+        transactions.contains {
+            $0.transaction.reference != nil || $0.transaction.providerReference != nil
+                || ($0.id != nil && $0.transaction.outcome != nil)
+        }
+    }
 
     /// The same with transactions as they were sent, which is how version 0.1 stored them. Nil: none differs.
     func asSent(where isMeant: (SubmittedTransaction) -> Bool = { _ in true }) -> Submission? {
@@ -70,7 +80,7 @@ public struct SubmissionReceipt: Sendable, Equatable {
     /// The result for one transaction.
     public struct Item: Sendable, Equatable {
         public let id: TransactionID
-        /// The transaction had been taken before, and this request changed nothing.
+        /// The transaction had been taken before. This request has at most added its outcome.
         public let isDuplicate: Bool
         /// Nil for a duplicate, unless the client wants decisions.
         public let decision: ScoredDecision?

@@ -81,6 +81,20 @@ public struct OwnFields: Sendable, Equatable {
         return fields
     }
 
+    /// Allocates nothing.
+    func contains(where isMeant: (_ name: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> Bool) -> Bool {
+        bytes.withUnsafeBytes { raw in
+            var start = 0
+            while start < raw.count {
+                let value = Self.value(ofFieldAt: start, in: bytes)
+                let name = start + 4..<value.lowerBound
+                if isMeant(.init(rebasing: raw[name]), .init(rebasing: raw[value])) { return true }
+                start = value.upperBound
+            }
+            return false
+        }
+    }
+
     /// As a JSON object.
     public var json: [UInt8] {
         var json = JSONWriter(capacity: 2 * bytes.count)
@@ -96,6 +110,13 @@ public struct OwnFields: Sendable, Equatable {
                 if field.form == .text { json.string(field.value) } else { json.json(Array(field.value.utf8)) }
             }
         }
+    }
+
+    /// The limit that these fields exceed together, in words that continue "fields"; nil if there is none.
+    public static func excess(of fields: [Field]) -> String? {
+        if fields.count > maximumCount { return "must be at most \(maximumCount), are \(fields.count)" }
+        let bytes = fields.reduce(0) { $0 + $1.name.utf8.count + $1.value.utf8.count }
+        return bytes > maximumBytes ? "must have at most \(maximumBytes) bytes of names and values, have \(bytes)" : nil
     }
 
     /// Letters of ASCII, digits and _, so that a rule can name it.
