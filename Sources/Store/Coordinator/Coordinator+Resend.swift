@@ -80,11 +80,11 @@ extension Coordinator {
 
     private func submitted(_ record: ProposedRecord) throws(BackendError) -> SubmittedTransaction {
         let transaction = try open(record.body, of: record.id)
-        let withoutTime = ProposedRecord(
+        let withTime = ProposedRecord(
             transaction, id: record.id, body: TransactionBody.encode(transaction, blindIndex), sealed: [],
-            isOccurrenceGiven: false, blindIndex)
+            isOccurrenceGiven: true, blindIndex)
         return SubmittedTransaction(
-            transaction: transaction, id: record.id, isOccurrenceGiven: record.fingerprint != withoutTime.fingerprint)
+            transaction: transaction, id: record.id, isOccurrenceGiven: record.fingerprint == withTime.fingerprint)
     }
 
     /// Compares the transactions, whose records these are, with the stored payments that they name.

@@ -16,7 +16,7 @@ import Testing
         let taken = try ledger.take([group], &state)
         let checked = "\(RuleProgram.standard(in: .v0_1).activeCount) rules checked, none fired"
         let none = Assessment(
-            decision: .approve, score: 0,
+            ruling: .approve, score: 0,
             reasons: [
                 Reason(code: "no_model", text: "no model is active: rules alone decided", points: 0),
                 Reason(code: "no_rule_fired", text: checked, points: 0),
