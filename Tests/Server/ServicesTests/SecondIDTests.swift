@@ -22,6 +22,8 @@ import Testing
 
     private func upgrade(to version: ClusterVersion = .latest) async throws {
         try await node.coordinator.change(VersionChange(to: version))
+        // The answer comes a moment before the node's other threads see the version.
+        try #require(try await node.coordinator.currentVersion() == version)
     }
 
     private func parse(_ members: String) throws -> SubmittedTransaction {
