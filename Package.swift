@@ -106,6 +106,8 @@ let package = Package(
         .library("CArchive", apt: ["libarchive-dev"]),
         .library("CExpat", apt: ["libexpat1-dev"]),
         .library("CCompression", apt: ["liblz4-dev", "libsnappy-dev", "libzstd-dev"]),
+        .library("CIdn2", apt: ["libidn2-dev"]),
+        .target(name: "CRegex", path: "Sources/C/CRegex", linkerSettings: [.linkedLibrary("re2")]),
         .shim("CChecksum"),
         .shim("CScoring"),
         .target(
@@ -132,7 +134,9 @@ let package = Package(
         .module("Base/Security", ["Basics", "COpenSSL"]),
         .module("Base/Postgres", ["CLibpq", "Basics", logging]),
         .module("Base/Kafka", ["CRdkafka", "CRdkafkaShims", "Basics", deque, logging]),
-        .module("Fraud/Detection", ["Basics", "Security", "CScoring", .product(name: "Yams", package: "Yams")]),
+        .module(
+            "Fraud/Detection",
+            ["Basics", "Security", "CScoring", "CIdn2", "CRegex", .product(name: "Yams", package: "Yams")]),
         .module(
             "Files/PaymentTables", ["API", "Tables", "Detection", "Basics", .product(name: "Yams", package: "Yams")]),
         .module("Fraud/Training", ["API", "PaymentTables", "Tables", "Detection", "Security", "Basics", "COpenBLAS"]),
