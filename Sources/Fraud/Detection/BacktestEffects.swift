@@ -96,9 +96,14 @@ public struct BacktestEffects: Sendable {
         }
         for rule in fired {
             var own = payment
-            let isOverruled = now.reasons.contains(where: \.isOfBlock) || live.contains(where: rule.yields(to:))
+            let isOverruled =
+                now.reasons.contains(where: \.isOfBlock) || rule.yields(to: live, in: candidate ?? then.rules)
             if rule.mode == .shadow, let decision = rule.decision, !isOverruled {
                 own.decision = decision
+                // In version 2 a rule leaves the model's block as it is, unless it approves.
+                if (candidate ?? then.rules).version >= 2, decision != .approve, now.decision == .block {
+                    own.decision = .block
+                }
                 if wasApproved != (decision == .approve), !causes.contains(rule.id) { add(own, effect, of: rule.id) }
             }
             add(own, .fired, of: rule.id)
@@ -140,7 +145,10 @@ extension RuleDescription {
         id == other.id && points == other.points && decision == other.decision && priority == other.priority
     }
 
-    fileprivate func yields(to other: Self) -> Bool {
-        RuleOutcome(decision: decision, priority: priority).isOutranked(by: other.decision, other.priority)
+    fileprivate func yields(to others: [Self], in program: RuleProgram) -> Bool {
+        var outcome = RuleOutcome()
+        outcome.version = UInt8(program.version)
+        for rule in others + [self] { outcome.add(rule.decision, priority: rule.priority) }
+        return outcome.decision != decision
     }
 }

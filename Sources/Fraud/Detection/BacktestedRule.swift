@@ -22,7 +22,7 @@ public struct BacktestedRule: Sendable, Equatable {
         }
         for table in new.tables {
             let before = old.tables.first { $0.name == table.name }
-            if before?.other != table.other || before?.byCurrency != table.byCurrency {
+            if before?.other.bitPattern != table.other.bitPattern || before?.byCurrency != table.byCurrency {
                 redefined.insert("amounts." + table.name)
             }
         }

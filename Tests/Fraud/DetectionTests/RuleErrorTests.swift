@@ -102,7 +102,7 @@ import Testing
     @Test(arguments: [
         ("", 1, "there is nothing here; expected rules: and a list of rules"),
         ("version: 1", 1, "the section rules: is missing"),
-        ("version: 2\nrules: []", 1, "version must be 1 and is \"2\""),
+        ("version: 3\nrules: []", 1, "version must be 1 or 2 and is \"3\""),
         ("rules: []\nlist: {}", 2, "the rules has no \"list\"; did you mean lists?"),
         (
             "rules: []\nzebra: {}", 2,
@@ -192,7 +192,7 @@ import Testing
 
     @Test func allErrorsAreListedByLine() {
         let text = """
-            version: 2
+            version: 3
             decison: { review: 2 }
             lists: { staff: users, trusted: user }
             amounts: { high: { EURO: 5 } }

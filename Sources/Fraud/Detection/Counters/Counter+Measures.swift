@@ -4,6 +4,7 @@ extension Counter {
     /// - Parameter sign: -1 takes an event back that no longer passes the filter.
     mutating func add(_ event: Contribution, sign: Int32 = 1, isNews: Bool = true) {
         guard event.effect != .nothing else { return }
+        if shape.hasExactTimes { return addExactTime(of: event, sign: sign, isNews: isNews) }
         let (slot, rest) = event.timeMicroseconds.quotientAndRemainder(dividingBy: slotMicroseconds)
         let milliseconds = Int32(rest / 1_000)
         switch shape.measure {
@@ -38,7 +39,8 @@ extension Counter {
         case .count: Double(total(of: key, at: time).count)
         case .sum: total(of: key, at: time).sum
         case .distinct: Double(distinct(of: key, in: window(endingAt: time)))
-        case .sinceFirst, .sinceLast: secondsSince(key, at: time)
+        case .sinceFirst, .sinceLast:
+            shape.hasExactTimes ? exactSecondsSince(key, at: time) : secondsSince(key, at: time)
         case .last: lastValue(of: key, at: time)
         }
     }
@@ -129,7 +131,7 @@ extension Counter {
 }
 
 extension Cell {
-    fileprivate mutating func add(_ change: Int32) { count = Int32(clamping: Int(count) + Int(change)) }
+    mutating func add(_ change: Int32) { count = Int32(clamping: Int(count) + Int(change)) }
 
     fileprivate var number: Double {
         get { Double(bitPattern: content) }

@@ -20,6 +20,10 @@ public struct CounterShape: Sendable, Equatable {
     public var isByUser = false
     /// Some events make it start again. It then has a cell for each event.
     public var resets = false
+    /// It gives a time, and events may be taken back: see `Counter+ExactTimes`.
+    var hasExactTimes = false
+
+    var hasCellPerEvent: Bool { resets || hasExactTimes }
 
     /// A key for two things together. A customer's keys all end with the same 32 bits.
     func key(_ key: UInt64, with other: UInt64) -> UInt64 {
@@ -75,9 +79,10 @@ public struct Counter: Sendable {
 
     init(_ shape: CounterShape) {
         self.shape = shape
-        slotMicroseconds = shape.resets ? 1 : (shape.windowMicroseconds + Self.slotsOfWindow - 1) / Self.slotsOfWindow
-        reach = shape.resets ? shape.windowMicroseconds : Self.slotsOfWindow
-        periodBits = shape.resets ? 64 - reach.leadingZeroBitCount : 9
+        slotMicroseconds =
+            shape.hasCellPerEvent ? 1 : (shape.windowMicroseconds + Self.slotsOfWindow - 1) / Self.slotsOfWindow
+        reach = shape.hasCellPerEvent ? shape.windowMicroseconds : Self.slotsOfWindow
+        periodBits = shape.hasCellPerEvent ? 64 - reach.leadingZeroBitCount : 9
         table = CellTable(shardBits: min(8, Int.bitWidth - (shape.capacity >> 14).leadingZeroBitCount))
     }
 
@@ -203,15 +208,18 @@ public struct Counter: Sendable {
 
 extension Counter {
     func encode(into writer: inout ByteWriter, progress: (Int) -> Void) {
-        writer.put(shape.measure, shape.windowMicroseconds, UInt32(shape.capacity), shape.isByUser, shape.resets)
+        writer.put(
+            shape.measure, shape.windowMicroseconds, UInt32(shape.capacity), shape.isByUser, shape.hasCellPerEvent)
         writer.put(marks.tick, marks.missingThrough, marks.evicted)
         table.encode(into: &writer, progress: progress)
     }
 
     init(from reader: inout ByteReader) throws(MalformedBytes) {
-        let shape = try CounterShape(
+        var shape = try CounterShape(
             measure: reader.next(), windowMicroseconds: reader.next(), capacity: Int(reader.read(UInt32.self)),
             isByUser: reader.next(), resets: reader.next())
+        // The two share one flag, because a time is never reset.
+        if shape.measure == .sinceFirst || shape.measure == .sinceLast { swap(&shape.resets, &shape.hasExactTimes) }
         let marks = try Marks(tick: reader.next(), missingThrough: reader.next(), evicted: reader.next())
         guard CounterShape.windows ~= shape.windowMicroseconds, CounterShape.capacities ~= shape.capacity,
             marks.tick >= 0, marks.evicted < 1 << 62

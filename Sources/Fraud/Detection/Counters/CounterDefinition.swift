@@ -4,6 +4,7 @@ import Security
 public final class CounterDefinition: Sendable {
     struct Expression: Sendable {
         let type: RuleType
+        let unit: MoneyUnit?
         let code: Range<Int>
         /// Equal for equal expressions.
         let meaning: UInt64
@@ -23,23 +24,47 @@ public final class CounterDefinition: Sendable {
         /// One or two; the customer first.
         var keys: [Expression] = []
         var filter, reset, value: Expression?
+        var currency: CurrencyTag?
     }
 
     /// The first one that the rules give it, or that of the feature for which it counts.
     public let name: String
     /// A hash of all but the name. Rules with the same definition keep the counter's content.
     public let identity: UInt64
+    /// The identity without the binding.
+    let textIdentity: UInt64
+    let binding: CounterBinding
+    /// Its cells hold sums multiplied by this. Whole numbers add up to the same in any order.
+    let scale: Double
     public let shape: CounterShape
     let reads: LaterFacts
-    /// It sums money, in approximate euros.
+    /// It sums money, in its `currency` or else in approximate euros.
     let isMoney: Bool
     /// Its value may be that of an own field.
     let showsField: Bool
-    private let parts: Parts
-    private let code: RuleCode
+    let parts: Parts
+    let code: RuleCode
 
-    init(_ name: String, identity: UInt64, _ shape: CounterShape, _ parts: Parts, _ code: RuleCode) {
-        (self.name, self.identity, self.shape, self.parts, self.code) = (name, identity, shape, parts, code)
+    var currency: CurrencyTag? { parts.currency }
+
+    init(
+        _ name: String, identity: UInt64, _ shape: CounterShape, _ parts: Parts, _ code: RuleCode,
+        _ binding: CounterBinding = CounterBinding()
+    ) {
+        var shape = shape
+        shape.hasExactTimes = binding.isReversible && shape.measure != .sum
+        self.name = name
+        self.identity = identity &+ binding.digest
+        self.shape = shape
+        self.parts = parts
+        self.code = code
+        self.binding = binding
+        textIdentity = identity
+        if shape.measure == .sum, parts.currency != nil {
+            scale = 1e4
+        } else {
+            scale = shape.measure == .sum && binding.isReversible ? 1e8 : 1
+        }
         reads = code.laterFacts
         isMoney = shape.measure != .distinct && parts.value?.type == .money
         showsField =
@@ -82,7 +107,8 @@ public final class CounterDefinition: Sendable {
     func result(_ value: Double, for event: borrowing PaymentEvent) -> Double {
         guard isMoney || shape.measure == .sum else { return value }
         // 0.1 and 0.2 must be 0.3.
-        return ((isMoney ? value * CurrencyScale.unitsPerEuro(event.currency) : value) * 1e4).rounded() / 1e4
+        return ((isMoney && currency == nil ? value * CurrencyScale.unitsPerEuro(event.currency) : value) * 1e4)
+            .rounded() / 1e4
     }
 
     /// Nil without a condition.
@@ -94,8 +120,11 @@ public final class CounterDefinition: Sendable {
 
     @inline(__always)
     private func evaluate(_ expression: Expression, _ context: borrowing RuleContext) -> Double {
-        if let plain = expression.plain { return plain.value(context) }
-        return code.value(of: expression.code, context)
+        if let plain = expression.plain { return plain.value(context, binding.lists.rates) }
+        guard binding.readsRegistry else { return code.value(of: expression.code, context) }
+        var bound = copy context
+        bound.lists = binding.lists
+        return code.value(of: expression.code, bound)
     }
 
     private func value(_ context: borrowing RuleContext, _ hashes: inout TextHashes) -> UInt64? {
@@ -103,7 +132,9 @@ public final class CounterDefinition: Sendable {
         guard shape.measure != .distinct else { return hash(expression, context, &hashes) }
         let number = evaluate(expression, context)
         guard number.magnitude <= RuleLexer.largestNumber else { return nil }
-        return (isMoney ? number / CurrencyScale.unitsPerEuro(context.event.currency) : number).bitPattern
+        if scale != 1 { return (number * scale).rounded().bitPattern }
+        return (isMoney && currency == nil ? number / CurrencyScale.unitsPerEuro(context.event.currency) : number)
+            .bitPattern
     }
 
     private func hash(_ expression: borrowing Expression, _ context: borrowing RuleContext, _ hashes: inout TextHashes)
@@ -120,7 +151,7 @@ public final class CounterDefinition: Sendable {
             return key
         default:
             // Adding zero makes -0 and 0 the same.
-            let number = code.value(of: expression.code, context) + 0
+            let number = evaluate(copy expression, context) + 0
             return number.isNaN ? nil : context.event.texts?.hash.key(of: UInt128(number.bitPattern))
         }
     }

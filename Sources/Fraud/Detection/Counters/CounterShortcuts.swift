@@ -4,10 +4,15 @@ struct PlainExpression: Sendable {
     private let field: RuleInstruction.Operation
     /// What the field is compared with; nil if the field itself is the value.
     private let constant: Double?
+    /// The currency to which the amount is converted.
+    private var currency: CurrencyTag?
 
     /// Nil for other expressions.
     init?(_ range: Range<Int>, of code: RuleCode) {
-        let steps = Array(code.instructions[range])
+        var steps = Array(code.instructions[range])
+        if steps.map(\.operation) == [.amount, .convert] {
+            currency = CurrencyTag(rawValue: steps.removeLast().target)
+        }
         let fields: [RuleInstruction.Operation] = [.amount, .channel, .kind, .outcome, .decision, .label]
         let isComparison = steps.count == 3 && steps[1].operation == .constant && steps[2].operation == .equal
         guard steps.count == 1 || isComparison, fields.contains(steps[0].operation) else { return nil }
@@ -16,8 +21,9 @@ struct PlainExpression: Sendable {
     }
 
     /// NaN is unknown.
-    func value(_ context: borrowing RuleContext) -> Double {
+    func value(_ context: borrowing RuleContext, _ rates: ExchangeRates) -> Double {
         let value = RuleMachine.field(field, context)
+        if let currency { return rates.convert(value, from: context.event.currency, to: currency) }
         guard let constant else { return value }
         return RuleMachine.truth(value, constant, ==)
     }

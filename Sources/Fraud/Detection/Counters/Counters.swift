@@ -2,7 +2,7 @@ import Basics
 
 /// What the counters say of one event.
 public struct Counts: Sendable {
-    /// In the order of `RuleProgram.counters`, with money in approximate euros. NaN is unknown.
+    /// In the order of `RuleProgram.counters`, with money as the counter keeps it. NaN is unknown.
     package var values: [Double] = []
     /// A bit for each counter that may lack events of the window.
     package var inexact: UInt128 = 0
@@ -46,13 +46,19 @@ public struct Counters: Sendable {
     /// Counts for these rules from now on. Counters whose definitions stay the same keep their content.
     ///
     /// - Parameter filling: for new counters; nil if there is no history that they could lack.
-    public mutating func adopt(_ rules: RuleProgram, filling: Filling? = nil) {
-        definitions = rules.counters
-        readDecisions = definitions.contains { $0.reads.contains(.decision) }
-        entries = definitions.map { definition in
+    public mutating func adopt(_ rules: RuleProgram, lists: ValueLists = ValueLists(), filling: Filling? = nil) {
+        let bound = rules.counters.map { $0.bound(to: lists, reusing: definitions) }
+        let kept = bound.map { definition in
             entries.first { $0.identity == definition.identity }
                 ?? Entry(identity: definition.identity, counter: Counter(definition.shape), filling: filling)
         }
+        run(bound, kept)
+    }
+
+    mutating func run(_ definitions: [CounterDefinition], _ entries: [Entry]) {
+        self.definitions = definitions
+        self.entries = entries
+        readDecisions = definitions.contains { $0.reads.contains(.decision) }
     }
 
     /// Counts an event that is to be judged. `note(_:of:)` must follow if `readDecisions` is true.
@@ -63,7 +69,7 @@ public struct Counters: Sendable {
             let time = own.timeMicroseconds
             let isDue = !definition.reads.contains(.decision)
             if isDue, definition.includesPresent { entry.counter.add(own) }
-            counts.values[place] = entry.counter.value(of: own.key, at: time)
+            counts.values[place] = entry.counter.value(of: own.key, at: time) / definition.scale
             if !entry.isExact(at: time) { counts.inexact |= 1 << place }
             if isDue, !definition.includesPresent { entry.counter.add(own) }
         }

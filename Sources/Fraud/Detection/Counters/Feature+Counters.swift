@@ -4,8 +4,8 @@ import Yams
 /// gets the true number from a counter, or is refused if it asks for more than the ceiling.
 extension Feature {
     /// The counter that rules get in its place; nil if they get the profile's number.
-    var counter: RuleDocument.Counter? {
-        let entries: [String: String]
+    func counter(inVersion version: Int) -> RuleDocument.Counter? {
+        var entries: [String: String]
         switch self {
         case .count24h, .count7d, .count30d: entries = ["by": "user"]
         case .sum24h, .sum7d, .sum30d: entries = ["by": "user", "sum": "amount"]
@@ -13,9 +13,18 @@ extension Feature {
         case .merchantCount1h, .merchantCount1d, .merchantCount7d, .merchantCount30d: entries = ["by": "merchant"]
         default: return nil
         }
+        if version >= 2, isInEuros { entries["in"] = "EUR" }
         let common = ["where": "kind == payment", "within": window]
         return RuleDocument.Counter(
             name: name, node: Node(name), entries: entries.merging(common) { own, _ in own }.mapValues { Node($0) })
+    }
+
+    var isInEuros: Bool { unitNote == Feature.amount.unitNote }
+
+    /// A profile's count is one above the ceiling when the present customer is not among those that it keeps.
+    var countsCustomersOfOrigin: Bool {
+        [.deviceUsers, .ipUsers, .networkUsers, .deviceLinkedFrauds, .ipLinkedFrauds, .networkLinkedFrauds].contains(
+            self)
     }
 
     /// The last word of a name such as `count_7d`.

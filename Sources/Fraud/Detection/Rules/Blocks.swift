@@ -105,8 +105,7 @@ package struct Blocks: Sendable, Equatable {
             if let key = Self.key(of: event, in: group), group.keys.contains(key) { nouns.append(group.kind.noun) }
         }
         guard !nouns.isEmpty else { return }
-        outcome.decision = .block
-        outcome.priority = .max
+        outcome.add(.block, priority: .max)
         // Reasons are stored in plain text, so this has neither the value nor the block's own reason.
         let text = Reason.block.beginning + nouns.prefix(3).joined(separator: ", the ")
         let more = nouns.count > 3 ? " and \(nouns.count - 3) more" : ""

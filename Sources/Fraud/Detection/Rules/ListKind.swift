@@ -1,3 +1,4 @@
+import Basics
 package import Security
 
 /// The kind of a list's entries. A rule can only look up values of the same kind.
@@ -71,28 +72,46 @@ extension ListKind {
 extension ValueLists {
     /// Nil if the payment lacks the text.
     func contains(_ operand: TextOperand, of texts: PaymentTexts, in reference: RuleCode.ListReference) -> Bool? {
-        guard let given = operand.text(in: texts) else { return nil }
+        guard let given = operand.text(in: texts) else {
+            // A guest is on no list, whatever its kind.
+            return version >= .v0_4 && (operand.isPart(.user) || operand.isPart(.merchantID)) ? false : nil
+        }
         guard
             let place = lists.firstIndex(where: { $0.identifier == reference.identifier && $0.kind == reference.kind })
         else { return false }
         let (keys, lengths, hash) = (lists[place].keys, lists[place].lengths, texts.hash)
-        var text = reference.kind == .id ? given : given.lowercased
+        let text = reference.kind == .id ? given : given.lowercased
         switch reference.kind {
         case .ip:
             return operand.address(in: texts).map { address in
                 lengths.contains { keys.contains(hash.key(of: IPRange(around: address, bits: $0))) }
             }
         case .prefix: return lengths.contains { $0 <= text.count && keys.contains(hash.key(ofPrefix: text.prefix($0))) }
-        case .domain:
-            // A domain has at most 253 characters.
-            text = text[(text.lastIndex(of: UInt8(ascii: "@")).map { $0 + 1 } ?? text.startIndex)...].suffix(254)
-            while !keys.contains(hash.key(of: text)) {
-                guard let dot = text.firstIndex(of: UInt8(ascii: ".")) else { return false }
-                text = text[(dot + 1)...]
-            }
-            return true
+        case .domain, .email:
+            let list = lists[place]
+            if list.hasAddress(text, hash) { return true }
+            guard version >= .v0_4, DomainSpelling.isInternational(text) else { return false }
+            if list.hasAddress(DomainSpelling.unicode(text), hash) { return true }
+            // Encoding depends on the library's Unicode tables, which may differ between nodes.
+            guard !reference.isOfCounter, let ascii = DomainSpelling.ascii(text) else { return false }
+            return list.hasAddress(ascii, hash) || list.hasAddress(DomainSpelling.unicode(ascii), hash)
         default: return keys.contains(hash.key(of: text))
         }
+    }
+}
+
+extension ValueLists.List {
+    /// Whether it has the e-mail address, or as a list of domains its domain or a parent of that.
+    fileprivate func hasAddress(_ address: ArraySlice<UInt8>?, _ hash: SipHash) -> Bool {
+        guard var text = address else { return false }
+        guard kind == .domain else { return keys.contains(hash.key(of: text)) }
+        // A domain has at most 253 characters.
+        text = text[(text.lastIndex(of: UInt8(ascii: "@")).map { $0 + 1 } ?? text.startIndex)...].suffix(254)
+        while !keys.contains(hash.key(of: text)) {
+            guard let dot = text.firstIndex(of: UInt8(ascii: ".")) else { return false }
+            text = text[(dot + 1)...]
+        }
+        return true
     }
 }
 

@@ -11,6 +11,8 @@ struct ReasonTemplate: Sendable, Equatable {
     enum Format: Sendable, Equatable {
         case number, money, times, percent, duration
         case feature(Feature)
+        /// Money whose currency the text names.
+        case amount(MoneyUnit)
         case choice(RuleChoice)
         case currency, country, channel, weekday
 
@@ -34,8 +36,11 @@ struct ReasonTemplate: Sendable, Equatable {
 
     let parts: [Part]
 
-    static func text(_ value: Double, _ format: Format, _ event: PaymentEvent) -> String {
+    static func text(_ value: Double, _ format: Format, _ event: PaymentEvent, _ rates: ExchangeRates) -> String {
         switch format {
+        case .amount(.written(let currency)) where event.currency != .noMoney:
+            RuleText.money(rates.convert(value, from: currency, to: event.currency), event)
+        case .amount(let unit): RuleText.money(value, in: unit.currency ?? event.currency)
         case .number: RuleText.plain(value)
         case .money: RuleText.money(value, event)
         case .times: RuleText.times(value)
@@ -100,11 +105,18 @@ struct ReasonTemplateParser {
         let start = code.end
         do throws(ExpressionError) {
             var parser = try RuleExpressionParser(bytes, scope: scope, code: code.take())
-            let (type, name) = try parser.value()
+            let (operand, name) = try parser.value()
             guard !parser.showsField else {
                 throw ExpressionError(0, "a reason never shows an own field, because reasons are not encrypted")
             }
-            let format = try Self.format(type, name)
+            var format = try Self.format(operand.type, name)
+            if format == .money, let unit = operand.unit, unit.currency != nil,
+                operand.type == .money || scope.version >= 2
+            {
+                format = .amount(unit)
+            } else if case .written? = operand.unit {
+                parser.code.emitConversion(from: operand.unit, to: .payment)
+            }
             code = parser.code
             if parser.readsModel { readsModel = true }
             return .value(start: start, end: code.end, format)

@@ -3,6 +3,8 @@ struct RuleCode: Sendable {
     struct ListReference: Sendable, Equatable {
         let identifier: UInt64
         let kind: ListKind
+        /// Every node looks values up, not only the leader.
+        let isOfCounter: Bool
     }
 
     /// Amounts in major units by currency. Other currencies have the amount `other`; NaN means unknown.
@@ -24,6 +26,13 @@ struct RuleCode: Sendable {
     var tables: [AmountTable] = []
     var amounts: [Amount] = []
     private(set) var tests: [TextTest] = []
+    var zones: [(written: String, zone: RuleTimeZone)] = []
+    var patternCount = 0
+    /// The names of the lists and own fields that it reads.
+    var listNames: Set<String> = []
+    var fieldNames: Set<String> = []
+    /// Version 0.3 can't compile it.
+    var hasSyntaxOf0_4 = false
     var features: Set<Feature> = []
     var laterFacts: CounterDefinition.LaterFacts = []
     /// The positions of the counters that it reads, a bit for each.
@@ -136,6 +145,10 @@ struct RuleInstruction: Equatable {
         case kind, outcome, decision, label, userKnown, merchantKnown, remainder, distance
         /// The counter, or the test of texts, at `index`.
         case counter, text
+        /// Converts the value `small` places below the top from the currency `index` to `target`. Zero is the payment's.
+        case convert
+        /// In the zone at `index`.
+        case localHour, localWeekday
     }
 
     let operation: Operation
@@ -156,13 +169,13 @@ struct RuleInstruction: Equatable {
         case .constant, .feature, .signedFeature, .amount, .hour, .weekday, .currency, .country, .channel, .forestScore,
             .transformerScore, .probability, .table, .listed, .deviceKnown, .featureLess, .featureLessOrEqual,
             .featureGreater, .featureGreaterOrEqual, .kind, .outcome, .decision, .label, .userKnown, .merchantKnown,
-            .counter, .text:
+            .counter, .text, .localHour, .localWeekday:
             1
         case .add, .subtract, .multiply, .divide, .minimum, .maximum, .fallback, .less, .lessOrEqual, .greater,
             .greaterOrEqual, .equal, .notEqual, .and, .or, .remainder:
             -1
         case .distance: -3
-        case .negate, .absolute, .known, .not, .jumpIfFalse, .jumpIfTrue, .among, .listedCode: 0
+        case .negate, .absolute, .known, .not, .jumpIfFalse, .jumpIfTrue, .among, .listedCode, .convert: 0
         }
     }
 }
@@ -170,7 +183,7 @@ struct RuleInstruction: Equatable {
 /// The type of an expression.
 enum RuleType: Equatable {
     case number
-    /// A number of major units of the payment's own currency.
+    /// A number of major units of a currency: see `MoneyUnit`.
     case money
     /// A single feature: a number in single precision with its own format.
     case feature(Feature)

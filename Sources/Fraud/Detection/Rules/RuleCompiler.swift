@@ -9,9 +9,18 @@ struct RuleCompiler {
     private(set) var counters: [CounterDefinition] = []
     private(set) var counterFaults: [RuleError] = []
     private(set) var scope = RuleScope()
+    private(set) var warnings: [RuleError] = []
+
+    private static let versionWarning = """
+        these rules have the meaning of version 1, in which review or challenge can replace a block or an alert. \
+        Write "version: 2" as the first line, and only a rule that approves makes a decision milder
+        """
 
     /// Compiles all but the rules.
-    init(_ document: RuleDocument) {
+    init(_ document: RuleDocument, warns: Bool = false) {
+        scope.version = document.version
+        scope.warns = warns || document.checksCodes
+        if document.version == 1 { warnings.append(RuleError(line: document.versionLine, reason: Self.versionWarning)) }
         scope.fields = document.fields
         scope.lists = document.lists
         scope.checksCodes = document.checksCodes
@@ -24,7 +33,10 @@ struct RuleCompiler {
         }
         for counter in document.counters {
             do throws(RuleError) {
-                let definition = try CounterCompiler(scope, code).compile(counter)
+                var compiler = CounterCompiler(scope, code)
+                let definition = try compiler.compile(counter)
+                warnings += compiler.warnings
+                scope.patternCount += definition.code.patternCount
                 let position = position(of: definition)
                 scope.counters[counter.name] = (position, definition)
             } catch {
@@ -49,8 +61,9 @@ struct RuleCompiler {
     mutating func countFeatures() throws(RuleError) -> [(feature: Feature, counter: Int)] {
         var found: [(Feature, Int)] = []
         for feature in Feature.allCases where code.features.contains(feature) {
-            guard let counter = feature.counter else { continue }
-            found.append((feature, position(of: try CounterCompiler(RuleScope(), RuleCode()).compile(counter))))
+            guard let counter = feature.counter(inVersion: scope.version) else { continue }
+            var compiler = CounterCompiler(RuleScope(), RuleCode())
+            found.append((feature, position(of: try compiler.compile(counter))))
         }
         return found
     }
@@ -95,14 +108,32 @@ struct RuleCompiler {
 
     private mutating func compileCondition(_ when: RuleDocument.Scalar) throws(RuleError) -> Bool {
         _ = try RuleDocument.expression(when.node, "when")
-        do {
+        let start = code.end
+        do throws(ExpressionError) {
             var parser = try RuleExpressionParser(when.text.utf8, scope: scope, code: code.take())
             try parser.condition()
             code = parser.code
+            if scope.warns {
+                let found = try parser.warnings + examine(start..<code.end)
+                warnings += found.map { RuleDocument.error(when, $0) }
+            }
             return parser.readsModel
         } catch {
             throw RuleDocument.error(when, error)
         }
+    }
+
+    /// The warnings about a compiled condition. Refuses a new one that needs a currency for events which have none.
+    private func examine(_ condition: Range<Int>) throws(ExpressionError) -> [ExpressionError] {
+        let analysis = ConditionAnalysis(condition, of: code, counters: counters)
+        let read = code.instructions[condition].filter { $0.operation == .counter }.map { counters[Int($0.index)] }
+        if scope.checksCodes, let sum = read.first(where: { $0.isMoney && $0.currency == nil }),
+            analysis.canHold(for: EventKind.allCases), !analysis.canHold(for: EventKind.allCases.filter(\.movesMoney))
+        {
+            throw ExpressionError(
+                0, "these events have no currency for counters.\(sum.name); give the counter one, such as in: EUR")
+        }
+        return analysis.warning.map { [ExpressionError(0, $0)] } ?? []
     }
 
     private mutating func compileReason(

@@ -38,6 +38,10 @@ struct RuleDocument {
         let byCurrency: [CurrencyTag: Double]
     }
 
+    private(set) var version = 1
+    private(set) var versionLine = 1
+    /// Where each list is declared.
+    private(set) var listLines: [String: Int] = [:]
     private(set) var reviewPoints = 0.5
     private(set) var blockPoints = 0.85
     private(set) var lists: [String: ListKind] = [:]
@@ -66,7 +70,10 @@ struct RuleDocument {
         let sections = try fields(
             of: root, known: ["version", "decision", "amounts", "lists", "fields", "counters", "rules"],
             what: "the rules")
-        if let version = sections["version"] { note(try Self.checkVersion(version)) }
+        if let node = sections["version"] {
+            version = note(try Self.version(node)) ?? 1
+            versionLine = Self.line(node)
+        }
         if let decision = sections["decision"] { readDecision(decision) }
         if let lists = sections["lists"] { readLists(lists) }
         if let amounts = sections["amounts"] { readAmounts(amounts) }
@@ -95,11 +102,12 @@ struct RuleDocument {
 
     // MARK: Sections
 
-    private static func checkVersion(_ node: Node) throws(RuleError) {
+    private static func version(_ node: Node) throws(RuleError) -> Int {
         let version = try scalar(node, "version")
-        guard version == "1" else {
-            throw error(node, "version must be 1 and is \"\(RuleNames.excerpt(version))\"")
+        guard version == "1" || version == "2" else {
+            throw error(node, "version must be 1 or 2 and is \"\(RuleNames.excerpt(version))\"")
         }
+        return version == "1" ? 1 : 2
     }
 
     private mutating func readDecision(_ node: Node) {
@@ -121,6 +129,7 @@ struct RuleDocument {
         }
         for (name, value) in pairs {
             lists[name] = note(try Self.listKind(name, value))
+            listLines[name] = Self.line(value)
             if lists[name] == nil { unreadable.append("list \(name)") }
         }
     }

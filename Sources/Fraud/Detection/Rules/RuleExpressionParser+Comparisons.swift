@@ -10,6 +10,7 @@ extension RuleExpressionParser {
             try compareTexts(left, comparison)
             return Operand(type: .boolean, offset: left.offset)
         }
+        if accept(word: "matches_regex") { return try search(in: left) }
         if accept(word: "in") { return try membership(left) }
         if peek.kind == .word("not") {
             advance()
@@ -35,6 +36,7 @@ extension RuleExpressionParser {
             try requireNumbers(left, right, "\"\(sign)\"")
             if right.isConstant { try checkCeiling(of: left, operation, most(of: right)!) }
             if let constant { try checkCeiling(of: right, Self.mirrored[operation] ?? operation, constant) }
+            try align(left, right)
             compareNumbers(left, right, operation)
         case .boolean:
             throw ExpressionError(offset, "true or false is not compared: use and, or, not")
@@ -110,7 +112,7 @@ extension RuleExpressionParser {
     private static let comparisons: [String: RuleInstruction.Operation] = [
         "<": .less, "<=": .lessOrEqual, ">": .greater, ">=": .greaterOrEqual, "==": .equal, "!=": .notEqual,
     ]
-    private static let mirrored: [RuleInstruction.Operation: RuleInstruction.Operation] = [
+    static let mirrored: [RuleInstruction.Operation: RuleInstruction.Operation] = [
         .less: .greater, .lessOrEqual: .greaterOrEqual, .greater: .less, .greaterOrEqual: .lessOrEqual,
     ]
     private static let fused: [RuleInstruction.Operation: RuleInstruction.Operation] = [
@@ -145,7 +147,7 @@ extension RuleExpressionParser {
                 "a list holds ids, texts, IP addresses, countries or currencies, not \(subject.type.shown)")
         }
         guard case .word(let name) = peek.kind else { throw unexpected("the name of a list") }
-        if scope.isCounter { throw notOfEvent(peek) }
+        if scope.isCounter { code.hasSyntaxOf0_4 = true }
         guard let declared = scope.lists[name] else {
             let hint =
                 RuleNames.nearest(to: name, among: scope.lists.keys.sorted()).map { "; did you mean \($0)?" }
@@ -159,7 +161,13 @@ extension RuleExpressionParser {
             )
         }
         advance()
-        let list = RuleCode.ListReference(identifier: RuleNames.fingerprint(name.utf8), kind: declared)
+        let list = RuleCode.ListReference(
+            identifier: RuleNames.fingerprint(name.utf8), kind: declared, isOfCounter: scope.isCounter)
+        code.listNames.insert(name)
+        if declared == .email, case .domain? = subject.type.text?.source {
+            warnings.append(
+                ExpressionError(subject.offset, "a domain is never in a list of e-mail addresses; use the kind domain"))
+        }
         if declared.holdsTexts, let text = subject.type.text { return code.emit(.listed(text, list)) }
         code.emitListed(list)
     }

@@ -5,13 +5,17 @@ extension RuleExpressionParser {
         case .number(let number):
             advance()
             code.emitConstant(number)
+            if token.written.last?.isLetter == false, let currency = try writtenCurrency() {
+                return Operand(type: .money, offset: token.offset, unit: .written(currency))
+            }
             return Operand(type: .number, offset: token.offset, isConstant: true)
         case .sign("("):
             advance()
             let operand = try nested { parser throws(ExpressionError) in try parser.disjunction() }
             try expect(sign: ")")
             return Operand(
-                type: operand.type, offset: token.offset, isConstant: operand.isConstant, ceiling: operand.ceiling)
+                type: operand.type, offset: token.offset, isConstant: operand.isConstant, ceiling: operand.ceiling,
+                unit: operand.unit)
         case .word("true"), .word("false"):
             advance()
             code.emitConstant(token.kind == .word("true") ? 1 : 0)
@@ -60,7 +64,8 @@ extension RuleExpressionParser {
         code.emit(RuleInstruction(.counter, index: position))
         return Operand(
             type: definition.isMoney ? .money : .number, offset: token.offset,
-            ceiling: definition.longestSeconds.map { ($0, CeilingCause.window(name)) })
+            ceiling: definition.longestSeconds.map { ($0, CeilingCause.window(name)) },
+            unit: definition.isMoney ? definition.currency.map(MoneyUnit.named) ?? .payment : nil)
     }
 
     private mutating func field(_ name: String, _ token: RuleToken) throws(ExpressionError) -> Operand? {
@@ -74,7 +79,7 @@ extension RuleExpressionParser {
         }
         // A key has no code, because look-ups read it from the payment.
         if let operation = field.operation { code.emit(RuleInstruction(operation)) }
-        return Operand(type: field.type, offset: token.offset)
+        return Operand(type: field.type, offset: token.offset, unit: field.type == .money ? .payment : nil)
     }
 
     private mutating func score(_ name: String, _ token: RuleToken) -> Operand? {
@@ -92,13 +97,14 @@ extension RuleExpressionParser {
         code.features.insert(feature)
         return Operand(
             type: .feature(feature), offset: token.offset,
-            ceiling: feature.ceiling.map { ($0.value, CeilingCause.profile(feature)) })
+            ceiling: feature.ceiling.map { ($0.value, CeilingCause.profile(feature)) },
+            unit: feature.isInEuros ? .named(.baseOfRates) : nil)
     }
 
     private mutating func amounts(_ name: String, _ token: RuleToken) -> Operand? {
         guard name.hasPrefix("amounts."), let table = scope.tables[String(name.dropFirst(8))] else { return nil }
         code.emit(RuleInstruction(.table, index: table))
-        return Operand(type: .money, offset: token.offset)
+        return Operand(type: .money, offset: token.offset, unit: .payment)
     }
 
     private func unknown(_ name: String, _ token: RuleToken) -> ExpressionError {
@@ -122,6 +128,7 @@ extension RuleExpressionParser {
         guard accept(sign: "(") else {
             throw unexpected("\"(\" after \(name), which takes \(count == 1 ? "one value" : "\(count) values"),")
         }
+        if name == "local_hour" || name == "local_weekday" { return try localTime(name, token) }
         var arguments: [Operand] = []
         repeat {
             arguments.append(try nested { parser throws(ExpressionError) in try parser.sum() })
@@ -131,10 +138,12 @@ extension RuleExpressionParser {
             throw ExpressionError(
                 token.offset, "\(name) takes \(count == 1 ? "one value" : "\(count) values"), not \(arguments.count)")
         }
+        if name == "length" { return try length(of: arguments[0], token) }
         if name == "known" { return try known(arguments[0], token) }
         if RuleVocabulary.cuts.contains(name) { return Operand(type: try cut(name, arguments), offset: token.offset) }
         for argument in arguments { try requireNumbers(argument, argument, name) }
         let keepsCeiling = name == "fallback" && arguments[1].isConstant && most(of: arguments[1]) == 0
+        let unit = count == 2 ? try align(arguments[0], arguments[1]) : arguments[0].unit
         switch name {
         case "distance": code.emit(RuleInstruction(.distance))
         case "abs": code.emit(RuleInstruction(.absolute))
@@ -144,7 +153,8 @@ extension RuleExpressionParser {
         }
         let isMoney = arguments.contains { $0.type == .money }
         return Operand(
-            type: isMoney ? .money : .number, offset: token.offset, ceiling: keepsCeiling ? arguments[0].ceiling : nil)
+            type: isMoney ? .money : .number, offset: token.offset, ceiling: keepsCeiling ? arguments[0].ceiling : nil,
+            unit: isMoney && count > 2 ? .unclear : unit)
     }
 
     private mutating func known(_ argument: Operand, _ token: RuleToken) throws(ExpressionError) -> Operand {

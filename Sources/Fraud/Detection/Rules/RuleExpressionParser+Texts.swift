@@ -12,6 +12,7 @@ extension RuleExpressionParser {
             throw undeclared(token, "field", under: "fields", among: scope.fields.map(\.name))
         }
         showsField = true
+        code.fieldNames.insert(field.name)
         let type: RuleType
         switch field.type {
         case .number: type = .number
@@ -40,6 +41,41 @@ extension RuleExpressionParser {
         return .text(TextOperand(name == "prefix" ? .prefix(whole, count) : .suffix(whole, count), whole.type))
     }
 
+    mutating func length(of argument: Operand, _ token: RuleToken) throws(ExpressionError) -> Operand {
+        guard let text = argument.type.text, text.type != .ip else {
+            throw ExpressionError(argument.offset, "length needs a text, and this is \(argument.type.shown)")
+        }
+        // Small letters can be more than their capitals.
+        code.emit(.length(TextOperand(text.source, .id)))
+        code.hasSyntaxOf0_4 = true
+        return Operand(type: .number, offset: token.offset)
+    }
+
+    /// Reads the regular expression after `matches_regex`.
+    mutating func search(in subject: Operand) throws(ExpressionError) -> Operand {
+        guard let text = subject.type.text, text.type != .ip else {
+            throw ExpressionError(subject.offset, "matches_regex needs a text, and this is \(subject.type.shown)")
+        }
+        guard case .quoted(let written) = peek.kind, !written.isEmpty else {
+            throw unexpected("a regular expression in quotes")
+        }
+        code.patternCount += 1
+        guard scope.patternCount + code.patternCount <= RulePattern.maximumCount else {
+            throw ExpressionError(
+                peek.offset, "the rules may have at most \(RulePattern.maximumCount) regular expressions")
+        }
+        let normal = String(decoding: "|\(written)|".inNormalForm.utf8.dropFirst().dropLast(), as: UTF8.self)
+        let pattern = RulePattern(normal, ignoresCase: text.type.ignoresCase)
+        if let fault = pattern.fault(in: scope) {
+            throw ExpressionError(peek.offset, "the regular expression \(fault)")
+        }
+        if let doubt = pattern.doubt { warnings.append(ExpressionError(peek.offset, doubt)) }
+        advance()
+        code.emit(.search(TextOperand(text.source, .id), pattern))
+        code.hasSyntaxOf0_4 = true
+        return Operand(type: .boolean, offset: subject.offset)
+    }
+
     /// Reads the right side.
     mutating func compareTexts(_ left: Operand, _ comparison: TextTest.Comparison) throws(ExpressionError) {
         guard let own = left.type.text, own.type != .ip || comparison == .equals else {
@@ -47,6 +83,7 @@ extension RuleExpressionParser {
             throw ExpressionError(
                 left.offset, "\(comparison.rawValue) needs a text, and this is \(left.type.shown)\(hint)")
         }
+        if comparison == .mentions { code.hasSyntaxOf0_4 = true }
         if literal != nil { return try compare(own, comparison, isSet: false) }
         if comparison != .equals, accept(sign: "[") { return try compare(own, comparison, isSet: true) }
         guard comparison != .matches else { throw unexpected("a pattern in quotes") }
@@ -68,6 +105,9 @@ extension RuleExpressionParser {
             guard let text = literal else { throw unexpected("a text in quotes") }
             guard !text.isEmpty else {
                 throw ExpressionError(peek.offset, "an empty text counts as unknown: write not known(…)")
+            }
+            if scope.warns, let doubt = own.doubt(comparison, text) {
+                warnings.append(ExpressionError(peek.offset, doubt))
             }
             // Spaces at the ends count in a part of a text.
             let bytes = ArraySlice("|\(text)|".inNormalForm.utf8).dropFirst().dropLast()

@@ -1,5 +1,11 @@
 /// The names that an expression may use in addition to the fixed vocabulary.
 struct RuleScope {
+    /// The version of the language.
+    var version = 1
+    /// The regular expressions that counters have used up.
+    var patternCount = 0
+    /// Looks for conditions that are never true.
+    var warns = false
     /// Tables of amounts, and their positions in `RuleCode.tables`.
     var tables: [String: Int] = [:]
     /// Declared lists.
@@ -9,7 +15,7 @@ struct RuleScope {
     var counters: [String: (position: Int, definition: CounterDefinition)] = [:]
     /// Refuses countries and currencies that no payment has, and limits that no count reaches.
     var checksCodes = false
-    /// The expression belongs to a counter. It may read only the event, so that it gives the same result at any time.
+    /// The expression belongs to a counter. It may read only the event, lists and rates: see `CounterBinding`.
     var isCounter = false
 }
 
@@ -22,7 +28,7 @@ struct RuleScope {
 ///     sum     = product { ( "+" | "-" ) product }
 ///     product = unary { ( "*" | "/" | "%" ) unary }
 ///     unary   = "-" unary | primary
-///     primary = number | name | function "(" or { "," or } ")" | "(" or ")"
+///     primary = number [ currency ] | name | function "(" or { "," or } ")" | "(" or ")"
 struct RuleExpressionParser {
     /// Limits nested parentheses, functions, signs and nots.
     static let maximumDepth = 32
@@ -39,6 +45,8 @@ struct RuleExpressionParser {
         var isConstant = false
         /// The most that it can be.
         var ceiling: (value: Double, cause: CeilingCause)?
+        /// Nil unless it is money.
+        var unit: MoneyUnit?
     }
 
     enum CeilingCause {
@@ -54,6 +62,7 @@ struct RuleExpressionParser {
     var readsModel = false
     /// Its value may give away that of an own field.
     var showsField = false
+    var warnings: [ExpressionError] = []
 
     private let tokens: [RuleToken]
     private var position = 0
@@ -74,10 +83,10 @@ struct RuleExpressionParser {
     }
 
     /// Parses the whole text as a key or a value for a counter.
-    mutating func term() throws(ExpressionError) -> RuleType {
+    mutating func term() throws(ExpressionError) -> Operand {
         let operand = try sum()
         try expectEnd()
-        return operand.type
+        return operand
     }
 
     /// The text without its spaces, and with what its fields and tables are declared as.
@@ -96,7 +105,7 @@ struct RuleExpressionParser {
     }
 
     /// Parses the whole text as a value for a reason, with an optional format after "|".
-    mutating func value() throws(ExpressionError) -> (type: RuleType, format: String?) {
+    mutating func value() throws(ExpressionError) -> (operand: Operand, format: String?) {
         let operand = try sum()
         var format: String?
         if accept(sign: "|") {
@@ -107,7 +116,7 @@ struct RuleExpressionParser {
             advance()
         }
         try expectEnd()
-        return (operand.type, format)
+        return (operand, format)
     }
 
     // MARK: Tokens
@@ -215,9 +224,10 @@ struct RuleExpressionParser {
             let right = try product()
             try requireNumbers(left, right, "\"\(sign)\"")
             let ceiling = ceiling(left, most, operation, right)
+            let unit = try align(left, right)
             code.emit(RuleInstruction(operation))
             let isMoney = left.type == .money || right.type == .money
-            left = Operand(type: isMoney ? .money : .number, offset: left.offset, ceiling: ceiling)
+            left = Operand(type: isMoney ? .money : .number, offset: left.offset, ceiling: ceiling, unit: unit)
         }
         return left
     }
@@ -233,12 +243,14 @@ struct RuleExpressionParser {
             let right = try unary()
             try requireNumbers(left, right, "\"\(sign)\"")
             let ceiling = ceiling(left, most, operation, right)
+            let unit = try unit(of: left, operation, right)
             code.emit(RuleInstruction(operation))
             // An amount divided by an amount is a number. Multiplied or divided by a number it stays an amount.
             let isMoney =
                 operation == .divide
                 ? left.type == .money && right.type != .money : left.type == .money || right.type == .money
-            left = Operand(type: isMoney ? .money : .number, offset: left.offset, ceiling: ceiling)
+            left = Operand(
+                type: isMoney && unit != nil ? .money : .number, offset: left.offset, ceiling: ceiling, unit: unit)
         }
         return left
     }
@@ -274,7 +286,7 @@ struct RuleExpressionParser {
             return Operand(type: operand.type, offset: offset, isConstant: true)
         }
         code.emit(RuleInstruction(.negate))
-        return Operand(type: operand.type == .money ? .money : .number, offset: offset)
+        return Operand(type: operand.type == .money ? .money : .number, offset: offset, unit: operand.unit)
     }
 
     func requireNumbers(_ left: Operand, _ right: Operand, _ role: String) throws(ExpressionError) {

@@ -46,6 +46,16 @@ struct RuleMachine {
             case .text:
                 top += 1
                 top.pointee = code.tests[Int(step.index)].value(context.event.texts, context.lists)
+            case .convert:
+                let source = step.index == 0 ? context.event.currency : CurrencyTag(rawValue: step.index)
+                let target = step.target == 0 ? context.event.currency : CurrencyTag(rawValue: step.target)
+                guard source != target else { break }
+                let value = top - Int(step.small)
+                value.pointee = context.lists.rates.convert(value.pointee, from: source, to: target)
+            case .localHour, .localWeekday:
+                top += 1
+                top.pointee = code.zones[Int(step.index)].zone.value(
+                    isWeekday: step.operation == .localWeekday, of: context.event)
             case .distance:
                 top -= 3
                 top.pointee = Mathematics.kilometres(from: (top[0], top[1]), to: (top[2], top[3]))
@@ -225,7 +235,7 @@ public struct RuleContext: Sendable {
     public var transformerScore: Float?
     /// The calibrated probability of fraud, 0...1.
     public var probability: Float?
-    public let lists: ValueLists
+    public internal(set) var lists: ValueLists
 
     public init(
         event: PaymentEvent, features: FeatureVector, forestScore: Float? = nil, transformerScore: Float? = nil,

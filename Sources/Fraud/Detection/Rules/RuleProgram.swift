@@ -50,6 +50,10 @@ public final class RuleProgram: Sendable {
     public static let priorities = -1000...1000
 
     public let text: String
+    /// The version of the language, 1 or 2. `RuleOutcome` says how their decisions differ.
+    public let version: Int
+    /// What compiles and is probably not meant, by line. Empty unless it was compiled with `checksCodes` or `warns`.
+    public let warnings: [RuleError]
     /// A hash of the text, 16 hexadecimal digits.
     public let fingerprint: String
     /// In the order of the text, including rules that are off.
@@ -65,12 +69,17 @@ public final class RuleProgram: Sendable {
     public let readsTexts: Bool
     /// Version 0.2 can't compile it.
     public let needsVersion0_3: Bool
+    /// Version 0.3 can't compile it.
+    public let needsVersion0_4: Bool
     /// Without a model, payments with at least these points are reviewed or blocked. 0...1.
     public let reviewPoints: Double
     public let blockPoints: Double
 
     let code: RuleCode
     let countedFeatures: [(feature: Feature, counter: Int)]
+    /// The features in euros that follow the table of rates, and the counts that stop at their ceilings.
+    private let convertedFeatures: [Feature]
+    private let cappedFeatures: [(feature: Feature, most: Float)]
     /// Sorted by phase, then by falling priority, then as in the text.
     let compiled: [CompiledRule]
     let templates: [ReasonTemplate]
@@ -89,10 +98,10 @@ public final class RuleProgram: Sendable {
     /// Compiles a text, or throws its first error. `faults(in:checksCodes:)` lists them all.
     /// - Parameter checksCodes: refuses countries and currencies that no payment has, as `country == UK`. Rules that a
     ///   cluster has stored may have such codes.
-    public init(yaml: String, checksCodes: Bool = false) throws(RuleError) {
+    public init(yaml: String, checksCodes: Bool = false, warns: Bool = false) throws(RuleError) {
         let document = try RuleDocument(yaml: yaml, checksCodes: checksCodes)
         if let fault = document.faults.first { throw fault }
-        var compiler = RuleCompiler(document)
+        var compiler = RuleCompiler(document, warns: warns)
         if let fault = compiler.counterFaults.first { throw fault }
         for rule in document.rules { try compiler.add(rule) }
         readsTexts = !compiler.counters.isEmpty || !compiler.code.tests.isEmpty || !document.fields.isEmpty
@@ -104,6 +113,14 @@ public final class RuleProgram: Sendable {
             || document.rules.contains { $0.decision == .challenge }
             || compiler.code.features.contains { $0.rawValue >= Feature.count(in: .v0_2) }
             || compiler.code.instructions.contains { $0.operation.rawValue >= RuleInstruction.Operation.kind.rawValue }
+        needsVersion0_4 =
+            document.version >= 2 || compiler.code.hasSyntaxOf0_4
+            || compiler.counters.contains(where: \.code.hasSyntaxOf0_4)
+            || compiler.code.features.contains { $0.rawValue >= Feature.count(in: .v0_3) }
+        version = document.version
+        warnings = checksCodes || warns ? compiler.warnings.sorted { $0.line < $1.line } : []
+        convertedFeatures = document.version >= 2 ? Array(compiler.code.features.filter(\.isInEuros)) : []
+        cappedFeatures = compiler.code.features.filter(\.countsCustomersOfOrigin).map { ($0, Float($0.ceiling!.value)) }
         text = yaml
         fingerprint = RuleNames.fingerprintText(yaml.utf8)
         rules = compiler.descriptions
@@ -136,6 +153,14 @@ public final class RuleProgram: Sendable {
         }
     }
 
+    /// Whether a rule or a counter looks the customer up in this list of texts.
+    package func looksUpCustomer(in name: String) -> Bool {
+        (code.tests + counters.flatMap(\.code.tests)).contains { test in
+            guard case .listed(let text, let list) = test else { return false }
+            return text.isPart(.user) && list.identifier == RuleNames.fingerprint(name.utf8)
+        }
+    }
+
     /// Whether a rule reads the model's scores.
     var readsModel: Bool { countBeforeModel < compiled.count }
 
@@ -165,12 +190,13 @@ extension RuleProgram {
         for event: PaymentEvent, _ observation: Observation, lists: ValueLists
     ) -> (context: RuleContext, doubt: Reason?) {
         var context = RuleContext(event: event, features: observation.features, lists: lists)
+        adjust(&context.features, for: event.currency, lists)
         let counts = observation.counts
         var inexact = counts.inexact & code.counters
         if !counts.values.isEmpty {
             context.counts = counters.indices.map { counters[$0].result(counts.values[$0], for: event) }
             for (feature, place) in countedFeatures where !counts.values[place].isNaN {
-                if feature.isOfLastDay, observation.coversDay { continue }
+                if feature.isOfLastDay, observation.coversDay, counters[place].currency == nil { continue }
                 let (value, doubt) = (Float(counts.values[place]), counts.inexact & 1 << place)
                 context.features[feature] = doubt == 0 ? value : max(value, context.features[feature])
                 inexact |= doubt
@@ -182,6 +208,19 @@ extension RuleProgram {
         guard !names.isEmpty else { return (context, nil) }
         let listed = names.prefix(3).joined(separator: ", ") + (names.count > 3 ? " and \(names.count - 3) more" : "")
         return (context, Reason(code: "no_exact_count", text: "\(listed) may lack events of this time", points: 0))
+    }
+
+    /// Turns what profiles give to models into what the language promises.
+    private func adjust(_ features: inout FeatureVector, for currency: CurrencyTag, _ lists: borrowing ValueLists) {
+        if lists.version >= .v0_4 {
+            for (feature, most) in cappedFeatures { features[feature] = min(features[feature], most) }
+        }
+        guard currency != .baseOfRates, currency != .noMoney, !convertedFeatures.isEmpty else { return }
+        // Profiles have converted with the fixed scale. This is exact for a customer who pays in one currency.
+        let factor = currency.roughUnitsPerEuro / lists.rates.unitsPerEuro(currency)
+        for feature in convertedFeatures where features[feature] > 0 {
+            features[feature] = Float(Double(features[feature]) * factor)
+        }
     }
 
     /// Evaluates one phase. The whole result is that of both phases, `combined`.
@@ -218,9 +257,8 @@ extension RuleProgram {
         outcome.points = 1 - (1 - outcome.points) * (1 - rule.points)
         let text = text(templates[compiled.position], machine, context)
         let reason = Reason(code: rule.id, text: text, points: rule.points)
-        if outcome.isOutranked(by: rule.decision, rule.priority) {
-            outcome.decision = rule.decision
-            outcome.priority = rule.priority
+        outcome.version = UInt8(version)
+        if outcome.add(rule.decision, priority: rule.priority) {
             // The reason for the decision comes first, so it is never left out.
             outcome.reasons.insert(reason, at: 0)
             if outcome.reasons.count > RuleOutcome.maximumReasons { outcome.reasons.removeLast() }
@@ -238,85 +276,9 @@ extension RuleProgram {
             case .text(let literal): text += literal
             case .value(let start, let end, let format):
                 let value = machine.value(from: start, to: end, code, context)
-                text += ReasonTemplate.text(value, format, context.event)
+                text += ReasonTemplate.text(value, format, context.event, context.lists.rates)
             }
         }
         return text
-    }
-}
-
-/// The rules' result for one payment.
-public struct RuleOutcome: Sendable, Equatable {
-    /// 1 - Π(1 - points) over the live rules that fired, 0...1.
-    public internal(set) var points: Double
-    /// The decision with the highest rank; nil if no live rule with a decision fired.
-    public internal(set) var decision: Decision?
-    /// The priority of the decision's rule. Only valid with a `decision`.
-    public internal(set) var priority: Int
-    /// First the reason for the decision, then the others by priority; at most `maximumReasons`.
-    public internal(set) var reasons: [Reason]
-    /// The rules in shadow mode that fired, by priority; at most `maximumReasons`.
-    public internal(set) var shadowHits: [ShadowHit]
-    /// All of them, also those without a place above.
-    public internal(set) var fired = FiredRules()
-
-    public static let maximumReasons = 16
-
-    /// A rule approves the payment, whatever its points and the model's scores.
-    public var allowed: Bool { decision == .approve }
-
-    /// Nothing fired.
-    public static let none = RuleOutcome()
-
-    init(
-        points: Double = 0, decision: Decision? = nil, priority: Int = 0, reasons: [Reason] = [],
-        shadowHits: [ShadowHit] = []
-    ) {
-        self.points = points
-        self.decision = decision
-        self.priority = priority
-        self.reasons = reasons
-        self.shadowHits = shadowHits
-    }
-
-    /// Combines the results of both phases.
-    public func combined(with later: RuleOutcome) -> RuleOutcome {
-        var all = self
-        all.fired.formUnion(later.fired)
-        all.points = 1 - (1 - points) * (1 - later.points)
-        let laterDecides = isOutranked(by: later.decision, later.priority)
-        if laterDecides {
-            all.decision = later.decision
-            all.priority = later.priority
-        }
-        all.reasons = Array(
-            (laterDecides ? later.reasons + reasons : reasons + later.reasons).prefix(Self.maximumReasons))
-        all.shadowHits = Array((shadowHits + later.shadowHits).prefix(Self.maximumReasons))
-        return all
-    }
-
-    /// The decision with the highest priority counts. At equal priority an approval outranks a block, a block a review,
-    /// and a review a challenge.
-    func isOutranked(by other: Decision?, _ otherPriority: Int) -> Bool {
-        guard let other else { return false }
-        guard let decision else { return true }
-        func weight(_ decision: Decision) -> Int { [.challenge, .review, .block, .approve].firstIndex(of: decision)! }
-        return (otherPriority, weight(other)) > (priority, weight(decision))
-    }
-}
-
-/// A rule in shadow mode that fired.
-public struct ShadowHit: Sendable, Equatable {
-    /// The rule's id.
-    public let rule: String
-    /// The points that it would have added, 0...1.
-    public let points: Double
-    /// The decision that it would have made, if any.
-    public let decision: Decision?
-
-    public init(rule: String, points: Double, decision: Decision?) {
-        self.rule = rule
-        self.points = points
-        self.decision = decision
     }
 }

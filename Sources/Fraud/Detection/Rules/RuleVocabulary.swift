@@ -20,7 +20,7 @@ package enum RuleVocabulary {
 
     static let functions: [(name: String, arguments: Int)] = [
         ("known", 1), ("fallback", 2), ("min", 2), ("max", 2), ("abs", 1), ("distance", 4), ("domain", 1),
-        ("network", 1), ("prefix", 2), ("suffix", 2),
+        ("network", 1), ("prefix", 2), ("suffix", 2), ("length", 1), ("local_hour", 1), ("local_weekday", 1),
     ]
 
     /// The functions that give a part of a text.
@@ -150,12 +150,16 @@ enum RuleText {
 
     /// Major units of the event's currency: "4,210.00 EUR".
     static func money(_ value: Double, _ event: PaymentEvent) -> String {
-        let exponent = event.minorUnitExponent
+        money(value, in: event.currency, exponent: event.minorUnitExponent)
+    }
+
+    static func money(_ value: Double, in currency: CurrencyTag, exponent: UInt8? = nil) -> String {
+        let exponent = exponent ?? currency.exponent ?? 2
         let amount = signed(value) {
             let minor = min(($0 * Double(MinorUnits.powersOfTen[Int(exponent)])).rounded(), largest)
             return MinorUnits.text(Int64(minor), exponent: exponent, grouped: true)
         }
-        return value.isNaN || event.currency == .noMoney ? amount : "\(amount) \(event.currency)"
+        return value.isNaN || currency == .noMoney ? amount : "\(amount) \(currency)"
     }
 
     /// Exact as a Double, and fits in an Int64 even when multiplied by 1000.
@@ -185,7 +189,7 @@ enum RuleText {
     }
 }
 
-/// The first error in a text of rules.
+/// An error or a warning in a text of rules.
 public struct RuleError: Error, Equatable, Sendable, CustomStringConvertible {
     /// Counted from 1.
     public let line: Int

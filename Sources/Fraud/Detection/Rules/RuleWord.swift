@@ -26,7 +26,9 @@ package struct RuleWord: Sendable {
         }
         words += explained(RuleVocabulary.scores.map(\.name), .score)
         words += explained(RuleVocabulary.functions.map(\.name), .function)
-        words += explained(RuleVocabulary.keywords + ["starts_with", "ends_with", "contains", "matches"], .keyword)
+        words += explained(
+            RuleVocabulary.keywords + ["starts_with", "ends_with", "contains", "matches", "matches_regex", "mentions"],
+            .keyword)
         for choice in [RuleChoice.kind, .outcome, .decision, .label] {
             words += choice.words.map { RuleWord($0.name, .value, "a value of \(choice)") }
         }
@@ -85,6 +87,11 @@ package struct RuleWord: Sendable {
         "network": "network(ip): the /24 of IPv4 or the /64 of IPv6",
         "prefix": "prefix(text, 6): its beginning",
         "suffix": "suffix(text, 4): its end",
+        "length": "length(text): the number of its characters",
+        "local_hour": "local_hour(\"Europe/Berlin\"): 0 to 23 in that time zone, which may be a field",
+        "local_weekday": "local_weekday(\"Europe/Berlin\"): monday to sunday in that time zone, which may be a field",
+        "matches_regex": "a regular expression occurs in the text, such as \"[0-9]{5}\"",
+        "mentions": "the text has a word of a name, with or without its accents",
         "and": "both are true",
         "or": "at least one is true",
         "not": "the opposite; what is unknown stays unknown",

@@ -43,6 +43,10 @@ final class TextOperand: Sendable, Equatable {
         return if case .network = source { IPRange(networkOf: address).first } else { address }
     }
 
+    func isPart(_ part: PaymentTexts.Part) -> Bool {
+        if case .part(part) = source { true } else { false }
+    }
+
     /// The keyed hash.
     func key(in texts: PaymentTexts) -> UInt64? {
         type == .ip ? address(in: texts).map(texts.hash.key) : text(in: texts).map(texts.hash.key)
@@ -57,12 +61,15 @@ enum TextTest: Sendable {
         case equals = "=="
         case startsWith = "starts_with"
         case endsWith = "ends_with"
-        case contains, matches
+        case contains, matches, mentions
     }
 
     /// A field that is a number, a boolean or a country.
     case value(DeclaredField)
     case known(TextOperand)
+    /// In Unicode code points.
+    case length(TextOperand)
+    case search(TextOperand, RulePattern)
     /// True if the comparison holds for one of the others.
     case compare(TextOperand, Comparison, [TextOperand])
     case within(TextOperand, [IPRange])
@@ -75,6 +82,8 @@ enum TextTest: Sendable {
         switch self {
         case .value(let field): return texts[field: field.nameBytes].map(field.type.number) ?? .nan
         case .known(let text): return number(text.text(in: texts) != nil)
+        case .length(let text): return text.text(in: texts).map { Double($0.starts.count) } ?? .nan
+        case .search(let text, let pattern): return number(text.text(in: texts).map(pattern.occurs))
         case .compare(let left, _, let others) where left.type == .ip:
             return number(left.address(in: texts).flatMap { own in others[0].address(in: texts).map { $0 == own } })
         case .compare(let left, let comparison, let others):
@@ -96,6 +105,7 @@ extension TextTest.Comparison {
     fileprivate func holds(_ text: ArraySlice<UInt8>, _ other: ArraySlice<UInt8>) -> Bool {
         switch self {
         case .equals: text == other
+        case .mentions: NameMention.occurs(other, in: text)
         case .startsWith: text.starts(with: other)
         case .endsWith: text.suffix(other.count) == other
         case .contains: text.end(of: other) != nil
@@ -121,7 +131,7 @@ extension ArraySlice<UInt8> {
     fileprivate var starts: some BidirectionalCollection<Int> { indices.lazy.filter { self[$0] & 0xC0 != 0x80 } }
 
     /// Where the first occurrence of a text ends that is not empty.
-    fileprivate func end(of part: Self) -> Int? {
+    func end(of part: Self) -> Int? {
         indices.first { self[$0] == part.first && self[$0...].starts(with: part) }.map { $0 + part.count }
     }
 }

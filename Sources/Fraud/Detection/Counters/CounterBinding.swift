@@ -1,0 +1,52 @@
+import Basics
+
+/// What a counter depends on besides its text: the lists and rates that it reads, and the cluster's version.
+///
+/// A later outcome or label takes back what its payment has added, by computing that again. So an event must give the
+/// same contribution as long as the counter lives. Therefore all of this is part of a running counter's identity: when a
+/// list or a rate changes, a new counter takes its place and is filled from the stored payments.
+struct CounterBinding: Sendable, Equatable {
+    /// Only the lists that it reads, and the built-in rates unless it converts.
+    private(set) var lists = ValueLists()
+    private(set) var readsRegistry = false
+    /// It keeps what it needs to take an event back without a trace: each event's time, or sums as whole numbers.
+    private(set) var isReversible = false
+
+    /// For a definition as it is compiled.
+    init() {}
+
+    init(_ definition: CounterDefinition, _ all: ValueLists) {
+        let converts = definition.code.instructions.contains { $0.operation == .convert }
+        if converts { lists.rates = all.rates }
+        lists.lists = all.lists.filter { definition.code.listNames.contains($0.name) }
+        readsRegistry = converts || !definition.code.listNames.isEmpty
+        let isPlainSum = definition.shape.measure == .sum && !definition.isMoney
+        isReversible =
+            all.version >= .v0_4 && !definition.reads.subtracting(.decision).isEmpty
+            && (isPlainSum || definition.longestSeconds != nil)
+    }
+
+    /// Zero if the counter depends on its text alone.
+    var digest: UInt64 {
+        guard readsRegistry else { return isReversible ? 1 : 0 }
+        var digest = lists.rates.digest &+ (isReversible ? 1 : 0)
+        for list in lists.lists {
+            // A sum does not depend on the order of the set.
+            let entries = list.keys.reduce(UInt64(list.kind.rawValue)) { $0 &+ Mathematics.mixed($1) }
+            digest = Mathematics.mixed(digest &+ list.identifier &+ entries)
+        }
+        return digest
+    }
+}
+
+extension CounterDefinition {
+    /// The definition that runs with these lists and rates.
+    ///
+    /// - Parameter running: one of these is kept if it fits, which saves hashing its lists.
+    func bound(to lists: ValueLists, reusing running: [CounterDefinition] = []) -> CounterDefinition {
+        let wanted = CounterBinding(self, lists)
+        guard wanted != binding else { return self }
+        return running.first { $0.textIdentity == textIdentity && $0.name == name && $0.binding == wanted }
+            ?? CounterDefinition(name, identity: textIdentity, shape, parts, code, wanted)
+    }
+}
