@@ -108,10 +108,14 @@ extension VersionChange: SimulatedChange {
 /// What operators, analysts and the nodes' own services ask for.
 extension LedgerClients {
     fileprivate func ruleChange() -> RegistryChange {
+        if version >= .v0_4, random.chance(percent: 20) {
+            return .putRates(OwnRates([CurrencyTag("SEK")!: random.pick([10, 11.5])]))
+        }
         if version >= .v0_2, random.chance(percent: 30) {
             return .setAlertLimit(random.pick([nil, .perDay(5), .perThousand(100)]))
         }
-        let counters = version >= .v0_3 && random.chance(percent: 80) ? Self.countingRules : ""
+        var counters = version >= .v0_3 && random.chance(percent: 80) ? Self.countingRules : ""
+        if version >= .v0_4, !counters.isEmpty { counters += Self.countersOf0_4 }
         return .putRules(
             text: Self.rules(limit: random.pick([200, 500])) + counters, comment: "", restores: nil, expecting: nil)
     }

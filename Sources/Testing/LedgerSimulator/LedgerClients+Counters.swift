@@ -26,6 +26,13 @@ extension LedgerClients {
           stops: { by: fields.card, sum: amount, where: decision != approve, within: 1h, capacity: 100 }
         """
 
+    /// Continues those counters.
+    static let countersOf0_4 = """
+
+          kronor: { by: user, sum: amount, in: SEK, where: not known(outcome), within: 1d, capacity: 100 }
+          gap: { by: user, since: last, where: not known(outcome), within: 1d, capacity: 100 }
+        """
+
     func addOwnData(to transaction: inout Transaction) {
         if random.chance(percent: 30) { transaction.reference = "order-\(nextNumber())" }
         if random.chance(percent: 70) { transaction.fields = OwnFields([.init("card", "\(random.next(below: 30))")]) }

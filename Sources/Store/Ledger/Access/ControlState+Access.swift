@@ -139,6 +139,7 @@ extension DetectionRegistry {
         }
         switch change {
         case .putRules: writer.write(activeRules)
+        case .putRates: writer.writeOptional(ratesMark?.revision)
         case .putList(let name, _, _, _, _), .deleteList(let name): writer.writeOptional(list(name)?.mark.revision)
         case .addToList(let name, let values, _): write(entries: values.map(\.key), of: name)
         case .removeFromList(let name, let keys): write(entries: keys, of: name)
@@ -162,6 +163,7 @@ extension RegistryChange {
         return switch self {
         case .putRules(_, _, let version?, _): "roll the rules back to version \(version)"
         case .putRules: "replace the rules"
+        case .putRates(let rates): rates.description
         case .putList(let name, _, _, let values, _): "put the list \(name) with \(entries(values.count))"
         case .addToList(let name, let values, _): "add \(entries(values.count)) to the list \(name)"
         case .removeFromList(let name, let keys): "remove \(entries(keys.count)) from the list \(name)"
