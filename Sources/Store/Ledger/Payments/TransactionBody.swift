@@ -78,7 +78,8 @@ public enum TransactionBody {
         guard bytes[0] > 1 || hasAddress || merchantNames != nil || texts != nil else { return front.event }
         let places = try readStrings(&reader, &front)
         if hasAddress, let addresses { front.event.setAddress(bytes[.ip, places], addresses.field) }
-        if let merchantNames, front.flags & hasMerchantID != 0 {
+        // Counters may look the name up in a list, on every node.
+        if let merchantNames = merchantNames ?? texts, front.flags & hasMerchantID != 0 {
             front.event.merchantNameKey = merchantNames.merchant(name: bytes[.merchant, places])
         }
         if let texts {
