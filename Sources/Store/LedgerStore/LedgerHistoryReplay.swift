@@ -11,19 +11,22 @@ public struct LedgerHistoryReplay {
     private var opener: HistoryOpener
     private let sealer: Sealer
     private let trial: RuleProgram?
+    private var trialCounters: TrialCounters?
     private var version = ClusterVersion.v0_1
     private var hasPayments = false
 
     /// - Parameters:
     ///   - configuration: the cluster's: what is forgotten when depends on it.
     ///   - merchantNames: for merchants that lists have by their names.
-    ///   - trial: rules whose counters count from the beginning, instead of those of the registry.
+    ///   - trial: rules whose counters count from the beginning, beside those of the registry.
+    ///   - today: the lists and rates with which they count.
     public init(
-        configuration: LedgerConfiguration, sealer: Sealer, merchantNames: BlindIndex? = nil, trial: RuleProgram? = nil
+        configuration: LedgerConfiguration, sealer: Sealer, merchantNames: BlindIndex? = nil, trial: RuleProgram? = nil,
+        today: ValueLists = ValueLists()
     ) {
         (self.sealer, self.trial) = (sealer, trial)
         profiles = Profiles(users: configuration.users, merchants: configuration.merchants, version: .v0_1)
-        if let trial { profiles.counters.adopt(trial) }
+        if let trial { trialCounters = TrialCounters(trial, today: today, in: &profiles.counters) }
         opener = HistoryOpener(sealer: sealer, merchantNames: merchantNames)
         opener.countsArrival = false
         opener.bodies.readsTexts = (trial ?? .standard).readsTexts
@@ -34,6 +37,8 @@ public struct LedgerHistoryReplay {
         public let transaction: HistoryTransaction
         public let event: PaymentEvent
         public let observation: Observation
+        /// For the rules of the time. With a trial, `observation` has the counts for that.
+        public let countsOfTheTime: Counts
         /// The user's tokens before it.
         public let history: TokenSequence
     }
@@ -48,10 +53,13 @@ public struct LedgerHistoryReplay {
         case .transaction(let transaction):
             let event = try opener.event(of: transaction)
             var observation = profiles.observe(event)
-            observation.counts = profiles.counters.take(event)
+            let counts = profiles.counters.take(event)
+            observation.counts = trialCounters?.ofTrial(counts) ?? counts
             let tokens = profiles[user: event.userKey]?.sequence ?? TokenSequence()
             let decision = try body(
-                Moment(transaction: transaction, event: event, observation: observation, history: tokens), self)
+                Moment(
+                    transaction: transaction, event: event, observation: observation,
+                    countsOfTheTime: trialCounters?.ofTheTime(counts) ?? counts, history: tokens), self)
             profiles.fold(event, observation.token, decision)
             hasPayments = true
             guard profiles.counters.readDecisions else { return }
@@ -64,9 +72,9 @@ public struct LedgerHistoryReplay {
         case .outcome(let new, _):
             profiles.fold(new.report.outcome, code: new.report.code, of: try opener.event(of: new), new.decision)
         case .fill(let step, _):
-            guard trial == nil else { return }
             let parts = try profiles.counters.order(at: step.from).parts(of: history.payments(of: step), sealer)
             profiles.counters.fill(step, with: parts)
+            adoptCounters()
         case .change(let change):
             let outcome = registry.apply(
                 change.change, author: change.author, timeMicroseconds: change.changedAtMicroseconds)
@@ -76,10 +84,15 @@ public struct LedgerHistoryReplay {
                 profiles.upgrade(to: new)
             }
             guard version >= .v0_3 else { return }
-            opener.bodies.readsTexts = (trial ?? registry.program).readsTexts || registry.blocksFields
-            guard trial == nil else { return }
-            profiles.counters.adopt(registry, hasHistory: hasPayments)
+            opener.bodies.readsTexts = trial?.readsTexts == true || registry.program.readsTexts || registry.blocksFields
+            adoptCounters()
         }
+    }
+
+    private mutating func adoptCounters() {
+        guard trial != nil else { return profiles.counters.adopt(registry, hasHistory: hasPayments) }
+        let filling = hasPayments ? Filling(revision: registry.revision) : nil
+        trialCounters?.follow(registry.program, lists: registry.valueLists, filling: filling, in: &profiles.counters)
     }
 }
 

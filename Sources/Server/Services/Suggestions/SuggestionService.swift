@@ -95,7 +95,9 @@ public final class SuggestionService: LedgerService {
             let extent = try history.extent(before: end)
             total = max(1, extent.payments)
             defer { (passes, done) = (passes + 1, 0) }
-            var replay = LedgerHistoryReplay(configuration: coordinator.capacities, sealer: sealer, trial: program)
+            var replay = LedgerHistoryReplay(
+                configuration: coordinator.capacities, sealer: sealer, trial: program,
+                today: try history.registry().valueLists)
             try history.read(through: extent.last) { item in
                 try replay.take(item, of: history) { moment, _ in
                     done += 1
