@@ -147,7 +147,9 @@ public struct PrivacyService: LedgerService {
                 retryAfterSeconds: 5)
         }
         let request = UInt64.random(in: .min ... .max)
-        let erasure = PrivacyChange.erase(request: request, userKeys: keys, payments: UInt64(payments), unread: unread)
+        let inLists = try await coordinator.lists.furtherKeys(ofUser: userID)
+        let erasure = PrivacyChange.erase(
+            request: request, userKeys: keys + inLists, payments: UInt64(payments), unread: unread)
         let memo = try await make(erasure, by: author, memo: [request, payments > 0 || hasProfile ? 1 : 0].encoded)
             .memo(as: [UInt64].self)
         // It is committed, so no error may say that nothing was done.
