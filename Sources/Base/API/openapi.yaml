@@ -1030,6 +1030,58 @@ paths:
         "429": { $ref: "#/components/responses/RetryLater" }
         "503": { $ref: "#/components/responses/RetryLater" }
         "504": { $ref: "#/components/responses/OutcomeUnknown" }
+  /rates:
+    get:
+      tags: [rules]
+      operationId: getRates
+      summary: Shows the exchange rates of rules and counters. Role viewer.
+      parameters:
+        - $ref: "#/components/parameters/Consistency"
+      responses:
+        "200":
+          description: The rates.
+          headers:
+            ETag: { $ref: "#/components/headers/ETag" }
+          content:
+            application/json:
+              schema: { $ref: "#/components/schemas/RateTable" }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
+    put:
+      tags: [rules]
+      operationId: putRates
+      summary: Replaces all own exchange rates. Role supervisor.
+      description: Other currencies get their built-in rates. Counters that convert money are filled again.
+      parameters:
+        - $ref: "#/components/parameters/IfMatch"
+        - $ref: "#/components/parameters/IfNoneMatch"
+        - $ref: "#/components/parameters/IdempotencyKey"
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [overrides]
+              properties:
+                overrides: { type: object, additionalProperties: { type: [number, string] }, description: "Units for one euro, by currency." }
+      responses:
+        "200": { $ref: "#/components/responses/Changed" }
+        "202": { $ref: "#/components/responses/Pending" }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "412": { $ref: "#/components/responses/PreconditionFailed" }
+        "413": { $ref: "#/components/responses/Problem" }
+        "415": { $ref: "#/components/responses/Problem" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
   /rules/validate:
     post:
       tags: [rules]
@@ -1047,7 +1099,7 @@ paths:
           description: The rules are valid.
           content:
             application/json:
-              schema: { type: object, required: [valid, rules, live, shadow, fingerprint], properties: { valid: { const: true }, declared: { $ref: "#/components/schemas/RuleWords" }, rules: { type: integer }, live: { type: integer }, shadow: { type: integer }, fingerprint: { type: string } } }
+              schema: { type: object, required: [valid, rules, live, shadow, fingerprint], properties: { valid: { const: true }, warnings: { type: array, items: { $ref: "#/components/schemas/RuleWarning" } }, removed_rules: { type: array, items: { type: string }, description: The active rules that this text lacks. }, declared: { $ref: "#/components/schemas/RuleWords" }, rules: { type: integer }, live: { type: integer }, shadow: { type: integer }, fingerprint: { type: string } } }
         "400": { $ref: "#/components/responses/Problem" }
         "401": { $ref: "#/components/responses/Unauthorized" }
         "403": { $ref: "#/components/responses/Problem" }
@@ -4626,10 +4678,29 @@ components:
             removed: { type: array, items: { type: string }, description: What it loses. }
             reason: { type: string, description: Of the entries. }
             until: { type: string, description: "Of the entries: a time, or never." }
+        warnings: { type: array, items: { $ref: "#/components/schemas/RuleWarning" }, description: Only for rules. }
+        removed_rules: { type: array, items: { type: string }, description: The ids of the rules that the change has removed. }
+    RuleWarning:
+      type: object
+      required: [line, detail]
+      properties:
+        line: { type: integer }
+        column: { type: integer }
+        detail: { type: string }
+    RateTable:
+      type: object
+      required: [version, rates, overrides]
+      properties:
+        version: { type: integer, description: 0 until the rates are changed. }
+        rates: { type: object, additionalProperties: { type: number }, description: "Units for one euro, for every currency." }
+        overrides: { type: object, additionalProperties: { type: number }, description: Those that replace built-in rates. }
+        changed_at: { type: string, format: date-time }
+        changed_by: { type: string }
     RuleVersion:
       type: object
       required: [version, active, author, comment]
       properties:
+        warnings: { type: array, items: { $ref: "#/components/schemas/RuleWarning" } }
         version: { type: integer, description: "0: the rules that the program ships." }
         active: { type: boolean }
         author: { type: string }
@@ -4782,6 +4853,7 @@ components:
             payments: { type: integer }
             changed: { type: integer, description: Payments that the rules decide otherwise than was decided. }
             impact: { $ref: "#/components/schemas/BacktestImpact" }
+            not_tried: { type: array, items: { type: string }, description: "What the backtest could not try, in sentences." }
             overlap:
               description: Payments by stored decision, then by the decision of the tested rules.
               type: object
