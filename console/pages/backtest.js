@@ -33,7 +33,8 @@ export async function backtest(rules, box, signal) {
         if (!run.report) return show(`${run.state}. ${run.reason ?? ''}`)
         if (!run.report.payments) return show(h('p', null, 'This period has no payments.'))
         // A node of version 0.2 counts only decisions.
-        return show(run.report.impact && impact(run.report.impact, place, signal), report(run.report))
+        const effects = run.report.impact && impact(run.report.impact, place, signal)
+        return show(notTried(run.report.not_tried), effects, report(run.report))
       }
       progress.textContent = `${percent(run.progress)} of ${count(run.total, 'payment')} `
       await new Promise(resolve => setTimeout(resolve, 500))
@@ -44,6 +45,12 @@ export async function backtest(rules, box, signal) {
 }
 
 const button = (text, onclick, more) => h('button', { type: 'button', onclick, ...more }, text)
+
+function notTried(sentences = []) {
+  if (!sentences.length) return ''
+  const items = sentences.map(sentence => h('li', null, sentence))
+  return [h('h3', null, 'What this backtest could not try'), h('ul', { id: 'not-tried' }, items)]
+}
 
 function periods(run) {
   const field = (title, key) => {

@@ -37,6 +37,8 @@ function content({ data: active, etag }, versions, signal, render) {
   const names = vocabulary(editor, signal)
   const outdated = draft?.version !== active.version && draft?.text !== active.rules && draft
   const result = h('div', { id: 'check', role: 'status' })
+  const findings = h('div', { id: 'warnings', role: 'status' })
+  let removal = ''
   const comment = h('input', {
     id: 'comment',
     'aria-label': 'Comment',
@@ -68,6 +70,7 @@ function content({ data: active, etag }, versions, signal, render) {
     const own = ++turn
     let errors = []
     let message
+    let valid = {}
     try {
       const { data } = await call('POST', '/rules/validate', {
         body: text.value,
@@ -75,6 +78,7 @@ function content({ data: active, etag }, versions, signal, render) {
         signal,
       })
       if (own === turn) names.declare(data.declared)
+      valid = data
       message = `Valid: ${count(data.rules, 'rule')}, ${number(data.shadow)} in shadow.`
     } catch (problem) {
       if (signal.aborted) return
@@ -82,6 +86,8 @@ function content({ data: active, etag }, versions, signal, render) {
     }
     if (own !== turn) return
     editor.mark(errors)
+    removal = valid.removed_rules?.length ? `This text removes: ${valid.removed_rules.join(', ')}.` : ''
+    findings.replaceChildren(...(valid.warnings ?? []).map(warning), removal && h('p', null, removal))
     result.replaceChildren(
       ...(errors.length
         ? errors.map(error =>
@@ -103,6 +109,11 @@ function content({ data: active, etag }, versions, signal, render) {
     )
     save.disabled = errors.length > 0 || text.value === active.rules
     await compare()
+  }
+
+  function warning(place) {
+    const link = button(`Line ${place.line}`, () => goTo(place))
+    return h('p', null, link, ' ', h('strong', null, 'Warning: '), place.detail)
   }
 
   async function textOf(version) {
@@ -140,6 +151,7 @@ function content({ data: active, etag }, versions, signal, render) {
 
   async function activate() {
     const detail = [h('p', null, 'They decide on every payment from now on.'), differences(active.rules, text.value)]
+    if (removal) detail.unshift(h('p', null, removal))
     if (!(await ask('Activate these rules?', detail, [['yes', 'Activate']]))) return
     try {
       const answer = await call('PUT', '/rules', {
@@ -201,6 +213,7 @@ function content({ data: active, etag }, versions, signal, render) {
           outdated && hint('The rules changed while you wrote. ', button('Show my draft', () => edit(outdated))),
           editor.element,
           result,
+          findings,
           isSupervisor() && hint('Ctrl+Space offers names in a condition, Enter takes one. Scroll up for the lists.'),
         ),
         trialSheet,

@@ -1,3 +1,16 @@
+/// Something in a text of rules that compiles and is probably not meant.
+public struct RuleWarning: Codable, Equatable, Sendable {
+    public var line: Int
+    public var column: Int?
+    public var detail: String
+
+    public init(line: Int, column: Int?, detail: String) {
+        self.line = line
+        self.column = column
+        self.detail = detail
+    }
+}
+
 /// A version of the rules.
 public struct RuleVersion: Codable, Equatable, Sendable {
     /// How often a rule has fired since its version was activated.
@@ -25,6 +38,8 @@ public struct RuleVersion: Codable, Equatable, Sendable {
     public var rules: String?
     /// The hits of the active version.
     public var hits: [Hits]?
+    /// Nil in lists of versions.
+    public var warnings: [RuleWarning]?
 
     public init(
         version: UInt64, active: Bool, author: String, comment: String, createdAt: String?, logIndex: UInt64?,
@@ -54,6 +69,9 @@ public struct RuleValidation: Codable, Equatable, Sendable {
     public var valid = true
     /// The fields, counters, lists and tables of the rules. Nil from a node of version 0.2.
     public var declared: [Vocabulary.Word]?
+    public var warnings: [RuleWarning]?
+    /// The ids of the active rules that this text lacks.
+    public var removedRules: [String]?
     public var rules, live, shadow: Int
     public var fingerprint: String
 
@@ -76,6 +94,9 @@ public struct ChangeReceipt: Codable, Equatable, Sendable {
     public var model: String?
     /// The change is not made: this request waits for a second person. Clients get a `PendingChange` then.
     public var approval: UInt64?
+    /// Only for rules.
+    public var warnings: [RuleWarning]?
+    public var removedRules: [String]?
 
     public init(version: UInt64, changed: Bool, logIndex: UInt64, model: String? = nil) {
         self.version = version
@@ -158,6 +179,8 @@ public struct BacktestStatus: Codable, Equatable, Sendable {
         public var examples: [Example]
         /// Nil from a node of version 0.2.
         public var impact: BacktestImpact?
+        /// What the backtest could not try, in sentences. Nil from a node before version 0.4.
+        public var notTried: [String]?
 
         public init(
             fingerprint: String, payments: UInt64, changed: UInt64, overlap: [String: [String: UInt64]],

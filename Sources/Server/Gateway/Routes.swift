@@ -91,7 +91,8 @@ final class Route: Sendable {
 
     /// The rows are in the files of their features.
     static let all: [Route] = [
-        payments, labels, outcomes, imports, exports, cases, alerts, rules, counters, lists, models, access, deliveries,
+        payments, labels, outcomes, imports, exports, cases, alerts, rules, rates, counters, lists, models, access,
+        deliveries,
         keys,
         privacy, kafka, suggestions, blocks,
         audit, cluster, backups, console, health,

@@ -444,6 +444,8 @@ final class MemoryBackend: GatewayBackend, LedgerBackend, PaymentBackend, Counte
             ])
     }
 
+    func rates(consistency: ReadConsistency) -> RateTable { RateTable(version: 0, rates: ["EUR": 1], overrides: [:]) }
+    func findings(in program: RuleProgram) -> (warnings: [RuleWarning], removed: [String]) { ([], []) }
     func ownHits() -> [RuleVersion.Hits] { [.init(rule: "velocity", shadow: false, hits: 5)] }
 
     func ruleHistory(consistency: ReadConsistency) async throws(BackendError) -> RuleHistory {

@@ -85,6 +85,7 @@ class Repetitions(ClusterTest):
         case = self.nodes.ask("GET", f"/cases/{given}")
         self.make("POST /cases/{id}/review", given, body={"action": "reopen", "alerts": case["scope"]["alerts"]})
         self.make("POST /cases/next")
+        self.make("PUT /rates", body={"overrides": {"SEK": 10.5}})
         self.make("PUT /alerts/budget", body={"alerts_per_day": 5})
         self.make("PUT /alerts/budget", body={"thresholds": True})
         self.make("DELETE /rules/backtest/{id}", self.make("POST /rules/backtest", body=RULES % "tried")["id"])

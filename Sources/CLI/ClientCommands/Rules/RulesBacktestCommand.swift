@@ -111,7 +111,11 @@ extension BacktestStatus: CommandResult {
             ? "All \(report.payments) payments are decided as they were."
             : "\(report.changed) of \(report.payments) payments are decided otherwise."
         let impact = report.impact?.paragraphs ?? []
-        return ([headline] + Self.tables(report) + [changes] + impact).joined(separator: "\n\n")
+        var paragraphs = [headline] + Self.tables(report) + [changes] + impact
+        if let gaps = report.notTried, !gaps.isEmpty {
+            paragraphs.append((["What this backtest could not try:"] + gaps).joined(separator: "\n  "))
+        }
+        return paragraphs.joined(separator: "\n\n")
     }
 
     private static func tables(_ report: Report) -> [String] {

@@ -24,7 +24,7 @@ struct RulesGetCommand: AdministrationCommand {
         commandName: "get",
         abstract: "Print the rules.",
         discussion: """
-            Prints the YAML alone, so that it can go into a file:
+            Prints the YAML alone, so that it can go into a file. Warnings go to standard error.
 
               redoubt rules get > rules.yaml
             """)
@@ -35,7 +35,11 @@ struct RulesGetCommand: AdministrationCommand {
     var version: UInt64?
 
     func answer(from cluster: ClusterClient) async throws -> RuleVersion {
-        try await cluster.send(.rules(version: version))
+        let rules: RuleVersion = try await cluster.send(.rules(version: version))
+        if !administration.format.json {
+            for warning in rules.warnings ?? [] { StandardError.line(warning.text) }
+        }
+        return rules
     }
 }
 
@@ -121,11 +125,23 @@ package struct RulesRollbackCommand: AdministrationCommand {
 
 // MARK: - Results
 
+extension RuleWarning {
+    fileprivate var text: String { "Warning, line \(line): \(detail)." }
+}
+
+/// The lines that follow the first one of a result.
+private func findings(_ warnings: [RuleWarning]?, removed: [String]?, as title: String) -> String {
+    var lines = (warnings ?? []).map(\.text)
+    if let removed, !removed.isEmpty { lines.append("\(title): \(removed.joined(separator: ", ")).") }
+    return lines.map { "\n" + $0 }.joined()
+}
+
 extension ChangeResult {
     fileprivate init(rules change: ChangeReceipt) {
+        let more = findings(change.warnings, removed: change.removedRules, as: "Removed rules")
         self.init(
-            change, "Version \(change.version) of the rules is in effect from log entry \(change.logIndex) on.",
-            unchanged: "Nothing changed: version \(change.version) of the rules has this text already.")
+            change, "Version \(change.version) of the rules is in effect from log entry \(change.logIndex) on." + more,
+            unchanged: "Nothing changed: version \(change.version) of the rules has this text already." + more)
     }
 }
 
@@ -135,7 +151,10 @@ extension RuleVersion: CommandResult {
 }
 
 extension RuleValidation: CommandResult {
-    package var text: String { "These rules can be used: \(rules) in all, \(live) live, \(shadow) in shadow mode." }
+    package var text: String {
+        "These rules can be used: \(rules) in all, \(live) live, \(shadow) in shadow mode."
+            + findings(warnings, removed: removedRules, as: "They would remove")
+    }
 }
 
 extension RuleHistory: CommandResult {

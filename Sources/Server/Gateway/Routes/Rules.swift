@@ -1,6 +1,6 @@
 public import API
 public import Coordinator
-import Detection
+public import Detection
 import HTTPTypes
 import Ledger
 import NIOCore
@@ -16,7 +16,7 @@ extension Route {
             try .json(try await $0.backend.rules.ruleHistory(consistency: try $1.query.consistency()))
         },
         Route(.POST, "/rules/rollback", .supervisor, body: .json(4096)) { try await $0.rollBackRules($1) },
-        Route(.POST, "/rules/validate", .viewer, body: .rules, keeps: .nothing) { try $0.validateRules($1) },
+        Route(.POST, "/rules/validate", .viewer, body: .rules, keeps: .nothing) { try await $0.validateRules($1) },
         Route(.GET, "/rules/backtest", .viewer) { r, _ in try .json(await r.backend.backtests.allBacktests()) },
         Route(.POST, "/rules/backtest", .supervisor, query: ["version", "from", "to"], body: .rules, keeps: .reply) {
             try await $0.postBacktest($1)
@@ -35,6 +35,8 @@ extension Route {
 }
 
 public protocol RuleBackend: Sendable {
+    func rates(consistency: ReadConsistency) async throws(BackendError) -> RateTable
+    func findings(in program: RuleProgram) async -> (warnings: [RuleWarning], removed: [String])
     func rules(version: UInt64?, consistency: ReadConsistency) async throws(BackendError) -> RuleVersion
     func ruleHistory(consistency: ReadConsistency) async throws(BackendError) -> RuleHistory
     func ownHits() async throws(BackendError) -> [RuleVersion.Hits]
@@ -101,7 +103,7 @@ extension Responder {
         try await perform(change, if: precondition, request) { try .json($0).tagged($0.version) }
     }
 
-    func validateRules(_ request: Request) throws -> Reply {
+    func validateRules(_ request: Request) async throws -> Reply {
         var body = RuleRequest()
         try body.read(request) { _, _ in }
         let program = try RuleService.program(try body.requiredText())
@@ -109,6 +111,9 @@ extension Responder {
             rules: program.rules.count, live: program.rules.count { $0.mode == .live },
             shadow: program.rules.count { $0.mode == .shadow }, fingerprint: program.fingerprint)
         answer.declared = try RuleWord.declared(in: program.text).map { Vocabulary.Word($0) }
+        let findings = await backend.rules.findings(in: program)
+        answer.warnings = findings.warnings
+        answer.removedRules = findings.removed
         return try .json(answer)
     }
 

@@ -8,6 +8,9 @@ import Security
 
 /// The lists that rules look values up in.
 public struct ListService: LedgerService {
+    /// Bounds the log entry of a request whose ranges stand for many prefixes.
+    private static let valuesPerRequest = 50_000
+
     let coordinator: Coordinator
 
     /// Sorted by name.
@@ -18,20 +21,9 @@ public struct ListService: LedgerService {
     public func lists(
         containing value: String? = nil, kind: ListKind? = nil, consistency: ReadConsistency = .linearizable
     ) async throws(BackendError) -> [ListSummary] {
-        try await summaries(containing: value, kind: kind, consistency, besides: [])
-    }
-
-    /// With the customer's block, as the list that holds it.
-    func lists(ofUser id: String) async throws(BackendError) -> [ListSummary] {
-        try await summaries(containing: id, kind: .user, .linearizable, besides: [BlockKind.user.list])
-    }
-
-    private func summaries(
-        containing value: String?, kind: ListKind?, _ consistency: ReadConsistency, besides others: [String]
-    ) async throws(BackendError) -> [ListSummary] {
         let (registry, changes) = try await coordinator.registry.current(consistency)
         var lists: [ListSummary] = []
-        for name in registry.listNames.sorted() + others {
+        for name in registry.listNames.sorted() {
             guard let list = registry.list(name), kind == nil || list.kind == kind else { continue }
             var summary = ListSummary(name, list, changes)
             if let value {
@@ -84,6 +76,13 @@ public struct ListService: LedgerService {
         for entry in entries {
             do throws(InvalidField) {
                 let form = try self.form(of: entry, kind)
+                guard !kind.holdsTexts else {
+                    values += try texts(of: form, kind).map { value($0, kind) }
+                    guard values.count > Self.valuesPerRequest else { continue }
+                    let reason = "the ranges stand for more than \(Self.valuesPerRequest) prefixes; add them in parts"
+                    faults.append(InvalidField(field: "entries", reason: reason))
+                    break
+                }
                 values.append(value(form, kind))
                 if needsEntriesAsSent, !form.utf8.elementsEqual(entry.utf8) { values.append(value(entry, kind)) }
             } catch {
@@ -156,14 +155,21 @@ public struct ListService: LedgerService {
     }
 
     /// The keys under which a list may have the entry, that of its normal form first. None: no code.
-    private func possibleKeys(of entry: String, _ kind: ListKind) -> [UInt64] {
+    func possibleKeys(of entry: String, _ kind: ListKind) -> [UInt64] {
         switch kind {
         case .user: blindIndex.keys(of: entry, in: .user)
         case .merchant: blindIndex.merchantKeys(of: entry)
         case .device: blindIndex.keys(of: entry, in: .device)
         case .country, .currency: keys(entry.inNormalForm.uppercased(), kind)
-        default: keys(entry.inNormalForm, kind)
+        default: textKeys(of: entry.inNormalForm, kind)
         }
+    }
+
+    /// Version 0.3 stored a text as it was given, and a domain in either spelling.
+    private func textKeys(of text: String, _ kind: ListKind) -> [UInt64] {
+        let spellings = ((try? kind.meanings(of: text)) ?? []).flatMap(kind.spellings) + [text]
+        var seen = Set<UInt64>()
+        return spellings.flatMap { keys($0, kind) }.filter { seen.insert($0).inserted }
     }
 
     /// The entry as payments have it.
@@ -181,11 +187,17 @@ public struct ListService: LedgerService {
         var faults: [InvalidField] = []
         Transaction.check(text, kind == .merchant || kind.holdsTexts ? .merchant : .userID, &faults)
         if let fault = faults.first { throw InvalidField(field: "entries", reason: fault.reason) }
-        guard kind.holdsTexts else { return text }
-        guard let entry = kind.entry(text, blindIndex.field) else {
-            throw InvalidField(field: "entries", reason: "\"\(RuleNames.excerpt(text))\" is not \(kind.expectation)")
+        return text
+    }
+
+    /// The entries that a list of texts keeps for this one.
+    private func texts(of text: String, _ kind: ListKind) throws(InvalidField) -> [String] {
+        do throws(UnmatchableEntry) {
+            // Before version 0.4 a look-up tries only the spelling that the payment has.
+            return try kind.entries(for: text, decodesDomains: clusterVersion >= .v0_4, blindIndex.field)
+        } catch {
+            throw InvalidField(field: "entries", reason: "\"\(RuleNames.excerpt(text))\" \(error.reason)")
         }
-        return entry.text
     }
 
     /// The value's own key first. A merchant is found by its id and by its name. None: no code.

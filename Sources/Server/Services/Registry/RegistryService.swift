@@ -10,6 +10,7 @@ public enum DetectionChange: Sendable, Equatable, CustomStringConvertible {
     case putRules(String, comment: String, expecting: UInt64?)
     /// Nil restores the version before the active one.
     case rollBackRules(to: UInt64?)
+    case putRates(OwnRates)
     /// Creates the list or replaces all its entries. The reason and the end are those of all entries; nil: entries that are
     /// there already keep their own.
     case putList(
@@ -41,6 +42,7 @@ public enum DetectionChange: Sendable, Equatable, CustomStringConvertible {
         switch self {
         case .putRules: "replace the rules"
         case .rollBackRules: "roll the rules back"
+        case .putRates(let rates): rates.description
         case .putList(let name, _, _, _, _, _): "replace the list \(name)"
         case .addToList(let name, let entries, _, _): "add \(entries.count) to the list \(name)"
         case .removeFromList(let name, let entries): "remove \(entries.count) from the list \(name)"
@@ -69,6 +71,14 @@ public struct RegistryService: LedgerService {
     /// request instead.
     public func change(
         _ change: DetectionChange, if precondition: Precondition? = nil, author: Author
+    ) async throws(BackendError) -> ChangeReceipt {
+        var receipt = try await commit(change, if: precondition, author: author)
+        if change.isOfRules, receipt.approval == nil { await coordinator.rules.addFindings(to: &receipt) }
+        return receipt
+    }
+
+    private func commit(
+        _ change: DetectionChange, if precondition: Precondition?, author: Author
     ) async throws(BackendError) -> ChangeReceipt {
         // A repeated request may not be possible any more, such as a second step back.
         if let first = author.first { return try receipt(first, of: change) }
@@ -125,6 +135,7 @@ public struct RegistryService: LedgerService {
         case .putRules(let text, let comment, let expecting):
             _ = try RuleService.program(text)
             return (.putRules(text: text, comment: comment, restores: nil, expecting: expecting), nil)
+        case .putRates(let rates): return (.putRates(rates), nil)
         case .rollBackRules(let version): return (try await coordinator.rules.rollBack(to: version), nil)
         case .putList(let name, let kind, let description, let entries, let reason, let until):
             guard RuleNames.isValid(name) else {

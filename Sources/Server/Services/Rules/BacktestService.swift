@@ -36,7 +36,7 @@ public struct BacktestRequest: Sendable, Equatable {
 /// Scores stored payments again with other rules. Runs one backtest at a time, on its own thread and connection.
 ///
 /// The backtest folds the whole history with the production code, so each payment is scored with the profiles, lists
-/// and models of its time.
+/// and models of its time. Before the period it folds the stored decisions, so the period begins as it did live.
 public final class BacktestService: LedgerService {
     private static let kept = 8
     private static let paymentsBetweenReports: UInt64 = 1_000
@@ -151,7 +151,7 @@ public final class BacktestService: LedgerService {
         update { run in
             switch outcome {
             case .success(let (report, effects)):
-                run.status.report = BacktestStatus.Report(report)
+                run.status.report = report
                 run.status.report?.impact = BacktestImpact(effects)
                 run.groups = effects.groups
                 run.status.state = .finished
@@ -171,20 +171,26 @@ public final class BacktestService: LedgerService {
         content.withLock { change(&$0.runs[$0.runs.count - 1]) }
     }
 
-    private func report(_ request: BacktestRequest, _ rules: RuleProgram?) throws -> (BacktestReport, BacktestEffects) {
+    private func report(_ request: BacktestRequest, _ rules: RuleProgram?) throws -> (
+        BacktestStatus.Report, BacktestEffects
+    ) {
         let interrupter = content.withLock { $0.runs[$0.runs.count - 1].interrupter }
         let history = try store.openHistory(interrupter: interrupter)
         update { run in
             run.status.total = UInt64(history.transactions)
             run.status.throughIndex = history.through.rawValue
         }
+        let today = try history.registry()
         var replay = LedgerHistoryReplay(
-            configuration: coordinator.capacities, sealer: sealer, merchantNames: blindIndex, trial: rules)
+            configuration: coordinator.capacities, sealer: sealer, merchantNames: blindIndex, trial: rules,
+            today: today.valueLists)
         // With the model in the shadow, whose scores count when it takes over.
         let judge = Judge(trial: rules)
+        let judgeOfTheTime = rules == nil ? judge : Judge()
+        var gaps = rules.map { BacktestGaps(candidate: $0, active: today.program, today: today.valueLists) }
         var budgets = AlertBudgets()
         var backtest = Backtest(rules: rules)
-        let inQuestion = try rules.map { try BacktestedRule.all(in: $0, against: history.registry().program) }
+        let inQuestion = try rules.map { try BacktestedRule.all(in: $0, against: today.program) }
         var effects = BacktestEffects(candidate: rules, rules: inQuestion ?? [])
         var processed: UInt64 = 0
         let range = (request.fromMicroseconds ?? .min)..<(request.toMicroseconds ?? .max)
@@ -197,13 +203,18 @@ public final class BacktestService: LedgerService {
                 }
                 let time = moment.transaction.acceptedAtMicroseconds
                 let terms = replay.registry.alertTerms(at: time)
-                // What a budget chooses depends on the payments before.
-                guard range.contains(time) || terms != nil else { return moment.transaction.decision }
+                guard range.contains(time) else {
+                    // What a budget chooses depends on the payments before.
+                    if terms != nil { judgeOfTheTime.charge(&budgets, terms, for: moment, replay.registry) }
+                    return moment.transaction.decision
+                }
                 judge.adopt(replay.registry)
                 judge.stage(moment.event, moment.observation, history: moment.history)
                 let assessment = judge.judgeStaged(&budgets, terms)[0].assessment
-                guard range.contains(time) else { return assessment.decision }
                 let (stored, rulesThen) = (moment.transaction, replay.registry.program)
+                gaps?.add(
+                    moment.event, isScored: assessment.scores != nil, rules: rulesThen,
+                    lists: replay.registry.valueLists, revision: replay.registry.revision)
                 let fired = assessment.fired.rules(of: rules ?? rulesThen)
                 // The reasons have the deciding rule first, but room for only some.
                 let codes = assessment.reasons.map(\.code)
@@ -221,7 +232,9 @@ public final class BacktestService: LedgerService {
         }
         try note(processed)
         try effects.settle(labels: history.latestVerdicts(of:))
-        return (backtest.report, effects)
+        var report = BacktestStatus.Report(backtest.report)
+        report.notTried = gaps?.sentences ?? []
+        return (report, effects)
     }
 
     private func note(_ processed: UInt64) throws {
@@ -232,6 +245,20 @@ public final class BacktestService: LedgerService {
             return content.runs[last].isCancelled
         }
         if isCancelled { throw Cancelled() }
+    }
+}
+
+extension Judge {
+    /// Moves the budgets as the payment did at its time.
+    fileprivate func charge(
+        _ budgets: inout AlertBudgets, _ terms: AlertTerms?, for moment: LedgerHistoryReplay.Moment,
+        _ registry: DetectionRegistry
+    ) {
+        var observation = moment.observation
+        observation.counts = moment.countsOfTheTime
+        adopt(registry)
+        stage(moment.event, observation, history: moment.history)
+        _ = judgeStaged(&budgets, terms)
     }
 }
 

@@ -15,6 +15,7 @@ public struct RuleService: LedgerService {
     ) async throws(BackendError) -> RuleVersion {
         let found = try await ruleVersions(consistency).first { version == nil ? $0.active : $0.version == version }
         guard var found else { throw .notFound(what: "rules version \(version ?? 0)") }
+        found.warnings = found.rules.flatMap(warnings(inStored:))
         if found.active {
             found.hits = try await coordinator.read { state, judge in Self.listed(state.hitsByRule ?? judge.hits) }
         }

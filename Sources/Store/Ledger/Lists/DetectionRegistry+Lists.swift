@@ -87,7 +87,10 @@ extension DetectionRegistry {
 
     /// What the lists come to for the rules, from the beginning; false if they could not have been made by changes.
     mutating func rebuildValueLists() -> Bool {
+        let rates = rates
         valueLists = ValueLists()
+        valueLists.rates = rates
+        valueLists.version = version
         for (name, list) in lists {
             do throws(RegistryRefusal) { try replace(name, by: list) } catch { return false }
         }

@@ -56,6 +56,11 @@ extension DetectionRegistry {
             guard alertLimit != limit else { return nil }
             (alertLimit, alertLimitMark) = (limit, mark)
             return mark.revision
+        case .putRates(let new):
+            guard ownRates != new else { return nil }
+            ownRates = new
+            ratesMark = mark
+            return mark.revision
         case .upgrade(let new, let isNew):
             version = new
             if isNew, alertLimitMark == nil { alertLimit = .standard }
@@ -66,6 +71,7 @@ extension DetectionRegistry {
     private func unchangedVersion(_ change: RegistryChange) -> UInt64 {
         switch change {
         case .putRules: activeRules
+        case .putRates: ratesMark?.revision ?? 0
         case .putList(let name, _, _, _, _), .addToList(let name, _, _), .removeFromList(let name, _):
             lists[name]?.mark.revision ?? 0
         case .putModel(let id, _): model(id)?.mark.revision ?? 0
@@ -93,6 +99,7 @@ extension DetectionRegistry {
         case .activateModel(nil), .rollBackModel: return precondition.holds(for: stored(activeModel))
         case .shadowModel(nil): return precondition.holds(for: stored(shadowModel))
         case .setAlertLimit: return precondition.holds(for: alertLimitMark?.revision ?? 0)
+        case .putRates: return precondition.holds(for: ratesMark?.revision ?? 0)
         case .upgrade: return true
         }
     }

@@ -24,7 +24,9 @@ public struct DetectionRegistry: Sendable, Equatable {
     /// Oldest first; the last one is active. Empty: the rules that the program ships are, as version 0.
     public internal(set) var rules: [RuleVersion] = []
     /// The cluster's. The standard rules and the budget depend on it.
-    public internal(set) var version = ClusterVersion.v0_1
+    public internal(set) var version = ClusterVersion.v0_1 {
+        didSet { valueLists.version = version }
+    }
     /// The active rules, if there are own ones. Only a program of another version can have stored some that don't compile.
     var compiled: Result<RuleProgram, RuleError>?
     /// By name, in the order in which they came.
@@ -39,6 +41,8 @@ public struct DetectionRegistry: Sendable, Equatable {
     public internal(set) var alertLimit: AlertLimit?
     /// Who set it last; nil: nobody has.
     public internal(set) var alertLimitMark: ChangeMark?
+    /// The last change of the rates; nil if there was none.
+    public internal(set) var ratesMark: ChangeMark?
     /// What the lists come to for the rules.
     public internal(set) var valueLists = ValueLists()
     /// Of all entries of lists; `Int64.max`: none has an end.
@@ -49,7 +53,7 @@ public struct DetectionRegistry: Sendable, Equatable {
 
     public final class Identity: Sendable {}
 
-    public init() {}
+    public init() { valueLists.version = version }
 
     /// One version of the rules.
     public struct RuleVersion: Sendable, Equatable {
@@ -138,6 +142,7 @@ public struct DetectionRegistry: Sendable, Equatable {
         (one.revision, one.rules, one.lists, one.models) == (other.revision, other.rules, other.lists, other.models)
             && (one.activeModel, one.shadowModel, one.activations, one.alertLimit, one.alertLimitMark)
                 == (other.activeModel, other.shadowModel, other.activations, other.alertLimit, other.alertLimitMark)
+            && (one.rates, one.ratesMark) == (other.rates, other.ratesMark)
     }
 
     mutating func noteChange() {

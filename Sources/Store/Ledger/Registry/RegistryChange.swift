@@ -5,6 +5,8 @@ public import Detection
 public enum RegistryChange: Sendable, Equatable {
     /// The rules become these. With `expecting`, only if that version is active. `restores`: it is a roll back.
     case putRules(text: String, comment: String, restores: UInt64?, expecting: UInt64?)
+    /// Replaces all own rates.
+    case putRates(OwnRates)
     /// The list becomes this, or comes into being.
     case putList(
         name: String, kind: ListKind, description: String, values: [ListedValue],
@@ -109,6 +111,12 @@ extension RegistryChange: Change {
 
     /// Why nodes of this version can't read the change; nil: they can.
     public func refusal(in version: ClusterVersion) -> RegistryRefusal? {
+        if version < .v0_4, case .putRates = self { return .upgradeUnfinished(what: "an own exchange rate") }
+        if version < .v0_4, case .putRules(let text, _, _, _) = self,
+            (try? RuleProgram(yaml: text))?.needsVersion0_4 == true
+        {
+            return .upgradeUnfinished(what: "what version 0.4 adds to the rules")
+        }
         if version < .v0_3, case .putList(_, let kind, _, _, _) = self, kind.holdsTexts {
             return .upgradeUnfinished(what: "a list of the kind \(kind.name)")
         }
@@ -148,6 +156,7 @@ extension RegistryChange: ByteCodable {
         case upgrade = 12
         case putListWithDetails = 13
         case addToListWithDetails = 14
+        case putRates = 15
     }
 
     public static let minimumByteCount = 2
@@ -165,6 +174,7 @@ extension RegistryChange: ByteCodable {
             writer.put((hasDetails ? Tag.addToListWithDetails : .addToList), name, values)
             if hasDetails { details.encode(into: &writer) }
         case .removeFromList(let name, let keys): writer.put(Tag.removeFromList, name, keys)
+        case .putRates(let rates): writer.put(Tag.putRates, rates)
         case .deleteList(let name): writer.put(Tag.deleteList, name)
         case .putModel(let id, let artifact): writer.put(Tag.putModel, id.rawValue, artifact)
         case .activateModel(let id): writer.put(Tag.activateModel, id)
@@ -201,6 +211,7 @@ extension RegistryChange: ByteCodable {
         case .removeFromList:
             let name = try reader.readString()
             self = .removeFromList(name: name, keys: try reader.readArray())
+        case .putRates: self = .putRates(try reader.next())
         case .deleteList: self = .deleteList(name: try reader.readString())
         case .putModel:
             let id = try ModelID(from: &reader)
@@ -224,6 +235,7 @@ extension RegistryChange: ByteCodable {
         case .putRules(let text, let comment, _, _): text.utf8.count + comment.utf8.count + 64
         case .putList(_, _, _, let values, let details), .addToList(_, let values, let details):
             values.reduce(256 + (details.reason?.sealed.count ?? 0)) { $0 + 32 + $1.sealed.count }
+        case .putRates(let rates): 64 + rates.unitsPerEuro.count * 12
         case .removeFromList(_, let keys): 128 + keys.count * 8
         case .putModel(_, let artifact): artifact.count + 64
         case .deleteList, .activateModel, .rollBackModel, .shadowModel, .removeModel, .setAlertLimit, .upgrade: 128

@@ -1,0 +1,43 @@
+import API
+import Basics
+import Coordinator
+import Detection
+import Ledger
+import Security
+
+/// A customer's id may be an entry of a list of texts too, as when ids are e-mail addresses. Such an entry has another key
+/// than the customer's payments, and exports and erasures must find it.
+extension ListService {
+    /// The lists that have the customer, the one of blocks included.
+    func lists(ofUser id: String) async throws(BackendError) -> [ListSummary] {
+        let (registry, changes) = try await coordinator.registry.current()
+        let keys = possibleKeys(of: id, .user) + textKeys(ofUser: id, registry)
+        var summaries: [ListSummary] = []
+        for name in registry.listNames.sorted() + [BlockKind.user.list] {
+            guard let list = registry.list(name), let value = keys.compactMap({ list[$0] }).first else { continue }
+            var summary = ListSummary(name, list, changes)
+            summary.entry = try entry(value)
+            summaries.append(summary)
+        }
+        return summaries
+    }
+
+    /// What an erasure needs besides the keys of the customer's payments. Version 0.3 has no room for them.
+    func furtherKeys(ofUser id: String) async throws(BackendError) -> [UInt64] {
+        let registry = try await coordinator.registry.current().registry
+        return registry.version >= .v0_4 ? textKeys(ofUser: id, registry) : []
+    }
+
+    private func textKeys(ofUser id: String, _ registry: DetectionRegistry) -> [UInt64] {
+        // The entry 7995 is more likely a code than the customer 7995, unless the rules say otherwise.
+        var kinds: Set<ListKind> = id.allSatisfy(\.isNumber) ? [] : [.id, .text, .email]
+        for (name, kind) in registry.program.lists where registry.program.looksUpCustomer(in: name) {
+            kinds.insert(kind)
+        }
+        let text = id.inNormalForm
+        let keys = kinds.flatMap { kind in
+            ([text] + kind.spellings(of: text)).compactMap { kind.entry($0, blindIndex.field)?.key }
+        }
+        return Set(keys).sorted()
+    }
+}

@@ -1,0 +1,115 @@
+import API
+import Basics
+import Coordinator
+import Detection
+import Ledger
+import LedgerStore
+import NodeFixture
+import Services
+import TestSupport
+import Testing
+
+@Suite(.serialized, .timeLimit(.minutes(5))) final class RuleServiceTests: Sendable {
+    private let node: SoloNode
+
+    init() async throws {
+        node = try SoloNode.leading()
+        _ = try await node.coordinator.change(VersionChange(to: .latest), by: "ada")
+        try await eventually("the new version") { node.coordinator.clusterVersion == .latest }
+    }
+
+    deinit { node.stop() }
+
+    @discardableResult
+    private func change(_ change: DetectionChange) async throws -> ChangeReceipt {
+        try await node.coordinator.registry.change(change, author: "ada")
+    }
+
+    @discardableResult
+    private func put(_ rules: String) async throws -> ChangeReceipt {
+        try await change(.putRules(rules, comment: "", expecting: nil))
+    }
+
+    @discardableResult
+    private func pay(_ euros: Int64, by user: String = "ada") async throws -> Decision? {
+        let payment = Transaction(
+            userID: user, amount: Amount(minorUnits: 100 * euros, currency: Currency("EUR")!)!, merchant: "m",
+            location: "Berlin, DE", occurredAtMicroseconds: wallClockMicroseconds())
+        let submission = Submission(
+            subject: "shop", idempotencyKey: nil, transactions: [SubmittedTransaction(transaction: payment, id: nil)],
+            wantsDecisions: true, deadlineMilliseconds: 20_000)
+        return try await node.coordinator.submit(submission).items[0].decision?.decision
+    }
+
+    private func fill() async throws { while try await node.coordinator.counters.fill(rowsPerSecond: 100_000) {} }
+
+    private func backtest(_ rules: String, from: Int64? = nil) async throws -> BacktestStatus.Report {
+        try await node.settle()
+        let service = BacktestService(node.coordinator)
+        defer { service.stop() }
+        let id = try await service.startBacktest(BacktestRequest(rules: .text(rules), fromMicroseconds: from)).id
+        while try await service.backtest(id).state == .running { try await Task.sleep(for: .milliseconds(10)) }
+        return try #require(try await service.backtest(id).report)
+    }
+
+    private func entries(of list: String) async throws -> [String] {
+        try await node.coordinator.lists.list(list, offset: 0, limit: 10).entries.map(\.value)
+    }
+
+    @Test func sumsFollowRatesAndListsAndABacktestRepeatsThem() async throws {
+        try await put("rules: []")
+        try await pay(80)
+        let rules = """
+            version: 2
+            lists: {shops: merchant}
+            counters: {spent: {by: user, sum: amount, in: SEK, where: merchant in list shops, within: 1d}}
+            rules:
+              - {id: large, when: amount > 50, decision: block}
+              - {id: first, when: user_payments == 0, decision: block}
+              - {id: exact, when: "counters.spent in [1_100, 1_200]", decision: challenge}
+            """
+        try await put(rules)
+        let start = wallClockMicroseconds()
+        #expect(try await pay(10) == .approve)
+        try await change(.putList("shops", kind: .merchant, description: "", entries: ["m"]))
+        try await fill()
+        #expect(try await pay(10) == .challenge)
+        try await change(.putRates(OwnRates([CurrencyTag("SEK")!: 10])))
+        #expect(try await pay(10) == .approve)
+        try await fill()
+        #expect(try await pay(10) == .challenge)
+        #expect(try await node.coordinator.rules.rates(consistency: .linearizable).overrides == ["SEK": 10])
+
+        let report = try await backtest(rules, from: start)
+        #expect([report.payments, report.changed] == [4, 0])
+        #expect(
+            report.notTried == [
+                "For 1 of 4 payments the list shops did not exist yet, so rules were not tried with its entries.",
+                "For 2 of 4 payments the rates differed from today's, and rules were tried with those.",
+            ])
+    }
+
+    @Test func aChangeNamesRemovedRulesAndWarnings() async throws {
+        try await change(.putList("bad", kind: .domain, description: "", entries: []))
+        try await put("rules: [{id: a, when: hour > 1, points: 1}, {id: b, when: hour > 1, points: 1}]")
+        let receipt = try await put("version: 1\nlists: {bad: email}\nrules: [{id: b, when: hour > 23, points: 1}]")
+        #expect(receipt.removedRules == ["a"])
+        #expect(receipt.warnings?.map(\.line) == [1, 2, 3])
+        #expect(try await node.coordinator.rules.rules(version: nil).warnings == receipt.warnings)
+    }
+
+    @Test func anEntryIsRemovedInTheSpellingInWhichItCame() async throws {
+        try await change(.putList("bins", kind: .prefix, description: "", entries: ["511110-511111", "522222XXXX"]))
+        #expect(try await entries(of: "bins") == ["511110", "511111", "522222"])
+        try await change(.removeFromList("bins", entries: ["511110-511111"]))
+        #expect(try await entries(of: "bins") == ["522222"])
+    }
+
+    @Test func anErasureCoversListsOfTextsAndLeavesCodes() async throws {
+        try await change(.putList("texts", kind: .text, description: "", entries: ["jo@example.org", "7995"]))
+        for user in ["Jo@example.org", "7995"] {
+            _ = try await node.coordinator.privacy.erase(user, author: "ada") { [] }
+        }
+        #expect(try await entries(of: "texts") == ["(erased)", "7995"])
+    }
+}
