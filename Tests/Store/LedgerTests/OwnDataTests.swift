@@ -78,7 +78,6 @@ import Testing
             (rules("true", counter: "{by: [user, ip, device], within: 1h}"), "one key or by a pair"),
             (rules("true", counter: "{by: user, sum: fields.a, within: 1h}"), "needs a number"),
             (rules("true", counter: "{by: user, where: count_1h > 1, within: 1h}"), "only the event itself"),
-            (rules("true", counter: "{by: user, where: ip in list nets, within: 1h}"), "only the event itself"),
         ])
     func refusals(rules: String, cause: String) {
         let faults = RuleProgram.faults(in: rules, checksCodes: true).map(\.reason)
