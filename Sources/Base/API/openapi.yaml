@@ -132,6 +132,9 @@ paths:
         - name: label
           in: query
           schema: { enum: [fraud, legitimate, none] }
+        - name: course
+          in: query
+          schema: { $ref: "#/components/schemas/Course" }
         - name: rule
           in: query
           description: The code of a reason.
@@ -757,6 +760,7 @@ paths:
                         currency: { type: string }
                         decision: { $ref: "#/components/schemas/Decision" }
                         label: { enum: [fraud, legitimate], description: Absent for payments without one. }
+                        course: { $ref: "#/components/schemas/Course" }
                         held_back: { type: boolean, description: Approved for lack of budget. }
                         payments: { type: integer }
                         amount: { type: string, description: Their exact sum. }
@@ -1043,6 +1047,66 @@ paths:
         "429": { $ref: "#/components/responses/RetryLater" }
         "503": { $ref: "#/components/responses/RetryLater" }
         "504": { $ref: "#/components/responses/OutcomeUnknown" }
+  /observing:
+    get:
+      tags: [rules]
+      operationId: getObserving
+      summary: Shows whether the cluster only observes. Role viewer.
+      parameters:
+        - $ref: "#/components/parameters/Consistency"
+      responses:
+        "200":
+          description: The setting.
+          headers:
+            ETag: { $ref: "#/components/headers/ETag" }
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [observing, version]
+                properties:
+                  observing: { type: boolean }
+                  changed_by: { type: string, description: Absent if nobody has changed it. }
+                  changed_at: { type: string, format: date-time }
+                  version: { type: integer }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
+    put:
+      tags: [rules]
+      operationId: putObserving
+      summary: Turns observing on or off. Role supervisor.
+      description: >-
+        While the cluster observes, every answer approves, and `observed_decision` says what would have been decided.
+        Alerts, learning and figures go on as for payments that went through.
+      parameters:
+        - $ref: "#/components/parameters/IfMatch"
+        - $ref: "#/components/parameters/IfNoneMatch"
+        - $ref: "#/components/parameters/IdempotencyKey"
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [observing]
+              properties:
+                observing: { type: boolean }
+      responses:
+        "200": { $ref: "#/components/responses/Changed" }
+        "202": { $ref: "#/components/responses/Pending" }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "412": { $ref: "#/components/responses/PreconditionFailed" }
+        "413": { $ref: "#/components/responses/Problem" }
+        "415": { $ref: "#/components/responses/Problem" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
   /rates:
     get:
       tags: [rules]
@@ -2254,6 +2318,7 @@ paths:
                   assigned: { type: integer }
                   confirmed: { type: integer }
                   dismissed: { type: integer }
+                  declined: { type: integer, description: "Closed without a verdict, because the payment was declined." }
                   mine: { type: integer, description: Those of the assigned alerts that the token's subject has. }
         "401": { $ref: "#/components/responses/Unauthorized" }
         "403": { $ref: "#/components/responses/Problem" }
@@ -4261,6 +4326,10 @@ components:
           code: { type: string, description: "A rule's id, or a code of the engine such as no_exact_count: a counter may lack events." }
           text: { type: string }
           points: { type: number }
+    Course:
+      description: What became of a payment. A reported outcome outranks the decision.
+      type: string
+      enum: [went_through, stopped, declined, waiting]
     Engine:
       description: "rules: without a model, rules decided alone. hybrid: rules and a model decided."
       enum: [rules, hybrid]
@@ -4370,6 +4439,10 @@ components:
           oneOf:
             - { $ref: "#/components/schemas/Reasons" }
             - { type: "null" }
+        alert: { type: boolean, description: "Whether a person looks at it. An imported payment would have been an alert." }
+        observed_decision:
+          $ref: "#/components/schemas/Decision"
+          description: What would have been decided. Only if the cluster was observing, and `decision` is then `approve`.
         engine: { $ref: "#/components/schemas/Engine" }
         scores: { $ref: "#/components/schemas/Scores" }
         duplicate: { type: boolean, description: It had been taken before. }
@@ -4395,6 +4468,10 @@ components:
         decision: { $ref: "#/components/schemas/Decision" }
         score: { type: number, minimum: 0, maximum: 1 }
         reasons: { $ref: "#/components/schemas/Reasons" }
+        alert: { type: boolean, description: "Whether a person looks at it. An imported payment would have been an alert." }
+        observed_decision:
+          $ref: "#/components/schemas/Decision"
+          description: What would have been decided. Only if the cluster was observing, and `decision` is then `approve`.
         engine: { $ref: "#/components/schemas/Engine" }
         country: { type: [string, "null"], description: The two-letter code of the country that was understood. }
         reference: { type: string }
@@ -4428,8 +4505,13 @@ components:
         decision: { $ref: "#/components/schemas/Decision" }
         score: { type: number, minimum: 0, maximum: 1 }
         reasons: { $ref: "#/components/schemas/Reasons" }
+        alert: { type: boolean, description: "Whether a person looks at it. An imported payment would have been an alert." }
+        observed_decision:
+          $ref: "#/components/schemas/Decision"
+          description: What would have been decided. Only if the cluster was observing, and `decision` is then `approve`.
         engine: { $ref: "#/components/schemas/Engine" }
         scores: { $ref: "#/components/schemas/Scores" }
+        course: { $ref: "#/components/schemas/Course" }
         label:
           description: The newest label; absent without one.
           type: object
@@ -5224,7 +5306,7 @@ components:
         payments: { type: integer }
         skipped: { type: array, items: { type: string }, description: "Reviewed by others or deleted meanwhile." }
     AlertState:
-      enum: [open, assigned, confirmed, dismissed]
+      enum: [open, assigned, confirmed, dismissed, declined]
     Alert:
       description: Also sent by the live stream, webhooks and the topic of alerts.
       type: object
@@ -5244,7 +5326,7 @@ components:
         revision: { type: integer, minimum: 1 }
         reviewed_at: { type: string, format: date-time }
         author: { type: string }
-        action: { enum: [assign, confirm, dismiss, note] }
+        action: { enum: [assign, confirm, dismiss, note, close] }
         state: { $ref: "#/components/schemas/AlertState" }
         assignee: { type: [string, "null"] }
         note: { type: [string, "null"] }

@@ -7,7 +7,8 @@ package let everydayCommands: [any ParsableCommand.Type] = [
 
 /// The commands that tune what becomes an alert.
 package let detectionCommands: [any ParsableCommand.Type] = [
-    ModelCommand.self, BudgetCommand.self, CountersCommand.self, RatesCommand.self, PlaceholdersCommand.self,
+    ModelCommand.self, BudgetCommand.self, ObserveCommand.self, CountersCommand.self, RatesCommand.self,
+    PlaceholdersCommand.self,
 ]
 
 /// The commands that check a cluster's content.

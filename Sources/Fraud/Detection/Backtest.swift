@@ -83,7 +83,8 @@ public struct Backtest: Sendable {
 
     private mutating func position(of rule: String, _ mode: RuleMode) -> Int? {
         if let known = positions[rule] { return known }
-        guard takesAnyRule, !RuleProgram.isReserved(rule), !RuleProgram.laterReasons.contains(rule),
+        guard takesAnyRule, Ruling.Note(rawValue: rule) == nil, !RuleProgram.isReserved(rule),
+            !RuleProgram.laterReasons.contains(rule),
             totals.rules.count < Self.maximumRules
         else { return nil }
         positions[rule] = totals.rules.count

@@ -14,7 +14,7 @@ extension Route {
     /// forgotten.
     static let impersonalPaths: Set<String> = [
         "/activity", "/activity/totals", "/merchants/{id}/profile",
-        "/alerts/counts", "/alerts/statistics", "/alerts/budget",
+        "/alerts/counts", "/alerts/statistics", "/alerts/budget", "/observing",
         "/rules", "/rules/history", "/rules/backtest", "/rules/backtest/{id}", "/counters",
         "/rules/vocabulary",
         "/rules/suggestions",

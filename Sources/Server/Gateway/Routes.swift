@@ -94,7 +94,7 @@ final class Route: Sendable {
         payments, labels, outcomes, imports, exports, cases, alerts, rules, rates, counters, lists, models, access,
         deliveries,
         keys,
-        privacy, kafka, suggestions, blocks, placeholders,
+        privacy, kafka, suggestions, blocks, observing, placeholders,
         audit, cluster, backups, console, health,
     ].flatMap(\.self)
 

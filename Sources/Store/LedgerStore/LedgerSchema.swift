@@ -359,7 +359,7 @@ package enum LedgerSchema {
                 """),
         Migration(
             // The table is still empty, and its readers don't hold up a new trigger.
-            version: 6, script: PieceCatalog.triggers(on: .amendments),
+            version: 6, script: "\(declinedState); \(PieceCatalog.triggers(on: .amendments))",
             ahead: """
                 DO $$ BEGIN
                 IF to_regclass('amendments') IS NOT NULL THEN RETURN; END IF;
@@ -376,6 +376,15 @@ package enum LedgerSchema {
                 END $$
                 """),
     ]
+
+    /// It can't come `ahead`: version 0.3 counts alerts by all values of the type, and would fail at this one.
+    private static let declinedState = "ALTER TYPE alert_state ADD VALUE IF NOT EXISTS 'declined'"
+
+    /// To be called before the transaction that installs a snapshot of this version, which could not use a value that it
+    /// has added to a type itself.
+    static func addValues(of version: Int, _ connection: PostgresConnection) throws(PostgresError) {
+        if version >= 6 { try connection.execute(declinedState) }
+    }
 
     static var steps: [BackgroundStep] { migrations.flatMap(\.steps) }
 

@@ -126,6 +126,7 @@ extension LedgerClients {
             return .putRates(OwnRates([CurrencyTag("SEK")!: random.pick([10, 11.5])]))
         }
         if version >= .v0_2, random.chance(percent: 30) {
+            if version >= .v0_4, random.chance(percent: 40) { return .setObserving(random.chance(percent: 40)) }
             return .setAlertLimit(random.pick([nil, .perDay(5), .perThousand(100)]))
         }
         var counters = version >= .v0_3 && random.chance(percent: 80) ? Self.countingRules : ""

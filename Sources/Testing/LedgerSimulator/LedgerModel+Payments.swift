@@ -237,6 +237,7 @@ extension LedgerModel {
         case .assign(let name): (state, assignee) = (name == nil ? .open : .assigned, name)
         case .confirm: (state, verdict) = (.confirmed, .fraud)
         case .dismiss: (state, verdict) = (.dismissed, .legitimate)
+        case .close: state = .declined
         case .note: break
         }
         let after = AlertStanding(

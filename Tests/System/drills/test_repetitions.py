@@ -88,6 +88,8 @@ class Repetitions(ClusterTest):
         self.make("PUT /rates", body={"overrides": {"SEK": 10.5}})
         self.make("PUT /alerts/budget", body={"alerts_per_day": 5})
         self.make("PUT /alerts/budget", body={"thresholds": True})
+        self.make("PUT /observing", body={"observing": True})
+        self.make("PUT /observing", body={"observing": False})
         self.make("DELETE /rules/backtest/{id}", self.make("POST /rules/backtest", body=RULES % "tried")["id"])
         self.make("POST /rules/suggestions")
         self.make("DELETE /rules/suggestions")

@@ -100,6 +100,7 @@ class AccessTest(ClusterTest):
         changes = [
             ("PUT", "/rules", {"rules": "# other\n" + rules["rules"]}),
             ("PUT", "/alerts/budget", {"alerts_per_day": 7}),
+            ("PUT", "/observing", {"observing": True}),
             ("PUT", "/lists/blocked", {"kind": "user", "entries": ["new"]}),
             ("DELETE", "/lists/blocked", None),
             ("PUT", "/lists/blocked/entries/new", None),

@@ -106,7 +106,9 @@ struct CounterCompiler {
     private func conflict(in shape: CounterShape) -> String? {
         let later = code.laterFacts
         if shape.resets, shape.measure != .count, shape.measure != .sum { return "can only reset a count or a sum" }
-        if later.contains(.label), later != .label { return "can't read label together with decision or outcome" }
+        if later.contains(.label), later != .label, scope.version < 2 {
+            return "can't read label together with decision or outcome, unless the rules have the line version: 2"
+        }
         guard shape.measure == .last, !later.isDisjoint(with: [.label, .outcome]) else { return nil }
         return "can't keep a last value by label or outcome, which may come later"
     }

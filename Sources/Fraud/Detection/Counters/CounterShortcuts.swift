@@ -13,7 +13,7 @@ struct PlainExpression: Sendable {
         if steps.map(\.operation) == [.amount, .convert] {
             currency = CurrencyTag(rawValue: steps.removeLast().target)
         }
-        let fields: [RuleInstruction.Operation] = [.amount, .channel, .kind, .outcome, .decision, .label]
+        let fields: [RuleInstruction.Operation] = [.amount, .channel, .kind, .outcome, .decision, .label, .course]
         let isComparison = steps.count == 3 && steps[1].operation == .constant && steps[2].operation == .equal
         guard steps.count == 1 || isComparison, fields.contains(steps[0].operation) else { return nil }
         field = steps[0].operation

@@ -149,6 +149,7 @@ struct RuleInstruction: Equatable {
         case convert
         /// In the zone at `index`.
         case localHour, localWeekday
+        case course
     }
 
     let operation: Operation
@@ -168,7 +169,8 @@ struct RuleInstruction: Equatable {
         switch operation {
         case .constant, .feature, .signedFeature, .amount, .hour, .weekday, .currency, .country, .channel, .forestScore,
             .transformerScore, .probability, .table, .listed, .deviceKnown, .featureLess, .featureLessOrEqual,
-            .featureGreater, .featureGreaterOrEqual, .kind, .outcome, .decision, .label, .userKnown, .merchantKnown,
+            .featureGreater, .featureGreaterOrEqual, .kind, .outcome, .decision, .label, .course, .userKnown,
+            .merchantKnown,
             .counter, .text, .localHour, .localWeekday:
             1
         case .add, .subtract, .multiply, .divide, .minimum, .maximum, .fallback, .less, .lessOrEqual, .greater,

@@ -76,6 +76,10 @@ extension RuleExpressionParser {
                     token.offset, "a payment has no \(name) yet when it is judged; a counter may read it")
             }
             code.laterFacts.insert(choice == .outcome ? .outcome : choice == .label ? .label : .decision)
+            if choice == .course {
+                code.laterFacts.insert(.outcome)
+                code.hasSyntaxOf0_4 = true
+            }
         }
         // A key has no code, because look-ups read it from the payment.
         if let operation = field.operation { code.emit(RuleInstruction(operation)) }

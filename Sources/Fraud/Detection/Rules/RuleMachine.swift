@@ -27,7 +27,7 @@ struct RuleMachine {
                 top += 1
                 top.pointee = Double(features[Int(step.small)])
             case .amount, .hour, .weekday, .currency, .country, .channel, .forestScore, .transformerScore,
-                .probability, .deviceKnown, .kind, .outcome, .decision, .label, .userKnown, .merchantKnown:
+                .probability, .deviceKnown, .kind, .outcome, .decision, .label, .course, .userKnown, .merchantKnown:
                 top += 1
                 top.pointee = Self.field(step.operation, context)
             case .table:
@@ -159,6 +159,7 @@ struct RuleMachine {
         case .kind: Double(context.event.kind.rawValue)
         case .outcome: context.event.outcome.map { Double($0.rawValue) } ?? .nan
         case .decision: context.decision.map { Double($0.rawValue) } ?? .nan
+        case .course: context.course.map { Double($0.rawValue) } ?? .nan
         case .label: context.label.map { Double($0.rawValue) } ?? .nan
         default: preconditionFailure("an operation that reads no field")
         }
@@ -226,7 +227,8 @@ public struct RuleContext: Sendable {
     public internal(set) var features: FeatureVector
     /// In the order of `RuleProgram.counters`; empty where nothing is counted.
     var counts: [Double] = []
-    /// Only counters know these two.
+    /// Only counters know these three.
+    var course: Course?
     var decision: Decision?
     var label: Verdict?
     /// 0...1. The three scores are nil without a model, and then unknown to the rules.
@@ -249,7 +251,10 @@ public struct RuleContext: Sendable {
         self.lists = lists
     }
 
-    init(_ facts: PaymentFacts) { self.init(facts.event, decision: facts.ruling.decision, label: facts.verdict) }
+    init(_ facts: PaymentFacts) {
+        self.init(facts.event, decision: facts.ruling.decision, label: facts.verdict)
+        course = facts.course
+    }
 
     /// For counters.
     init(_ event: PaymentEvent, decision: Decision? = nil, label: Verdict? = nil) {

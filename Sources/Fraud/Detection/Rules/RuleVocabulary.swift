@@ -7,6 +7,7 @@ package enum RuleVocabulary {
         ("user", .key(.user), nil), ("merchant", .key(.merchant), nil), ("device", .key(.device), nil),
         ("kind", .choice(.kind), .kind), ("outcome", .choice(.outcome), .outcome),
         ("decision", .choice(.decision), .decision), ("label", .choice(.label), .label),
+        ("course", .choice(.course), .course),
     ]
 
     static let texts: [(name: String, part: PaymentTexts.Part, type: FieldType)] = [
@@ -51,7 +52,7 @@ package enum RuleVocabulary {
 
 /// A value that is one of a few words.
 enum RuleChoice: Sendable {
-    case kind, outcome, decision, label
+    case kind, outcome, decision, label, course
 
     /// With the numbers that the machine has for them.
     var words: [(name: String, number: UInt8)] {
@@ -59,6 +60,7 @@ enum RuleChoice: Sendable {
         case .kind: EventKind.allCases.map { ($0.name, $0.rawValue) }
         case .outcome: PaymentOutcome.allCases.map { ($0.name, $0.rawValue) }
         case .decision: Decision.allCases.map { ($0.name, $0.rawValue) }
+        case .course: Course.allCases.map { ($0.name, $0.rawValue) }
         case .label: Verdict.allCases.map { ($0.name, $0.rawValue) }
         }
     }

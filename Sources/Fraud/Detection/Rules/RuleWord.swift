@@ -29,7 +29,7 @@ package struct RuleWord: Sendable {
         words += explained(
             RuleVocabulary.keywords + ["starts_with", "ends_with", "contains", "matches", "matches_regex", "mentions"],
             .keyword)
-        for choice in [RuleChoice.kind, .outcome, .decision, .label] {
+        for choice in [RuleChoice.kind, .outcome, .decision, .label, .course] {
             words += choice.words.map { RuleWord($0.name, .value, "a value of \(choice)") }
         }
         words += PaymentChannel.allCases.map { RuleWord($0.name, .value, "a value of channel") }
@@ -68,6 +68,7 @@ package struct RuleWord: Sendable {
         "kind": "the kind of event, such as payment, refund or login",
         "outcome": "authorised or declined",
         "decision": "what was decided; only in counters",
+        "course": "went_through, stopped, declined or waiting; only in counters",
         "label": "fraud or legitimate; only in counters",
         "ip": "the IP address; compare it with addresses and ranges in quotes",
         "location": "the place, as a text",

@@ -32,6 +32,7 @@ final class DetectionMetrics: Sendable {
             ("redoubt_model_score_psi", "Drift of a model's scores: their population stability index."),
             ("redoubt_alerts_last_day", "Payments of the last 24 hours that were not approved, by who chose them."),
             ("redoubt_held_back_last_day", "Doubtful payments of the last 24 hours, approved for lack of budget."),
+            ("redoubt_observing", "1 while the cluster only observes, and every answer approves."),
             ("redoubt_lists", "Lists that rules look up."),
             ("redoubt_list_entries", "Entries of all lists together."),
         ] { registry.describe(name, help) }
@@ -74,6 +75,9 @@ final class DetectionMetrics: Sendable {
         if let lists = try? await backend.lists.lists(containing: nil, kind: nil, consistency: .local) {
             set("redoubt_lists", UInt64(lists.count))
             set("redoubt_list_entries", UInt64(lists.reduce(0) { $0 + $1.entries }))
+        }
+        if let control = try? await backend.ledger.control(.local) {
+            set("redoubt_observing", control.registry.observing.isOn ? 1 : 0)
         }
         if let budget = try? await backend.alerts.alertBudget(consistency: .local) {
             if let day = budget.lastDay {

@@ -15,7 +15,8 @@ extension Route {
         Route(
             .GET, "/transactions", .viewer,
             query: page.union([
-                "merchant_id", "merchant", "device_id", "ip", "decision", "reference", "contains", "label", "rule",
+                "merchant_id", "merchant", "device_id", "ip", "decision", "reference", "contains", "label", "course",
+                "rule",
                 "kind", "country", "currency", "min_amount", "max_amount", "field",
             ])
         ) {
@@ -279,6 +280,7 @@ extension JSONWriter {
             json.field("accepted_at", time: view.acceptedAtMicroseconds)
             json.field("log_index", view.logIndex)
             json.write(view.decision)
+            json.field("course", Course(view.decision.ruling, view.transaction.paymentOutcome).name)
             json.write(view.scores)
             guard let label = view.label else { return }
             json.name("label")
@@ -311,10 +313,13 @@ extension JSONWriter {
     }
 
     private mutating func write(_ scored: ScoredDecision?) {
-        field("decision", nullable: scored?.decision.name)
+        field("decision", nullable: scored?.ruling.answer.name)
         if let scored { field("score", scored.score) } else { field("score", nullable: nil) }
         name("reasons")
         json(scored.map { $0.reasons.isEmpty ? Array("[]".utf8) : $0.reasons } ?? Array("null".utf8))
+        guard let ruling = scored?.ruling else { return }
+        field("alert", ruling.isAlert)
+        if ruling.mode == .observed { field("observed_decision", ruling.decision.name) }
     }
 
     /// Writes the engine that decided and the scores of its parts.

@@ -32,6 +32,7 @@ public enum DetectionChange: Sendable, Equatable, CustomStringConvertible {
     case removeModel(ModelID)
     /// How many alerts the engine may choose; nil: the active model's threshold does.
     case setAlertLimit(AlertLimit?)
+    case setObserving(Bool)
 
     fileprivate var isOfRules: Bool {
         if case .rollBackRules = self { true } else if case .putRules = self { true } else { false }
@@ -58,6 +59,7 @@ public enum DetectionChange: Sendable, Equatable, CustomStringConvertible {
         case .setAlertLimit(.perThousand(let alerts)): "allow \(alerts) alerts for each 1,000 payments"
         case .setAlertLimit(.perDay(let alerts)): "allow \(alerts) alerts a day"
         case .setAlertLimit(nil): "choose alerts by the model's threshold"
+        case .setObserving(let isOn): Observing.summary(turningOn: isOn)
         }
     }
 }
@@ -179,6 +181,7 @@ public struct RegistryService: LedgerService {
             return (.rollBackModel(to: target, from: registry.activeModel), target)
         case .removeModel(let id): return (.removeModel(id), id)
         case .setAlertLimit(let limit): return (.setAlertLimit(limit), nil)
+        case .setObserving(let isOn): return (.setObserving(isOn), nil)
         }
     }
 

@@ -258,7 +258,7 @@ extension Judge {
         observation.counts = moment.countsOfTheTime
         adopt(registry)
         stage(moment.event, observation, history: moment.history)
-        _ = judgeStaged(&budgets, terms)
+        _ = judgeStaged(&budgets, terms, mode: moment.transaction.ruling.mode)
     }
 }
 

@@ -85,7 +85,8 @@ extension Sequencer {
         do throws(LedgerError) {
             let taken = try state.takeOutcomes(
                 reports, known: known, references: references, nowMicroseconds: now, sealer: sealer)
-            conclude(taken, .outcomes(taken.outcome), of: [next], term: term)
+            let closing = state.reviewsThatClose(alertsOf: reports, taken.outcome, known: known, sealer: sealer)
+            try conclude(taken, .outcomes(taken.outcome), of: [next], closing: closing, known: known, term: term)
         } catch {
             logger.error("refused outcomes of what can't be opened", metadata: ["error": "\(error)"])
             next.reply(.refused(.unreadable))

@@ -145,6 +145,7 @@ extension DetectionRegistry {
         case .removeFromList(let name, let keys): write(entries: keys, of: name)
         case .activateModel(let id), .rollBackModel(let id, _):
             writer.put(activeModel, id.flatMap { model($0) }?.mark.revision)
+        case .setObserving: writer.write(observing.version)
         case .setAlertLimit: writer.writeOptional(alertLimitMark?.revision)
         case .putModel, .shadowModel, .removeModel, .upgrade: writer.write(revision)
         }
@@ -174,6 +175,7 @@ extension RegistryChange {
         case .setAlertLimit(.perThousand(let alerts)): "allow \(alerts) alerts for each 1,000 payments"
         case .setAlertLimit(.perDay(let alerts)): "allow \(alerts) alerts a day"
         case .setAlertLimit(nil): "choose alerts by the model's threshold"
+        case .setObserving(let isOn): Observing.summary(turningOn: isOn)
         case .putModel, .shadowModel, .removeModel, .upgrade: nil
         }
     }

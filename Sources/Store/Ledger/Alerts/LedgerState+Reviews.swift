@@ -67,6 +67,27 @@ extension LedgerState {
         for review in reviews { _ = remember(review, .settled(index)) }
     }
 
+    /// What closes the alerts of declined payments; to be taken right after the outcomes. An alert stays if somebody has
+    /// touched it, or if it belongs to an attack. A repeated report closes one that an election has left open.
+    public func reviewsThatClose(
+        alertsOf reports: [OutcomeReport], _ results: [ReportResult], known: KnownPayments, sealer: Sealer
+    ) -> [ProposedReview] {
+        guard control.clusterVersion >= .v0_4 else { return [] }
+        var bodies = BodyReader(sealer: sealer)
+        var closed: Set<TransactionID> = []
+        return zip(reports, results).compactMap { report, result -> ProposedReview? in
+            guard report.outcome == .declined, result == .accepted || result == .unchanged,
+                let payment = known.payments[report.id], standing(of: report.id, known)?.revision == 0,
+                payment.ruling.alertDecision == .review, !payment.ruling.has(.attack),
+                (try? bodies.event(report.id, payment.userKey, payment.body, group: 0))?.kind == .payment,
+                closed.insert(report.id).inserted
+            else { return nil }
+            return ProposedReview(
+                number: report.id.rawValue, id: report.id, author: "outcome:declined", action: .close, expecting: nil,
+                note: nil)
+        }
+    }
+
     /// What closes the alerts of labelled payments, which need no analyst any more; to be taken right after the labels.
     /// A decided alert whose payment has lost its label is reopened. If a report counts again instead, the alert
     /// follows that.

@@ -9,7 +9,7 @@ public final class Judge {
 
     private var identity: DetectionRegistry.Identity?
     /// What the detectors were made of, beside the lists.
-    private var adopted: (rules: String, active: ModelID?, shadow: ModelID?)?
+    private var adopted: (rules: String, active: ModelID?, shadow: ModelID?, version: ClusterVersion)?
     private var live: Detector
     private var shadow: Detector?
     private let cacheCapacity: Int
@@ -49,7 +49,10 @@ public final class Judge {
         guard registry.identity !== identity else { return }
         identity = registry.identity
         merchantNames = registry.valueLists.lists.contains { $0.kind == .merchant } ? blindIndex : nil
-        let content = (registry.activeRulesText ?? registry.program.text, registry.activeModel, registry.shadowModel)
+        let content = (
+            registry.activeRulesText ?? registry.program.text, registry.activeModel, registry.shadowModel,
+            registry.version
+        )
         // Lists change often, and new detectors cost time and their caches.
         if let adopted, adopted == content {
             live.lists = registry.valueLists
@@ -62,9 +65,12 @@ public final class Judge {
         let active = registry.activeModel.flatMap { model($0, registry) }
         let inShadow = registry.shadowModel.flatMap { model($0, registry) }
         live = Detector(
-            model: active, rules: rules, lists: registry.valueLists, cacheCapacity: active == nil ? 1 : cacheCapacity)
+            model: active, rules: rules, lists: registry.valueLists, cacheCapacity: active == nil ? 1 : cacheCapacity,
+            version: registry.version)
         shadow = inShadow.map {
-            Detector(model: $0, rules: rules, lists: registry.valueLists, cacheCapacity: cacheCapacity)
+            Detector(
+                model: $0, rules: rules, lists: registry.valueLists, cacheCapacity: cacheCapacity,
+                version: registry.version)
         }
         models = JudgingModels(
             active: active == nil ? nil : registry.activeModel, shadow: shadow == nil ? nil : registry.shadowModel)
@@ -87,7 +93,8 @@ public final class Judge {
             beside.append(
                 assessment.scores.map {
                     RecordScores.ShadowScore(
-                        probability: $0.probability, decision: assessment.decision, choice: assessment.choice)
+                        probability: $0.probability, decision: assessment.ruling.decisionForAlerts,
+                        choice: assessment.choice)
                 })
         }
         var judged: [Judged] = []

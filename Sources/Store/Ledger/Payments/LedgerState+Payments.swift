@@ -208,7 +208,7 @@ private struct Admission {
     func conclude(
         _ groups: [ProposedGroup], _ drafts: [Draft], _ state: inout LedgerState, _ undo: inout LedgerUndo
     ) -> (outcomes: [GroupOutcome], news: [LedgerGroup]) {
-        var scoring = Scoring(judge, at: time, mode: .enforced)
+        var scoring = Scoring(judge, at: time, mode: state.control.registry.observing.mode)
         for position in events.indices { scoring.take(events, at: position, &state, &undo) }
         var (judged, tokens) = (scoring.finish(&state)[...], scoring.tokens[...])
         var outcomes: [GroupOutcome] = []

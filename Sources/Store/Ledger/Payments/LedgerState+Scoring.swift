@@ -40,7 +40,7 @@ struct Scoring {
 
     /// Brings the profiles of this event up to date.
     mutating func prepare(for event: PaymentEvent, _ state: inout LedgerState) {
-        if lessons.areDue(before: event) { finish(&state) }
+        if lessons.areDue(before: event, in: state.profiles) { finish(&state) }
     }
 
     /// That of an event that was taken.
@@ -79,8 +79,9 @@ extension LedgerState {
         var bodies = bodyReader(sealer, at: time, merchantNames: judge.merchantNames)
         let event = try bodies.event(record.id, record.userKey, record.body, group: 0)
         _ = profiles.stage(event) { judge.stage(event, $0, history: $1) }
+        let terms = control.registry.alertTerms(at: time)
         return judge.withoutHits {
-            judge.judgeStaged(&budgets, control.registry.alertTerms(at: time))[0].decision
+            judge.judgeStaged(&budgets, terms, mode: control.registry.observing.mode)[0].decision
         }
     }
 

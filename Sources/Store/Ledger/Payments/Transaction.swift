@@ -30,6 +30,7 @@ public struct Transaction: Sendable, Equatable {
     public var fields = OwnFields()
 
     public var eventKind: EventKind { kind.flatMap { EventKind(name: $0) } ?? .payment }
+    public var paymentOutcome: PaymentOutcome? { outcome.flatMap { PaymentOutcome(name: $0) } }
     public var understoodCountry: CountryTag { country ?? Country.ofLocation(location) }
 
     /// The id by which it is searched for, held and erased. Each guest is a customer with the id of its one payment.

@@ -61,6 +61,10 @@ extension DetectionRegistry {
             ownRates = new
             ratesMark = mark
             return mark.revision
+        case .setObserving(let isOn):
+            guard observing.isOn != isOn else { return nil }
+            observing = Observing(isOn: isOn, mark: mark)
+            return mark.revision
         case .upgrade(let new, let isNew):
             version = new
             if isNew, alertLimitMark == nil { alertLimit = .standard }
@@ -80,6 +84,7 @@ extension DetectionRegistry {
         case .shadowModel: activations.last { $0.role == .shadow }?.mark.revision ?? 0
         case .deleteList, .removeModel, .upgrade: 0
         case .setAlertLimit: alertLimitMark?.revision ?? 0
+        case .setObserving: observing.version
         }
     }
 
@@ -100,6 +105,7 @@ extension DetectionRegistry {
         case .shadowModel(nil): return precondition.holds(for: stored(shadowModel))
         case .setAlertLimit: return precondition.holds(for: alertLimitMark?.revision ?? 0)
         case .putRates: return precondition.holds(for: ratesMark?.revision ?? 0)
+        case .setObserving: return precondition.holds(for: observing.version)
         case .upgrade: return true
         }
     }

@@ -43,6 +43,7 @@ public struct DetectionRegistry: Sendable, Equatable {
     public internal(set) var alertLimitMark: ChangeMark?
     /// The last change of the rates; nil if there was none.
     public internal(set) var ratesMark: ChangeMark?
+    public internal(set) var observing = Observing()
     /// What the lists come to for the rules.
     public internal(set) var valueLists = ValueLists()
     /// Of all entries of lists; `Int64.max`: none has an end.
@@ -142,6 +143,7 @@ public struct DetectionRegistry: Sendable, Equatable {
         (one.revision, one.rules, one.lists, one.models) == (other.revision, other.rules, other.lists, other.models)
             && (one.activeModel, one.shadowModel, one.activations, one.alertLimit, one.alertLimitMark)
                 == (other.activeModel, other.shadowModel, other.activations, other.alertLimit, other.alertLimitMark)
+            && one.observing == other.observing
             && (one.rates, one.ratesMark) == (other.rates, other.ratesMark)
     }
 

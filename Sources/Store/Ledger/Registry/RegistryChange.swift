@@ -26,6 +26,7 @@ public enum RegistryChange: Sendable, Equatable {
     case removeModel(ModelID)
     /// Nil: thresholds choose the alerts.
     case setAlertLimit(AlertLimit?)
+    case setObserving(Bool)
     /// The cluster keeps to this version from now on: part of a `VersionChange`.
     /// - Parameter isNew: the cluster leaves 0.1 without payments, and begins with an alert budget.
     case upgrade(ClusterVersion, isNew: Bool)
@@ -128,6 +129,7 @@ extension RegistryChange: Change {
         {
             return .upgradeUnfinished(what: "what version 0.3 adds to the rules")
         }
+        if version < .v0_4, case .setObserving = self { return .upgradeUnfinished(what: "observing") }
         guard version < .v0_2 else { return nil }
         switch self {
         case .setAlertLimit: return .upgradeUnfinished(what: "an alert budget")
@@ -156,6 +158,7 @@ extension RegistryChange: ByteCodable {
         case upgrade = 12
         case putListWithDetails = 13
         case addToListWithDetails = 14
+        case setObserving = 20
         case putRates = 15
     }
 
@@ -182,6 +185,7 @@ extension RegistryChange: ByteCodable {
         case .shadowModel(let id): writer.put(Tag.shadowModel, id)
         case .removeModel(let id): writer.put(Tag.removeModel, id.rawValue)
         case .setAlertLimit(let limit): writer.put(Tag.setAlertLimit, limit)
+        case .setObserving(let isOn): writer.put(Tag.setObserving, isOn)
         case .upgrade(let version, let isNew): writer.put(Tag.upgrade, version, isNew)
         }
     }
@@ -223,6 +227,7 @@ extension RegistryChange: ByteCodable {
         case .shadowModel: self = .shadowModel(try reader.readOptional())
         case .removeModel: self = .removeModel(try ModelID(from: &reader))
         case .setAlertLimit: self = .setAlertLimit(try reader.readOptional())
+        case .setObserving: self = .setObserving(try reader.next())
         case .upgrade:
             let version = try ClusterVersion(from: &reader)
             self = .upgrade(version, isNew: try Bool(from: &reader))
@@ -238,7 +243,9 @@ extension RegistryChange: ByteCodable {
         case .putRates(let rates): 64 + rates.unitsPerEuro.count * 12
         case .removeFromList(_, let keys): 128 + keys.count * 8
         case .putModel(_, let artifact): artifact.count + 64
-        case .deleteList, .activateModel, .rollBackModel, .shadowModel, .removeModel, .setAlertLimit, .upgrade: 128
+        case .deleteList, .activateModel, .rollBackModel, .shadowModel, .removeModel, .setAlertLimit, .setObserving,
+            .upgrade:
+            128
         }
     }
 }

@@ -69,6 +69,7 @@ public struct ControlState: Sendable, Equatable {
             Part(.v0_3, \.ruleHits),
             Part(.v0_3, \.analystsMayBlock),
             Part(.v0_4, \.timeline), Part(.v0_4, \.backups.unconfirmedSinceMicroseconds),
+            Part(.v0_4, \.registry.observing),
             Part(.v0_4, \.placeholders),
             Part(.v0_4, \.registry.ownRates), Part(.v0_4, \.registry.ratesMark),
         ]

@@ -17,6 +17,8 @@ struct CasePayment: Sendable {
     var card: UInt64
     let amount: Amount
     let euros: Double
+    /// The outcome that came with it.
+    let outcome: PaymentOutcome?
     /// For an alert, the hash values of its reasons' codes.
     var rules: [Int] = []
 
@@ -34,6 +36,7 @@ struct CasePayment: Sendable {
         merchantID = keys[1]
         amount = transaction.amount
         euros = event.amountEuros
+        outcome = transaction.paymentOutcome
     }
 
     func key(_ kind: CaseLink.Kind) -> CaseKey? {

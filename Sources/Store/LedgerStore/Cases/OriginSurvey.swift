@@ -87,14 +87,20 @@ struct OriginSurvey {
             guard !ids.isEmpty else { continue }
             let rows = try connection.query(
                 """
-                SELECT t.id, t.body FROM unnest($1::uuid[]) AS w (wanted), \(LedgerStore.transaction(withID: "wanted"))
+                SELECT t.id, t.body, o.outcome, o.code
+                FROM unnest($1::uuid[]) AS w (wanted), \(LedgerStore.transaction(withID: "wanted"))
+                    \(LaterFacts.outcome(before: "$2, \(Int32.max)"))
                 WHERE t.decision = 'approve' AND t.log_index <= $2
                 """, [.uuidArray(ids), .bits(through?.rawValue ?? UInt64(Int64.max))])
             for row in 0..<rows.rowCount {
                 let payment = try CasePayment(try rows.id(row, 0), try rows.bytea(row, 1), &reader)
                 guard payment.key(key.kind) == key, span ~= payment.time else { continue }
+                // Declined attempts may belong to an attack, but make nobody a regular, and no origin public.
+                let outcome = try rows.outcome(row, 2, of: payment.id)?.outcome ?? payment.outcome
+                let wentThrough = Course(.approve, outcome) == .wentThrough
+                guard wentThrough || payment.time >= start else { continue }
                 if payment.time < start { earlier.append(payment) } else { during.append(payment) }
-                if !suspects.contains(payment.user) {
+                if wentThrough, !suspects.contains(payment.user) {
                     others.insert(payment.user)
                     if payment.time < start { regulars.insert(payment.user) }
                 }

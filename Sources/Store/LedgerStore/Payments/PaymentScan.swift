@@ -14,6 +14,7 @@ struct Glance: Sendable {
     let transaction: Transaction
     let ruling: Ruling
     var decision: Decision { ruling.decision }
+    let course: Course
     let verdict: Verdict?
     /// The one that was asked for.
     let hasReason: Bool
@@ -102,20 +103,23 @@ extension PostgresConnection {
         if ids == nil { try execute("SET LOCAL enable_sort = off") }
         let result = try self.query(
             """
-            SELECT l.applied_index, t.id, t.occurred_at, \(LaterFacts.body()), \(LedgerStore.ruling), \(verdict), \(hasReason)
+            SELECT l.applied_index, t.id, t.occurred_at, \(LaterFacts.body()), \(LedgerStore.ruling), \(verdict),
+                \(hasReason), o.outcome, o.code
             FROM ledger l LEFT JOIN LATERAL (
                 SELECT * FROM transactions \(query.condition) ORDER BY occurred_at DESC, id DESC LIMIT \(Glance.stretch)
-            ) t ON true \(label) ORDER BY t.occurred_at DESC, t.id DESC
+            ) t ON true \(label) \(LaterFacts.outcome()) ORDER BY t.occurred_at DESC, t.id DESC
             """, query.parameters)
         try rollBack()
         var (reader, glances) = (reader, [Glance]())
         for row in 0..<result.rowCount where !result.isNull(row, 1) {
             let id = try result.id(row, 1)
+            let transaction = try reader.transaction(id, result.bytea(row, 3))
+            let ruling = try result.ruling(row, 4)
+            let outcome = try result.outcome(row, 7, of: id)?.outcome ?? transaction.paymentOutcome
             glances.append(
                 Glance(
                     place: TransactionCursor(occurredAtMicroseconds: try result.timestamp(row, 2), id: id),
-                    transaction: try reader.transaction(id, result.bytea(row, 3)),
-                    ruling: try result.ruling(row, 4),
+                    transaction: transaction, ruling: ruling, course: Course(ruling, outcome),
                     verdict: try result.optional(row, 5, result.verdict), hasReason: try result.bool(row, 6)))
         }
         return (glances, try result.index(0, 0))

@@ -13,6 +13,7 @@ public struct PaymentSieve: Equatable, Sendable {
     public var label: String?
     /// The code of one of the reasons.
     public var rule: String?
+    public var course: Course?
     public var kind: EventKind?
     public var country: CountryTag?
     public var currency: Currency?
@@ -32,6 +33,7 @@ public struct PaymentSieve: Equatable, Sendable {
         let payment = glance.transaction
         if let label, label != (glance.verdict?.name ?? Self.noLabel) { return false }
         if rule != nil, !glance.hasReason { return false }
+        if let course, course != glance.course { return false }
         if let kind, kind != payment.eventKind { return false }
         if let country, country != payment.understoodCountry { return false }
         if let currency, currency != payment.amount.currency { return false }

@@ -10,7 +10,7 @@ from datetime import datetime
 from decimal import Decimal
 from typing import Literal
 
-AlertState = Literal["open", "assigned", "confirmed", "dismissed"]
+AlertState = Literal["open", "assigned", "confirmed", "dismissed", "declined"]
 Channel = Literal["card_present", "online", "mobile", "atm", "transfer", "other"]
 Consistency = Literal["linearizable", "local"]
 Decision = Literal["approve", "review", "block", "challenge"]
@@ -446,6 +446,7 @@ class AlertCounts:
     confirmed: int
     dismissed: int
     mine: int
+    declined: int | None = None
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

@@ -237,6 +237,7 @@ final class TableReplacer {
         _ pieces: [PieceSummary], of snapshot: LedgerSnapshot, from source: any PieceSource,
         _ connection: PostgresConnection
     ) throws -> Int {
+        try LedgerSchema.addValues(of: snapshot.header.schemaVersion, connection)
         status.withLock { $0.isPartial = true }
         var estimate = Estimate(totalBytes: pieces.totalBytes)
         let installation = PieceReplacement(
