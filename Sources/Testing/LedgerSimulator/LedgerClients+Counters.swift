@@ -31,6 +31,7 @@ extension LedgerClients {
     static let countersOf0_4 = """
 
           kronor: { by: user, sum: amount, in: SEK, where: not known(outcome), within: 1d, capacity: 100 }
+          paid: { by: user, where: course == went_through, within: 1d, capacity: 100 }
           gap: { by: user, since: last, where: not known(outcome), within: 1d, capacity: 100 }
         """
 

@@ -17,16 +17,16 @@ private struct ListedHistory: HistorySource {
     }
 
     /// The label of a payment with these verdicts, and whether its merchant is still new at the customer's next one.
-    private func learn(_ decision: Decision, _ verdicts: [Verdict?]) throws -> (
+    private func learn(_ ruling: Ruling, _ verdicts: [Verdict?]) throws -> (
         label: TrainingSequence.Label, isNew: Float
     ) {
         let first = payment(hour: 0)
-        var source = ListedHistory(items: [.payment(first, number: 0, decision: decision)])
+        var source = ListedHistory(items: [.payment(first, number: 0, ruling: ruling)])
         var previous: Verdict?
         for verdict in verdicts {
             let label = LabelEvent(
                 payment: first, verdict: verdict, previous: previous,
-                labelledAtMicroseconds: first.occurredAtMicroseconds, course: decision)
+                labelledAtMicroseconds: first.occurredAtMicroseconds, ruling: ruling)
             source.items.append(.label(label, number: 0))
             previous = verdict
         }

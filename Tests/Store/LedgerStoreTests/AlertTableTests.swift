@@ -210,6 +210,7 @@ extension TestCommands {
                     case .confirm: .confirmed
                     case .dismiss: .dismissed
                     case .assign, .note: .assigned
+                    case .close: .declined
                     }
                 return LedgerReview(
                     id: id(number), author: "ada", action: action,

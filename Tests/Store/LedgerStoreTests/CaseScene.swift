@@ -67,6 +67,7 @@ final class CaseScene {
             case .open, .assigned: .assign(to: assignee)
             case .confirmed: .confirm
             case .dismissed: .dismiss
+            case .declined: .close
             }
         let standing = AlertStanding(state: state, assignee: assignee, revision: revision, lastReview: 1)
         let made = LedgerReview(id: id, author: name, action: action, note: nil, standing: standing, label: nil)

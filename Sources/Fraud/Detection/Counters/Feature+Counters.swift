@@ -46,6 +46,7 @@ extension Feature {
     var ceiling: (value: Double, counter: String)? {
         switch self {
         case .smallCount1h: (32, "{by: user, where: amount <= 1, within: 1h}")
+        case .retries, .declines1h, .declinedOrders24h: (32, "{by: user, where: outcome == declined, within: 1h}")
         case .repeats1h: (32, "{by: [user, merchant], within: 1h}")
         case .deviceUsers, .ipUsers, .networkUsers: (12, "{by: \(originKey), distinct: user, within: 30d}")
         case .deviceLinkedFrauds, .ipLinkedFrauds, .networkLinkedFrauds:

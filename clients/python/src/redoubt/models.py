@@ -403,7 +403,7 @@ class StoredReview:
     revision: int
     reviewed_at: datetime
     author: str
-    action: ReviewAction
+    action: Literal["assign", "confirm", "dismiss", "note", "close"]
     state: AlertState
     assignee: str | None
     note: str | None
