@@ -14,6 +14,8 @@ public struct OutcomeAnswer: Codable, Equatable, Sendable {
     public var transactionID: String
     public var status: OutcomeStatus
     public var logIndex: UInt64
+    /// For own fields that don't fit their types; nil if there are none.
+    public var warnings: [InputFault]?
 
     public init(transactionID: String, status: OutcomeStatus, logIndex: UInt64) {
         (self.transactionID, self.status, self.logIndex) = (transactionID, status, logIndex)
@@ -30,6 +32,8 @@ public struct OutcomeResults: Codable, Equatable, Sendable {
         public var status = OutcomeStatus.invalid
         /// The faults of an invalid line, or the cause of a conflict.
         public var errors: [InputFault]?
+        /// As in `OutcomeAnswer`.
+        public var warnings: [InputFault]?
 
         public init(line: Int, transactionID: String?, errors: [InputFault]?) {
             (self.line, self.transactionID, self.errors) = (line, transactionID, errors)

@@ -4736,6 +4736,7 @@ components:
       properties:
         transaction_id: { $ref: "#/components/schemas/TransactionID" }
         status: { $ref: "#/components/schemas/OutcomeStatus" }
+        warnings: { $ref: "#/components/schemas/FieldWarnings" }
         log_index: { type: integer }
     OutcomeResults:
       type: object
@@ -4756,6 +4757,7 @@ components:
               line: { type: integer, description: "Counted from 1, blank lines included." }
               transaction_id: { type: string, description: Absent if the line has neither an id nor a known reference. }
               status: { $ref: "#/components/schemas/OutcomeStatus" }
+              warnings: { $ref: "#/components/schemas/FieldWarnings" }
               errors: { type: array, items: { type: object, required: [detail], properties: { field: { type: string }, detail: { type: string } } } }
     UserProfile:
       type: object

@@ -98,6 +98,7 @@ public protocol LedgerBackend: Sendable {
     func currentVersion() async throws(BackendError) -> ClusterVersion
     var intake: Intake { get }
     func prepare(_ payments: inout [SubmittedTransaction], for purpose: IntakePurpose) async throws(BackendError)
+    func warnings(about report: OutcomeReport) -> [InvalidField]
     /// The numbers of this node and of the leader; nil while it knows no leader. Every reply reads this.
     var leadership: (node: UInt64, leader: UInt64)? { get }
 

@@ -1,7 +1,6 @@
 import Basics
+import Detection
 import Testing
-
-@testable import Detection
 
 /// Payments with their decisions, and the outcomes and labels that they get in the end.
 private struct Story {
@@ -91,9 +90,8 @@ struct FactOrderTests {
     /// All that rules and models would see of the payment.
     private func view(_ profiles: Profiles, of payment: PaymentEvent) -> [Double] {
         var profiles = profiles
-        var observation = profiles.observe(payment)
-        observation.counts = profiles.counters.take(payment)
-        let counts = Story.rules.context(for: payment, observation, lists: ValueLists()).context.counts
+        let observation = profiles.observe(payment)
+        let counts = profiles.counters.take(payment).values
         let features = [observation.features, observation.modelFeatures].flatMap { $0.withUnsafeValues(Array.init) }
         return counts.map { $0.isNaN ? -1 : $0 } + features.map(Double.init)
     }

@@ -15,6 +15,13 @@ import Testing
         #expect(RuleProgram.standardText.contains("reason: the customer is on the list of blocked customers"))
     }
 
+    @Test func `take a further rule that was written for the table of version 0_3`() throws {
+        let more = try RuleProgram(
+            yaml: RuleProgram.standardText + "\n  - {id: own, when: amount > 500 * amounts.euro, points: 1}")
+        #expect(more.codes(context(event(amount: 9_000_00, currency: "SEK"))) == ["own"])
+        #expect(more.codes(context(event(amount: 900_00, currency: "SEK"))) == [])
+    }
+
     /// A known user's usual payment at a usual merchant.
     private var ordinary: RuleContext {
         var features: [Feature: Float] = [:]

@@ -46,7 +46,7 @@ private struct ListedHistory: HistorySource {
     @Test(arguments: Verdict.allCases)
     func `sees the payment unlabelled, and as a habit unless it was blocked`(verdict: Verdict) throws {
         #expect(try learn(.approve, []).isNew != learn(.block, []).isNew)
-        for decision in [Decision.approve, .block] {
+        for decision in [Ruling.approve, .block] {
             let (never, withdrawn) = (try learn(decision, []), try learn(decision, [verdict, nil]))
             #expect(try learn(decision, [verdict]).label != .unknown)
             #expect(never.label == .unknown && withdrawn.label == .unknown)

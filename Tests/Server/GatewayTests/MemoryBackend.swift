@@ -130,6 +130,7 @@ final class MemoryBackend: GatewayBackend, LedgerBackend, PaymentBackend, Counte
     func control(_ consistency: ReadConsistency) -> ControlState { LedgerState().control }
     var intake: Intake { .standard }
     func prepare(_ payments: inout [SubmittedTransaction], for purpose: IntakePurpose) {}
+    func warnings(about report: OutcomeReport) -> [InvalidField] { [] }
     func streamEnds() -> [StreamEnd] { [] }
 
     func change<Kind: Change>(

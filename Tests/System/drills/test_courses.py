@@ -7,6 +7,7 @@ from clusters import SharedClusterTest
 
 RULES = """
 version: 2
+fields: {cvc_passed: boolean}
 counters:
   on_device: {by: device, within: 1h}
 rules:
@@ -67,6 +68,11 @@ class Courses(SharedClusterTest):
         attempts.append(self.pay(device_id=self.user))
         self.decline(attempts[-1])
         self.assertCountEqual(self.waiting(), [one["transaction_id"] for one in attempts[4:]])
+
+    def test_an_outcome_with_a_mistyped_field_counts_with_a_warning(self):
+        path = f"/transactions/{self.pay()['transaction_id']}/outcome"
+        answer = self.send("POST", path, outcome="declined", fields={"cvc_passed": "unchecked"})
+        self.assertEqual((answer["status"], answer["warnings"][0]["field"]), ("accepted", "fields.cvc_passed"))
 
     def test_a_challenge_keeps_the_alert(self):
         answer = self.pay(amount=100, country="BR")

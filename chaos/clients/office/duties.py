@@ -101,7 +101,8 @@ def use_four_eyes(books: Books, chance: random.Random) -> None:
 
 def is_blocked(clerk: Clerk, device: str) -> bool:
     answer = clerk.ask("POST /transactions", body={"kind": "login", "device_id": device}, query="dry_run=true").body
-    return bool(answer["decision"] == "block" and answer["reasons"][0]["code"] == "blocked_by_hand")
+    decision = answer.get("observed_decision", answer["decision"])
+    return bool(decision == "block" and answer["reasons"][0]["code"] == "blocked_by_hand")
 
 
 def block_device(books: Books, chance: random.Random) -> None:
@@ -150,6 +151,31 @@ def resend_with_outcome(books: Books, chance: random.Random) -> None:
     books.charges[charge] = customer
 
 
+def observe_and_decline(books: Books, chance: random.Random) -> None:
+    """The cluster observes for one large payment, whose decline then closes its alert."""
+    ed, flo = Clerk("office-ed", books), Clerk("office-flo", books)
+    customer = Customer(f"office-observed-{chance.getrandbits(64)}")
+
+    def switch(is_on: bool) -> None:
+        pending = ed.ask("PUT /observing", body={"observing": is_on})
+        flo.ask("POST /approvals/{id}/approve", pending.body["approval"])
+
+    switch(True)
+    body = _payment(customer, 0, 9_000, chance)
+    ed.ask("POST /transactions", body=body)
+    payment = customer.payments[0].id
+    eventually("the alert", lambda: ed.ask("GET /alerts/{id}", payment, may=(404,)).status == 200)
+    switch(False)
+    # An election between the outcome and the closing leaves the alert open until the next report.
+    for _ in range(2):
+        ed.ask("POST /transactions/{id}/outcome", payment, body={"outcome": "declined"})
+    alert = ed.ask("GET /alerts/{id}", payment).body
+    stored = alert["transaction"]
+    assert stored["decision"] == "approve" != stored["observed_decision"], f"not observed: {stored}"
+    is_attack = "alert.attack" in [reason["code"] for reason in stored["reasons"]]
+    assert alert["revision"] > 0 or is_attack, f"the alert of a declined payment waits: {alert}"
+
+
 def revoke_token(books: Books, _: random.Random) -> None:
     token = mint(f"office-leaver-{len(books.revoked_tokens)}", "viewer")
 
@@ -187,6 +213,7 @@ RESTS: dict[Callable[[Books, random.Random], None], float] = {
     block_device: 5,
     take_verdict_back: 4,
     resend_with_outcome: 2,
+    observe_and_decline: 6,
     revoke_token: 5,
     change_key: 15,
     back_up: 15,

@@ -106,6 +106,11 @@ extension RuleExpressionParser {
     }
 
     private mutating func amounts(_ name: String, _ token: RuleToken) -> Operand? {
+        // The standard rules of earlier versions declare this table, and scripts add their rules to the standard ones.
+        if name == "amounts.euro", scope.version >= 2, scope.tables["euro"] == nil {
+            code.emitConstant(1)
+            return Operand(type: .money, offset: token.offset, unit: .written(CurrencyTag("EUR")!))
+        }
         guard name.hasPrefix("amounts."), let table = scope.tables[String(name.dropFirst(8))] else { return nil }
         code.emit(RuleInstruction(.table, index: table))
         return Operand(type: .money, offset: token.offset, unit: .payment)

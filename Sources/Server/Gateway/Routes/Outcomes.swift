@@ -31,12 +31,19 @@ extension Responder {
         let result = made.outcome[0]
         guard result != .unknownTransaction else { throw Problem(.notFound, "there is no transaction \(id)") }
         guard let fault = result.fault else {
-            return try .json(OutcomeAnswer(transactionID: "\(id)", status: OutcomeStatus(result), logIndex: made.index))
+            var answer = OutcomeAnswer(transactionID: "\(id)", status: OutcomeStatus(result), logIndex: made.index)
+            answer.warnings = warnings(about: report)
+            return try .json(answer)
         }
         let kind: Problem.Kind = if case .referenceTaken = result { .referenceReused } else { .outcomeDiffers }
         throw Problem(
             kind, "nothing was added to \(id): \(fault)", faults: [InputFault(field: fault.field, detail: fault.reason)]
         )
+    }
+
+    private func warnings(about report: OutcomeReport) -> [InputFault]? {
+        let found = backend.ledger.warnings(about: report)
+        return found.isEmpty ? nil : found.map { InputFault(field: $0.field, detail: $0.reason) }
     }
 
     /// Takes valid outcomes even if other lines have faults.
@@ -59,7 +66,8 @@ extension Responder {
         for start in stride(from: 0, to: valid.count, by: partSize) {
             let part = valid[start...].prefix(partSize)
             let made = try await backend.payments.report(part.map(\.report), by: request.author.part(start))
-            for (place, result) in zip(part.map(\.place), made.outcome) {
+            for ((place, report), result) in zip(part, made.outcome) {
+                results[place].warnings = warnings(about: report)
                 results[place].status = OutcomeStatus(result)
                 results[place].errors = result.fault.map { [InputFault(field: $0.field, detail: $0.reason)] }
             }

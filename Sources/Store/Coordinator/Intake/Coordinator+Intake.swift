@@ -1,6 +1,6 @@
 import Basics
 import Detection
-package import Ledger
+public import Ledger
 import Replica
 
 /// Why payments pass the `Intake`.
@@ -31,12 +31,18 @@ extension Coordinator {
         }
     }
 
-    /// The same for what an outcome adds to its payment.
+    /// What the `Intake` has to say of an outcome's fields.
+    public func warnings(about report: OutcomeReport) -> [InvalidField] {
+        guard !report.fields.isEmpty else { return [] }
+        var details = SubmittedTransaction(detailsOf: report)
+        _ = intake.prepare(&details)
+        return details.warnings
+    }
+
+    /// As `prepare`, for what an outcome adds to its payment.
     package func prepared(_ report: OutcomeReport) -> OutcomeReport {
         guard report.hasDetails else { return report }
-        var details = SubmittedTransaction(transaction: Transaction(amount: .noMoney, occurredAtMicroseconds: 0))
-        details.transaction.providerReference = report.providerReference
-        details.transaction.fields = report.fields
+        var details = SubmittedTransaction(detailsOf: report)
         let removed = intake.prepare(&details)
         intakeWatch.count(details, removed: removed, isLive: false)
         return OutcomeReport(
@@ -59,6 +65,12 @@ extension Coordinator {
 }
 
 extension SubmittedTransaction {
+    fileprivate init(detailsOf report: OutcomeReport) {
+        self.init(transaction: Transaction(amount: .noMoney, occurredAtMicroseconds: 0))
+        transaction.providerReference = report.providerReference
+        transaction.fields = report.fields
+    }
+
     fileprivate var hasStandardPlaceholder: Bool {
         var copy = transaction
         return !copy.remove(.standard).isEmpty

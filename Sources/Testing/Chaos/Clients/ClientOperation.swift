@@ -204,7 +204,9 @@ extension CallOutcome {
             let score = document["score"] as? Double
             return AnsweredPayment(
                 id: document["transaction_id"] as? String ?? "", user: user, amount: document["amount"] as? String,
-                decision: (document["decision"] as? String).flatMap { name in score.map { "\(name) \(Float($0))" } },
+                decision: ((document["observed_decision"] ?? document["decision"]) as? String).flatMap { name in
+                    score.map { "\(name) \(Float($0))" }
+                },
                 label: user == nil ? nil : label.map { "\($0["label"] ?? ""):\($0["source"] ?? "")" } ?? "none")
         }
         transactions = payments.map(\.id)

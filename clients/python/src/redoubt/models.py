@@ -267,6 +267,7 @@ class OutcomeReceipt:
     transaction_id: str
     status: OutcomeStatus
     log_index: int
+    warnings: tuple[FieldError, ...] = ()
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -278,6 +279,7 @@ class OutcomeResult:
     status: OutcomeStatus
     transaction_id: str | None = None
     errors: tuple[FieldError, ...] = ()
+    warnings: tuple[FieldError, ...] = ()
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
