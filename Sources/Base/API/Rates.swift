@@ -4,7 +4,7 @@ public struct RateTable: Codable, Equatable, Sendable {
     public var version: UInt64
     /// All that are in effect.
     public var rates: [String: Double]
-    /// Those that replace built-in ones.
+    /// The rates that replace built-in ones.
     public var overrides: [String: Double]
     public var changedAt, changedBy: String?
 

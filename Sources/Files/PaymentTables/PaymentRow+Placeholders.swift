@@ -14,7 +14,7 @@ extension PaymentRow {
         clear(&deviceID, .deviceID)
         clear(&ip, .ip)
         clear(&reference, .reference)
-        clear(&providerReference, .reference)
+        clear(&providerReference, .providerReference)
         if fields.contains(where: placeholders.contains) {
             fields.removeAll(where: placeholders.contains)
             found.append(.fields)

@@ -4,7 +4,7 @@ public struct BacktestGaps: Sendable {
     private let active: RuleProgram
     private let today: ValueLists
     private let listNames: [String]
-    /// Those that no payment has had so far.
+    /// The fields that no payment has had so far.
     private var absentFields: [DeclaredField]
     private var payments = 0
     private var withoutModel = 0

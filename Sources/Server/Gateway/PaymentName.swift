@@ -59,8 +59,10 @@ extension Responder {
     /// All lines that are not blank.
     ///
     /// - Parameter what: a line is one, such as "label".
+    /// - Parameter triesSecondName: `provider_reference` finds the payment if the line's first name does not.
     func lines<Content>(
-        of body: ByteBuffer, _ what: String, maxBytes: Int = 4096, _ read: (inout DocumentFields) -> Content?
+        of body: ByteBuffer, _ what: String, maxBytes: Int = 4096, triesSecondName: Bool = true,
+        _ read: (inout DocumentFields) -> Content?
     ) async throws -> [NamedLine<Content>] {
         var (lines, names) = ([NamedLine<Content>](), [PaymentName?]())
         var secondNames: [PaymentName?] = []
@@ -87,6 +89,7 @@ extension Responder {
         }
         guard !lines.isEmpty else { throw Problem(.malformedDocument, "the body holds no \(what)") }
         for (place, id) in try await ids(of: names).enumerated() { lines[place].id = id }
+        guard triesSecondName else { return lines }
         let untried = zip(lines, secondNames).map { $0.id == nil ? $1 : nil }
         for case (let place, let id?) in try await ids(of: untried).enumerated() { lines[place].id = id }
         return lines

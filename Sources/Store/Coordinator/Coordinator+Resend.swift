@@ -60,9 +60,10 @@ extension Coordinator {
         group.mayBeKnown = true
         while true {
             let tried = group.records.map(\.fingerprint)
+            var hasCompleted = false
             do throws(BackendError) {
                 if var found = try await compare(original.records.map(submitted), original.records) {
-                    found.completeNewPayments(sealer)
+                    hasCompleted = found.completeNewPayments(sealer)
                     _ = try await commit(found.reports.map(\.report), deadline: deadline)
                     group.records = found.records
                 }
@@ -74,7 +75,14 @@ extension Coordinator {
             }
             group.isRefusedOnReuse = group.records.map(\.fingerprint) != tried
             let (index, outcome) = try await propose(group, deadline)
-            guard outcome.isReuse else { return (index, outcome) }
+            if outcome.isReuse { continue }
+            // A request may have stored the bare payment in the meantime, and the completed record was then a duplicate.
+            if hasCompleted, case .streamed = outcome,
+                let found = try await compare(original.records.map(submitted), original.records)
+            {
+                _ = try await commit(found.reports.map(\.report), deadline: deadline)
+            }
+            return (index, outcome)
         }
     }
 

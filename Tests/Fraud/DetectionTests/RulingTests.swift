@@ -95,7 +95,8 @@ struct RulingTests {
         #expect(try decision(["decision: review, priority: 1", "decision: block"], "approve") == .review)
         #expect(try decision(["decision: challenge"], "review") == .challenge)
         #expect(try decision(["decision: challenge"], "block") == .block)
-        #expect(try decision(["decision: challenge", "points: 0.95"], "approve") == .review)
+        #expect(
+            try decision(["decision: challenge", "points: 0.95"], "approve") == .challenge.with(.challengeWithAlert))
     }
 
     @Test func `a declined attempt is an alert only in an attack`() throws {

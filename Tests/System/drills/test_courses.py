@@ -74,6 +74,13 @@ class Courses(SharedClusterTest):
         answer = self.send("POST", path, outcome="declined", fields={"cvc_passed": "unchecked"})
         self.assertEqual((answer["status"], answer["warnings"][0]["field"]), ("accepted", "fields.cvc_passed"))
 
+    def test_the_outcome_of_a_lost_attempt_stays_away_from_another(self):
+        self.pay(reference=self.user + "-1", provider_reference=self.user)
+        line = {"reference": self.user + "-2", "provider_reference": self.user, "outcome": "authorised"}
+        _, text = self.nodes.request("POST", "/outcomes", json.dumps(line), {"Content-Type": "application/x-ndjson"})
+        self.assertEqual(json.loads(text)["unknown"], 1)
+        self.assertNotIn("outcome", self.get(f"/transactions/{self.user}"))
+
     def test_a_challenge_keeps_the_alert(self):
         answer = self.pay(amount=100, country="BR")
         self.assertEqual((answer["decision"], answer["alert"]), ("challenge", True))

@@ -108,7 +108,7 @@ def results(books: Books, is_restored: bool) -> list[dict[str, object]]:
     checks = [
         ("customers", _customers, f"{len(books.customers)} customers, {erased} erased, {held} held"),
         ("access", _access, f"{len(books.requests)} requests, {len(books.revoked_tokens)} revoked tokens"),
-        ("acts", _acts, f"{len(books.blocks)} blocks, {len(books.labels)} verdicts taken back, {len(books.charges)} ids"),
+        ("acts", _acts, f"{len(books.blocks)} blocks, {len(books.labels)} withdrawals, {len(books.charges)} ids"),
         ("audit", _audit, f"{books.made.total()} changes"),
     ]
     found = [

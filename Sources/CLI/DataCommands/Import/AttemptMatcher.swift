@@ -10,7 +10,7 @@ struct PlannedRow {
     let isNew: Bool
     /// The stored payment that stands for it.
     var match: ImportMatches.Known?
-    /// Those of its ids that a stored payment has.
+    /// The ids of the row that a stored payment has.
     var taken: [String] = []
     /// The stored payment that has its shared id, its amount and about its time.
     var candidate: ImportMatches.Known?

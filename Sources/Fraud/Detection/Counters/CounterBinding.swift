@@ -21,9 +21,8 @@ struct CounterBinding: Sendable, Equatable {
         lists.lists = all.lists.filter { definition.code.listNames.contains($0.name) }
         readsRegistry = converts || !definition.code.listNames.isEmpty
         let isPlainSum = definition.shape.measure == .sum && !definition.isMoney
-        isReversible =
-            all.version >= .v0_4 && !definition.reads.subtracting(.decision).isEmpty
-            && (isPlainSum || definition.longestSeconds != nil)
+        let takesEventsBack = !definition.reads.subtracting(.decision).isEmpty || definition.code.asksForAbsentFields
+        isReversible = all.version >= .v0_4 && takesEventsBack && (isPlainSum || definition.longestSeconds != nil)
     }
 
     /// Zero if the counter depends on its text alone.
@@ -36,6 +35,15 @@ struct CounterBinding: Sendable, Equatable {
             digest = Mathematics.mixed(digest &+ list.identifier &+ entries)
         }
         return digest
+    }
+}
+
+extension RuleCode {
+    /// Whether a field that comes with the outcome can change a result that was known. Otherwise it only adds events.
+    var asksForAbsentFields: Bool {
+        guard !fieldNames.isEmpty else { return false }
+        return instructions.contains { $0.operation == .known || $0.operation == .fallback }
+            || tests.contains { if case .known = $0 { true } else { false } }
     }
 }
 

@@ -60,6 +60,9 @@ struct CounterCompiler {
             shape.capacity = Int(try RuleDocument.number(capacity, "capacity", in: bounds))
         }
         if let reason = conflict(in: shape) { throw fault(reason) }
+        if measure == .last, code.asksForAbsentFields {
+            warnings.append(fault("keeps a last value, and can't take it back if a field comes with the outcome"))
+        }
         for name in code.listNames.sorted() { meaning += "\(name): \(scope.lists[name]!.name)\n" }
         meaning += "\(measure.rawValue) \(shape.windowMicroseconds) \(shape.capacity)"
         return CounterDefinition(counter.name, identity: RuleNames.fingerprint(meaning.utf8), shape, parts, code)

@@ -34,7 +34,7 @@ public final class CounterDefinition: Sendable {
     /// The identity without the binding.
     let textIdentity: UInt64
     let binding: CounterBinding
-    /// Its cells hold sums multiplied by this. Whole numbers add up to the same in any order.
+    /// The cells hold sums multiplied by this. Whole numbers add up to the same in any order.
     let scale: Double
     public let shape: CounterShape
     let reads: LaterFacts

@@ -126,7 +126,7 @@ public struct Counters: Sendable {
             let before = old.flatMap { definition.contribution(of: $0) }
             let after = definition.contribution(of: new)
             guard before != after else { continue }
-            if let before { entries[place].counter.add(before, sign: -1) }
+            if let before, definition.shape.measure != .last { entries[place].counter.add(before, sign: -1) }
             if let after { entries[place].counter.add(after) }
         }
     }

@@ -11,8 +11,8 @@ public struct Placeholders: Sendable, Equatable {
         case merchantID = "merchant_id"
         case deviceID = "device_id"
         case ip, country
-        /// Provider references too.
         case reference
+        case providerReference = "provider_reference"
         /// The own fields that have no values under their name, "fields.NAME".
         case fields
     }
@@ -42,7 +42,7 @@ public struct Placeholders: Sendable, Equatable {
             || name.hasPrefix(ownPrefix) && OwnFields.isValid(name: String(name.dropFirst(ownPrefix.count)))
     }
 
-    /// Those that apply to the field with this name.
+    /// The values that apply to the field with this name.
     public func values(for name: String) -> [String] {
         values[name] ?? (name.hasPrefix(Self.ownPrefix) ? values[Field.fields.rawValue] : nil) ?? []
     }
@@ -92,6 +92,7 @@ extension Placeholders {
             .ip: missing + ["0", "0.0.0.0", "127.0.0.0/8", "255.255.255.255", "::", "::1", "localhost"],
             .country: missing + ["--", "XX", "ZZ", "xx", "zz", "T1"],
             .reference: missing + [nilUUID],
+            .providerReference: missing + ["0"],
             .fields: printed + [nilUUID],
         ]
         return Placeholders(Dictionary(uniqueKeysWithValues: values.map { ($0.key.rawValue, $0.value) }))

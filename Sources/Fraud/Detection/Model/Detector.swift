@@ -207,11 +207,12 @@ public final class Detector {
             let demands = Demands(block: outcome.blocks, challenge: outcome.challenges, review: outcome.reviews)
             return (demands, !outcome.isApproved)
         }
-        // In version 1 the rule with the highest rank decides. A challenge gives way if model or points would block.
+        // In version 1 the rule with the highest rank decides. If model or points would block, they add to a challenge.
         var demands = Demands()
         guard let decision = outcome.decision else { return (demands, true) }
         let pointsBlock = version >= .v0_4 && rules.decision(points: outcome.points) == .block
-        demands.add(decision == .challenge && (byScores == .block || pointsBlock) ? byScores : decision)
+        demands.add(decision)
+        if decision == .challenge, byScores == .block || pointsBlock { demands.add(byScores) }
         return (demands, false)
     }
 

@@ -4,9 +4,9 @@
 /// conversion of one of them. A written amount such as `100 EUR` is converted only when it is known what it meets, so
 /// `counters.spent > 100 EUR` converts nothing if the counter is in euros, and works for a login too.
 enum MoneyUnit: Sendable, Equatable {
-    /// That of the event which is judged.
+    /// The currency of the event that is judged.
     case payment
-    /// That of a counter with `in`, or of a feature in euros.
+    /// The currency of a counter with `in`, or of a feature in euros.
     case named(CurrencyTag)
     /// It takes the unit of what it meets, or else the payment's.
     case written(CurrencyTag)

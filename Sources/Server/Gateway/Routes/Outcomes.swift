@@ -49,7 +49,9 @@ extension Responder {
     /// Takes valid outcomes even if other lines have faults.
     fileprivate func outcomes(_ request: Request) async throws -> OutcomeResults {
         let unknown = TransactionID.unknown
-        let lines = try await lines(of: request.body, "outcome", maxBytes: maximumOutcomeBytes) {
+        // An outcome is final, and that of a lost attempt must not land on another attempt of its order.
+        let lines = try await lines(of: request.body, "outcome", maxBytes: maximumOutcomeBytes, triesSecondName: false)
+        {
             $0.outcome(of: unknown)
         }
         var results = lines.map {

@@ -34,8 +34,8 @@ public struct ImportService: LedgerService {
         }
         var (index, outcome) = try await commit()
         var resending: Resending?
-        if !outcome.reused.isEmpty, Self.isConsistent(records) {
-            if version >= .v0_4 { resending = try await coordinator.compare(payments, records) }
+        if !outcome.reused.isEmpty, version >= .v0_4 { resending = try await coordinator.compare(payments, records) }
+        if !outcome.reused.isEmpty, Self.isConsistent(resending?.records ?? records) {
             if let resending, resending.records != records {
                 records = resending.records
                 (index, outcome) = try await commit()

@@ -11,7 +11,7 @@ public import Security
 /// The list of placeholders may change between a payment and its repetition. The fingerprint therefore covers the payment
 /// with its placeholders, as it did before version 0.4, and only the body goes without them.
 public struct Intake: Sendable {
-    /// That of a new cluster.
+    /// The intake of a new cluster.
     public static let standard = Intake(placeholders: .standard)
 
     public let placeholders: Placeholders

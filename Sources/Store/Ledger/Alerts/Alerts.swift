@@ -11,7 +11,7 @@ public enum AlertState: UInt8, Sendable, CaseIterable, ByteCodable {
     case confirmed = 2
     /// It was not.
     case dismissed = 3
-    /// Its payment was declined before anybody took it up, so it needs no verdict. From version 0.4 on.
+    /// The payment was declined before anybody took it up, so it needs no verdict. From version 0.4 on.
     case declined = 4
 
     var hasVerdict: Bool { self == .confirmed || self == .dismissed }

@@ -72,7 +72,9 @@ package struct Resending {
 
     /// Puts the reports about new payments into their records, as if these had come with their outcomes. All reports that
     /// are left can then be committed before the records.
-    package mutating func completeNewPayments(_ sealer: Sealer) {
+    /// - Returns: whether there were such reports.
+    package mutating func completeNewPayments(_ sealer: Sealer) -> Bool {
+        let count = reports.count
         for id in Set(reports.map(\.report.id)) {
             guard let place = newPlaces[id], let payment = payments[id] else { continue }
             records[place] = ProposedRecord(
@@ -80,6 +82,7 @@ package struct Resending {
             records[place].fingerprint = payment.fingerprint
         }
         reports = reports.filter { newPlaces[$0.report.id] == nil }
+        return reports.count < count
     }
 
     /// False if the two contradict each other.

@@ -43,7 +43,7 @@ struct Scoring {
         if lessons.areDue(before: event, in: state.profiles) { finish(&state) }
     }
 
-    /// That of an event that was taken.
+    /// The ruling of an event that was taken.
     mutating func ruling(at position: Int, _ state: inout LedgerState) -> Ruling {
         if position >= judged.count { finish(&state) }
         return judged[position].decision.ruling

@@ -27,7 +27,7 @@ public struct ReferenceKeys: Sendable, Equatable, RandomAccessCollection {
 }
 
 extension Transaction {
-    /// Its reference and that of its provider, as far as it has them.
+    /// The reference and the provider reference, as far as it has them.
     public var references: [String] { [reference, providerReference].compactMap(\.self) }
 }
 

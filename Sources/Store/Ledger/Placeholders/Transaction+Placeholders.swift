@@ -4,7 +4,7 @@ extension PaymentField {
     fileprivate static let withPlaceholders: [(field: PaymentField, list: Placeholders.Field)] =
         [
             (.userID, .userID), (.merchantID, .merchantID), (.deviceID, .deviceID), (.ip, .ip),
-            (.reference, .reference), (.providerReference, .reference),
+            (.reference, .reference), (.providerReference, .providerReference),
         ]
 }
 

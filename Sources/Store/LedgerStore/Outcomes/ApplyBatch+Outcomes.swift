@@ -33,7 +33,7 @@ extension ApplyBatch {
         }
     }
 
-    /// Those that outcomes bring.
+    /// The references that outcomes bring.
     var lateReferences: [(key: IdempotencyKey, id: TransactionID, fingerprint: UInt64)] {
         entries.flatMap(\.outcomes).compactMap { outcome in
             guard let amendment = outcome.amendment, let key = amendment.reference else { return nil }

@@ -3,7 +3,7 @@
 /// `before` is a place in the log, as an entry and a position in it; nil means now. Adding zero keeps the planner from
 /// the indexes by the log's order.
 enum LaterFacts {
-    /// Its newest body: see `Amendment`.
+    /// The newest body: see `Amendment`.
     static func body(before: String? = nil) -> String { "coalesce(\(newest("body", in: .amendments, before)), t.body)" }
 
     /// Joins its newest report as `o`.

@@ -125,7 +125,7 @@ package final class ScrubExchange: TransferPart {
         return Piece(table: range.table, keys: (0...end).clamped(to: range.keys))
     }
 
-    /// Those that all members know.
+    /// The tables that all members know.
     var tables: [LedgerTable] { LedgerTable.compared(in: coordinator.clusterVersion) }
 
     /// The pieces whose digests a member knows without reading them; nil if it does not say.

@@ -9,7 +9,7 @@ struct PossibleValues {
 
     static func among(_ values: [Double]) -> Self { Self(ranges: Set(values).sorted().map { $0...$0 }) }
 
-    /// Those for which `value OPERATION limit` is true; nil if the operation is no comparison.
+    /// The values for which `value OPERATION limit` is true; nil if the operation is no comparison.
     static func that(_ operation: RuleInstruction.Operation, _ limit: Double) -> Self? {
         switch operation {
         case .less, .featureLess: Self(ranges: [-Double.infinity...limit.nextDown])
