@@ -23,10 +23,14 @@ public struct ImportMatches: Codable, Equatable, Sendable {
         public var line: Int
         /// The id of the stored payment.
         public var transactionID: String
-        /// What distinguishes the attempts of one order. All are nil unless the payment was found by a reference.
+        /// What distinguishes the attempts of one order. Nil unless the line's reference found the payment, or is free.
         public var occurredAt, outcome: String?
-        public var references: [String]?
         public var hasProviderReference: Bool?
+        /// Nil unless the line's reference found the payment. A guest has no id.
+        public var references: [String]?
+        public var userID: String?
+        /// True if the payment was found by its id, and no payment has the line's reference.
+        public var isReferenceFree: Bool?
 
         public init(line: Int, transactionID: String) { (self.line, self.transactionID) = (line, transactionID) }
     }

@@ -161,6 +161,7 @@ public final class PaymentTable {
         attempt { () throws(TableError) in try readMoney(row, into: &payment) }
         // A provider gives a refund the order of its payment.
         if payment.kind == .payment || !isFromProvider { payment.providerReference = secondID(row) }
+        if payment.kind == .refund, isFromProvider { payment.refunded = secondID(row) }
         nameMerchant(&payment)
         let object = value(.fields, row, "is no JSON object") { $0.hasPrefix("{") ? $0 : nil }
         payment.fields =

@@ -50,7 +50,9 @@ class SecondIds(ReadingTest):
 class Checkout(ImportTest):
     def test_a_shop_and_its_provider(self) -> None:
         self.shop = self.up()
-        for check in (self.placeholders, self.mistyped_fields, self.one_device, self.disputes, self.export_of_stripe):
+        checks = [self.placeholders, self.mistyped_fields, self.one_device, self.disputes, self.export_of_stripe]
+        checks += [self.one_customer, self.one_refund, self.third_id, self.second_id_later]
+        for check in checks:
             with self.subTest(check.__name__):
                 check()
 
@@ -69,6 +71,10 @@ class Checkout(ImportTest):
     def imported(self, *words: str) -> tuple[int, int, int]:
         result = self.shop.redoubt("import", *words)
         return result["payments"], result["duplicates"], result["outcomes"]
+
+    def said(self, file: str) -> str:
+        """Imports it, and returns the warnings too."""
+        return self.shop.run("bash", "-c", '"$0" import "$1" 2>&1', PROGRAM, file)
 
     def placeholders(self) -> None:
         first = self.pay(reference="g1", user_id=0, ip="", fields=[])
@@ -121,10 +127,53 @@ class Checkout(ImportTest):
         waiting = self.pay(reference="pi_a", user_id=17)["transaction_id"]
         declined = self.pay(reference="pi_b", outcome="declined")["transaction_id"]
         file = self.file(STRIPE, *attempts("a"), *attempts("b"), *attempts("c"))
-        self.assertEqual(self.imported(file), (7, 2, 2))
-        self.assertEqual(self.imported(file), (0, 9, 0))
+        self.assertEqual(self.imported(file), (6, 2, 2))
+        self.assertEqual(self.imported(file), (0, 8, 0))
         self.assertEqual([self.stored(name)["transaction_id"] for name in ("ch_a2", "ch_b1")], [waiting, declined])
         self.assertEqual((self.stored("pi_a")["outcome"], self.stored("pi_c")["reference"]), ("authorised", "ch_c2"))
         self.shop.redoubt("label", "--file", self.file(DISPUTES, dispute("ch_b2", "pi_b")))
         self.assertEqual(["label" in self.stored(name) for name in ("ch_b1", "ch_b2")], [False, True])
         self.assertEqual(self.imported(self.file(self.shop.run(PROGRAM, "export", "--format", "csv")))[0], 0)
+
+    def one_customer(self) -> None:
+        self.pay(reference="pi_d", user_id="dora")
+        self.pay(reference="pi_e", user_id="emil", outcome="declined")
+        file = self.file(STRIPE, *attempts("d"), *attempts("e"), *attempts("n"))
+        self.assertEqual(self.said(file).count("your own ids, give --column user_id=NAME"), 1)
+        customers = [self.stored(name)["user_id"] for name in ("ch_d1", "ch_e2", "ch_e2:refund", "ch_n2:refund")]
+        self.assertEqual(customers, ["dora", "emil", "emil", "cus_n"])
+        self.assertEqual(self.imported(file), (0, 8, 0))
+        self.pay(reference="order-9", user_id="paul", occurred_at="2025-03-13T10:00:00Z")
+        file = self.file(
+            "Date,Time,TimeZone,Name,Type,Status,Currency,Gross,From Email Address,Transaction ID,Invoice Number",
+            "03/13/2025,10:00:01,GMT,Paul,Express Checkout Payment,Denied,EUR,40.00,p@a.test,P1,order-9",
+            "03/13/2025,10:02:00,GMT,Paul,Express Checkout Payment,Completed,EUR,40.00,p@a.test,P2,order-9",
+            "03/20/2025,10:00:00,GMT,Paul,Payment Refund,Completed,EUR,-10.00,shop@a.test,P3,order-9",
+        )
+        self.assertEqual(self.imported(file), (2, 1, 1))
+        self.assertEqual([self.stored(name)["user_id"] for name in ("P1", "P2", "P3")], ["paul"] * 3)
+
+    def one_refund(self) -> None:
+        self.pay(reference="pi_r", user_id="rita")
+        self.pay(reference="re_r", user_id="rita", kind="refund", amount=10)
+        file = self.file(STRIPE, "ch_r,2025-03-01 10:00:01,40.00,10.00,eur,Paid,cus_r,pi_r")
+        for _ in range(2):
+            self.assertIn("the refund total of 'ch_r' is left out", self.said(file))
+        self.assertEqual(self.shop.request("GET", "/transactions/ch_r:refund")[0], 404)
+        # An imported payment gets its total, even from a file that has lost the seconds.
+        self.imported(self.file(STRIPE, "ch_s,2025-03-01 10:00:01,40.00,0,eur,Paid,cus_s,pi_s"))
+        file = self.file(STRIPE, "ch_s,2025-03-01 10:00,40.00,10.00,eur,Paid,cus_s,pi_s")
+        self.assertEqual(self.imported(file), (1, 1, 0))
+
+    def third_id(self) -> None:
+        self.pay(reference="o_f")
+        self.shop.ask("POST", "/transactions/o_f/outcome", '{"outcome": "authorised", "provider_reference": "pi_f"}')
+        self.assertIn("has two ids already, so 'ch_f2'", self.said(self.file(STRIPE, *attempts("f"))))
+
+    def second_id_later(self) -> None:
+        """Version 0.3 stored the rows as if they had no payment intent."""
+        self.imported(self.file(STRIPE, *(row.removesuffix("pi_u") for row in attempts("u"))))
+        file = self.file(STRIPE, *attempts("u"))
+        self.assertEqual(self.imported(file), (0, 3, 1))
+        self.assertEqual(self.stored("pi_u")["reference"], "ch_u2")
+        self.assertEqual(self.imported(file), (0, 3, 0))

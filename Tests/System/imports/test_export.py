@@ -174,7 +174,7 @@ class Export(ImportTest):
         self.assertIn("writes no .xlsx files", cluster.refusal("export", "--output", self.folder / "a.XLSX"))
         for name, *more in (["plain"], ["a.txt", "--format=csv"]):
             cluster.redoubt("export", "--to=2020-01-01", "--output", self.folder / name, *more)
-            self.assertRegex(self.folder.joinpath(name).read_text(), "^transaction_id,.*,fields\n$")
+            self.assertRegex(self.folder.joinpath(name).read_text(), "^transaction_id,.*,fields,provider_reference\n$")
 
         def end(words: str, output: int) -> tuple[int, bytes]:
             command = [str(PROGRAM), *words.split()]
@@ -255,7 +255,9 @@ class Export(ImportTest):
             sent = read_lines(cluster.run(PROGRAM, "import", "--dry-run", file))
             self.assertCountEqual([(row["user_id"], row["merchant"]) for row in sent], [("+49", n) for n in names])
             if text is not released:
-                self.assertCountEqual([row["fields"] for row in sent], [{"note": name} for name in names])
+                # NULL is a placeholder in an own field, so it was never stored.
+                notes = [None if name == "NULL" else {"note": name} for name in names]
+                self.assertCountEqual([row.get("fields") for row in sent], notes)
 
     def check_matches(self, cluster: Cluster) -> None:
         event = {**MONEY, "occurred_at": "2024-01-03T00:00:00Z", "user_id": "kim", "reference": "k1"}
@@ -279,9 +281,12 @@ class Export(ImportTest):
         ]
         body = "\n".join(json.dumps({**event, "transaction_ids": [new], **more}) for more, _ in cases)
         _, text = cluster.request("POST", "/import/matches", body, {"Content-Type": "application/x-ndjson"}, node=2)
-        known = [{"line": n, "transaction_id": found} for n, (_, found) in enumerate(cases, 1) if found in (kim, guest)]
+        known = [(n, found) for n, (_, found) in enumerate(cases, 1) if found in (kim, guest)]
         taken = [n for n, (_, found) in enumerate(cases, 1) if found == "taken"]
-        self.assertEqual(json.loads(text), {"known": known, "taken_references": taken})
+        answer = json.loads(text)
+        self.assertEqual([(one["line"], one["transaction_id"]) for one in answer["known"]], known)
+        self.assertEqual([one.get("user_id") for one in answer["known"]], ["kim", None, "kim", None])
+        self.assertEqual(answer["taken_references"], taken)
 
     def check_events(self, cluster: Cluster) -> None:
         rules = self.folder / "rules.yaml"

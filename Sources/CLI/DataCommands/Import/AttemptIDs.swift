@@ -11,6 +11,11 @@ struct AttemptIDs: ByteCodable {
     var outcomeCode = ""
     /// The row's essentials without its customer, if the application may know that under another id.
     var essentials: [UInt8] = []
+    /// As the row names it.
+    var customer = ""
+    var isFromProvider = false
+    /// Of a refund: the reference of its payment, or the id of its order.
+    var refunded = ""
 
     init() {}
 
@@ -24,7 +29,8 @@ struct AttemptIDs: ByteCodable {
     }
 
     func encode(into writer: inout ByteWriter) {
-        for text in [own, shared, outcome, outcomeCode] { writer.writeString(text) }
+        for text in [own, shared, outcome, outcomeCode, customer, refunded] { writer.writeString(text) }
+        isFromProvider.encode(into: &writer)
         writer.writeBlock(essentials)
     }
 
@@ -33,6 +39,9 @@ struct AttemptIDs: ByteCodable {
         shared = try reader.readString()
         outcome = try reader.readString()
         outcomeCode = try reader.readString()
+        customer = try reader.readString()
+        refunded = try reader.readString()
+        isFromProvider = try Bool(from: &reader)
         essentials = Array(try reader.readBlock())
     }
 }

@@ -15,14 +15,20 @@ struct PlannedRow {
     /// The stored payment that has its shared id, its amount and about its time.
     var candidate: ImportMatches.Known?
 
+    /// An id of the row that no stored payment has. An earlier import of the row can only have left out the second.
+    var freeID: String? {
+        let names = [payment.providerReference] + (match?.references == nil ? [] : [payment.reference])
+        return names.first { !$0.isEmpty && !taken.contains($0) }
+    }
+
     /// What the row knows and its stored payment lacks, as a line for `POST /outcomes`.
     func outcomeReport(takesSecondIDs: Bool) -> [UInt8]? {
         guard let match, match.occurredAt != nil, !contradicts(match) else { return nil }
         let attempt = payment.attempt
         let outcome = match.outcome ?? attempt.outcome
-        let free = [payment.providerReference, payment.reference].first { !$0.isEmpty && !taken.contains($0) }
-        let second = takesSecondIDs && match.hasProviderReference == false ? free : nil
-        guard !outcome.isEmpty, match.outcome == nil || second != nil else { return nil }
+        let second = takesSecondIDs && match.hasProviderReference == false ? freeID : nil
+        let lacksOutcome = match.outcome == nil && match.references != nil
+        guard !outcome.isEmpty, lacksOutcome || second != nil else { return nil }
         var json = JSONWriter()
         json.object { json in
             json.field("transaction_id", match.transactionID)
@@ -93,18 +99,20 @@ struct AttemptMatcher {
         for start in stride(from: 0, to: questions.count, by: Self.linesPerRequest) {
             let part = Array(questions[start...].prefix(Self.linesPerRequest))
             let answer = try await ask(part.flatMap { rows[$0.row].payment.question(reference: $0.name) })
+            let free = Set(answer.known.filter { $0.isReferenceFree == true }.map(\.line))
             for line in answer.takenReferences + answer.known.map(\.line) {
                 guard part.indices.contains(line - 1) else {
                     throw CommandFailure("the cluster names a payment that was not asked for")
                 }
-                rows[part[line - 1].row].taken.append(part[line - 1].name)
+                if !free.contains(line) { rows[part[line - 1].row].taken.append(part[line - 1].name) }
             }
             for found in answer.known {
                 let (index, name) = part[found.line - 1]
                 let payment = rows[index].payment
                 let id = TransactionID(found.transactionID)
                 if name == payment.attempt.own || id == payment.id || payment.earlierIDs.contains(where: { $0 == id }) {
-                    rows[index].match = found
+                    // Only one of the row's lines may bring details.
+                    if rows[index].match?.occurredAt == nil { rows[index].match = found }
                 } else {
                     rows[index].candidate = found
                 }

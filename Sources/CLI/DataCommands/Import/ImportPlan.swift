@@ -10,7 +10,7 @@ import Tables
 /// into one order of time.
 ///
 /// The `AttemptMatcher` needs the attempts of an order together. Rows come sorted by their references, so those that share a
-/// second id instead wait in a further sort.
+/// second id instead wait in a further sort. Refunds come last: see `LiveOrders`.
 final class ImportPlan {
     private static let bytesPerBatch = 4 << 20
     /// So many rows are matched together. The attempts of one order stay together up to the larger number.
@@ -38,6 +38,8 @@ final class ImportPlan {
     /// Lines for `POST /outcomes`: what rows know and their live payments lack.
     let outcomes = DiskSort()
     private let bySecondID = DiskSort()
+    private let refunds = DiskSort()
+    private var liveOrders: LiveOrders
     /// The rows with the name that was read last, and those that wait for the matcher.
     private var namesakes: [PlannedRow] = []
     private var part: [PlannedRow] = []
@@ -54,6 +56,7 @@ final class ImportPlan {
     init(_ rows: ImportRows, for target: ImportTarget, client: ClusterClient?, ask: AttemptMatcher.Ask) async throws {
         (sources, self.target, labelsNotKnown) = (rows.sources, target, rows.labelsNotKnown)
         labelledNames = rows.labelledNames
+        liveOrders = LiveOrders(refundedNames: rows.refundedNames)
         areScoutedFree = try await rows.scout.areAllFree()
         var lastName = ""
         try await walk(rows.sorted, ask) { key, payment in
@@ -72,6 +75,9 @@ final class ImportPlan {
             if !payment.isPaid || payment.attempt.shared == lastOrder { payment.providerReference = "" }
             lastOrder = payment.attempt.shared
             try queue(PlannedRow(payment: payment, isNew: key.second == 0))
+        }
+        try await match(first: part.count, ask)
+        try await walk(refunds, ask) { key, payment in part.append(PlannedRow(payment: payment, isNew: key.second == 0))
         }
         try await match(first: part.count, ask)
         for (names, labels) in rows.unusedLabels { try await add(labels, named: names, client) }
@@ -108,7 +114,9 @@ final class ImportPlan {
                 row.payment.attempt = fullest.attempt
             }
             let payment = row.payment
-            if payment.sharesSecondID {
+            if !payment.attempt.refunded.isEmpty {
+                try refunds.add(payment.encoded, key: DiskSort.Key(UInt64(refunds.count), row.isNew ? 0 : 1, 0, 0))
+            } else if payment.sharesSecondID {
                 let time = UInt64(payment.microseconds) | (payment.isPaid ? 0 : 1 << 63)
                 let order = ImportRows.sortKey(of: payment.attempt.shared)
                 try bySecondID.add(
@@ -191,7 +199,14 @@ final class ImportPlan {
         var rows = Array(part.prefix(count))
         part.removeFirst(count)
         try await matcher.match(&rows, ask: ask)
+        liveOrders.giveCustomers(to: &rows)
         for row in rows {
+            if row.renamesCustomer {
+                warnings.add(
+                    "the file names customers by other ids than the live payments. Only orders with a live payment get "
+                        + "its customer. If a column has your own ids, give --column user_id=NAME",
+                    at: place(row.payment))
+            }
             if let match = row.match { try add(row, storedAs: match) } else { try add(unmatched: row) }
         }
     }
@@ -203,6 +218,11 @@ final class ImportPlan {
         try add(payment, isNew: false, isStored: row.isNew)
         guard row.isNew else { return }
         known += 1
+        if match.hasProviderReference == true, let name = row.freeID {
+            warnings.add(
+                "the stored payment has two ids already, so '\(name.shown)' is not stored, and will not find it",
+                at: place(payment))
+        }
         if row.contradicts(match) {
             warnings.add("the cluster has '\(id)' with another outcome, and keeps that", at: place(payment))
         } else if let report = row.outcomeReport(takesSecondIDs: target.takesSecondIDs) {
@@ -219,6 +239,12 @@ final class ImportPlan {
                 at: place(payment))
             known += 1
             return try add(payment, isNew: false, isStored: row.isNew)
+        }
+        if liveOrders.mayRepeatRefunds(payment) {
+            return warnings.add(
+                "the refund total of '\(payment.attempt.refunded.shown)' is left out, because that payment came live and "
+                    + "its refunds may have too. If they did not, import a list of the refunds",
+                at: place(payment))
         }
         for name in row.taken where name == payment.reference || name == payment.providerReference {
             warnings.add(ImportBatch.warning(taken: name), at: place(payment))

@@ -31,6 +31,8 @@ final class ImportRows {
     /// All ids of each separate label, as in `LabelRow.names`, and of all of them together.
     private var namesOfLabels: [Name: [String]] = [:]
     private(set) var labelledNames: Set<String> = []
+    /// The payments and orders that refunds name, unless the cluster is empty.
+    private(set) var refundedNames: Set<String> = []
     /// Frauds that never became known.
     private(set) var labelsNotKnown = 0
     private let target: ImportTarget
@@ -164,6 +166,12 @@ final class ImportRows {
         }
         payment.attempt.outcome = row.outcome?.name ?? ""
         payment.attempt.outcomeCode = row.outcomeCode ?? ""
+        payment.attempt.customer = row.userID ?? ""
+        payment.attempt.isFromProvider = table.isFromProvider
+        if target.newest != nil, let name = row.refunded, Self.fault(ofReference: name) == nil {
+            payment.attempt.refunded = name
+            refundedNames.insert(name)
+        }
         // A provider has its own ids for customers.
         guard let user = row.userID, table.isFromProvider || target.placeholders.contains(user, in: .userID) else {
             return

@@ -34,7 +34,7 @@ public struct ImportCandidate: Sendable, Equatable {
 }
 
 extension ImportService {
-    /// Takes one query, and a second one if some rows are found only by their references.
+    /// Takes one query, and a second one if some rows are found only by their references, or bring a new one.
     public func matches(of rows: [ImportCandidate]) async throws(BackendError) -> ImportMatches {
         try await coordinator.require(.v0_3, for: "searches for the rows of an import")
         let references: [IdempotencyKey?] = rows.map { row in
@@ -46,12 +46,16 @@ extension ImportService {
             try await $0.lookUp(ids: ids, keys: keys, atLeast: $1, deadline: $2)
         }
         var matches = ImportMatches()
-        var named: [(row: ImportCandidate, id: TransactionID)] = []
+        var named: [(row: ImportCandidate, id: TransactionID, isFree: Bool)] = []
         for (row, reference) in zip(rows, references) {
             if let id = row.ids.first(where: { stored.ids[$0] != nil }) {
-                matches.known.append(ImportMatches.Known(line: row.line, transactionID: id.description))
+                if let reference, stored.keys[reference] == nil {
+                    named.append((row, id, true))
+                } else {
+                    matches.known.append(ImportMatches.Known(line: row.line, transactionID: id.description))
+                }
             } else if let reference, let key = stored.keys[reference] {
-                named.append((row, key.first))
+                named.append((row, key.first, false))
             }
         }
         guard !named.isEmpty else { return matches }
@@ -59,14 +63,19 @@ extension ImportService {
         let found = try await coordinator.query(.linearizable) {
             try await $0.payments(wanted, atLeast: $1, deadline: $2)
         }
-        for (row, id) in named {
+        for (row, id, isFree) in named {
             // It may have been erased between the queries.
             guard let payment = try content(of: id, in: found) else { continue }
-            if row.describes(payment) {
+            if isFree || row.describes(payment) {
                 var known = ImportMatches.Known(line: row.line, transactionID: id.description)
                 known.occurredAt = RFC3339.text(payment.occurredAtMicroseconds)
                 known.outcome = payment.outcome
-                known.references = payment.references
+                if isFree {
+                    known.isReferenceFree = true
+                } else {
+                    known.references = payment.references
+                    known.userID = payment.userID.isEmpty ? nil : payment.userID
+                }
                 known.hasProviderReference = payment.providerReference != nil
                 matches.known.append(known)
             } else {
