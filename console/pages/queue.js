@@ -29,8 +29,9 @@ export function show(main, { query, signal }) {
       showCurrent()
     },
     onCounts: now => {
+      const withTab = Object.entries(now).filter(([id]) => id in counts)
       // A node counts no further.
-      for (const [id, all] of Object.entries(now)) counts[id].textContent = number(all) + (all === 1e5 ? '+' : '')
+      for (const [id, all] of withTab) counts[id].textContent = number(all) + (all === 1e5 ? '+' : '')
     },
     onProblem: problem => foot.replaceChildren(h('span', { class: 'problem' }, problem.message)),
   })

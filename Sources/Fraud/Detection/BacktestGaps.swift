@@ -62,7 +62,7 @@ public struct BacktestGaps: Sendable {
                 all.append("The list \(name) has no entries to try.")
             }
         }
-        all += absentFields.map { "No payment of the period has fields.\($0.name)." }
+        all += absentFields.map { "No payment of the period had fields.\($0.name) when it was judged." }
         if candidate.readsModel, withoutModel > 0 {
             all.append("For \(withoutModel) of \(payments) payments no model was active, so its scores were unknown.")
         }

@@ -119,14 +119,24 @@ extension Coordinator {
             return try await submit(sent)
         case .referenceReused(let ids):
             let reused = Set(ids)
-            throw .referenceReused(
-                zip(group.records, submission.transactions).compactMap {
-                    reused.contains($0.id) ? $1.transaction.references.first : nil
-                })
+            var taken: [String] = []
+            for (record, submitted) in zip(group.records, submission.transactions) where reused.contains(record.id) {
+                taken += await self.taken(among: Array(submitted.transaction.references), looksUp: ids.count <= 32)
+            }
+            throw .referenceReused(taken)
         case .streamed, .streamRefused: throw .internal("a request was answered like a stretch of a stream")
         }
         let filled = submission.wantsDecisions ? await withDecisions(items, at: index, deadline) : items
         return SubmissionReceipt(items: filled, commitIndex: index.rawValue)
+    }
+
+    /// Which of a refused payment's references a stored payment has. All of them if that cannot be told.
+    private func taken(among references: [String], looksUp: Bool) async -> [String] {
+        guard references.count > 1, looksUp, let owners = try? await ids(ofReferences: references) else {
+            return references
+        }
+        let stored = zip(references, owners).filter { $1 != nil }.map(\.0)
+        return stored.isEmpty ? references : stored
     }
 
     func propose(

@@ -22,6 +22,14 @@ import Testing
         #expect(more.codes(context(event(amount: 900_00, currency: "SEK"))) == [])
     }
 
+    @Test(arguments: [#"ip == "127.0.0.1""#, #"fields.mail in ["a", "null"]"#])
+    func `a comparison with a placeholder gets a warning`(condition: String) throws {
+        let text = "version: 2\nfields: {mail: text}\nrules:\n  - {id: own, when: '\(condition)', points: 1}"
+        let warnings = try RuleProgram(yaml: text, warns: true, placeholders: .standard).warnings
+        #expect(warnings.map { $0.reason.contains("is a placeholder") } == [true])
+        #expect(try RuleProgram(yaml: text, warns: true, placeholders: Placeholders([:])).warnings.isEmpty)
+    }
+
     /// A known user's usual payment at a usual merchant.
     private var ordinary: RuleContext {
         var features: [Feature: Float] = [:]
@@ -36,7 +44,7 @@ import Testing
     }
 
     @Test(
-        arguments: [("EUR", 2, 10_000_00), ("JPY", 0, 1_600_000), ("KWD", 3, 10_000_000)] as [(String, UInt8, Int64)])
+        arguments: [("EUR", 2, 10_000_00), ("JPY", 0, 1_700_000), ("KWD", 3, 3_500_000)] as [(String, UInt8, Int64)])
     func anAmountOverTheLimitOfItsCurrencyFires(currency: String, exponent: UInt8, limit: Int64) {
         #expect(codes(event(amount: limit, currency: currency, exponent: exponent)) == [])
         #expect(codes(event(amount: limit + 1, currency: currency, exponent: exponent)) == ["amount_over_limit"])

@@ -10,7 +10,8 @@ import Testing
             (#""provider_reference":"","outcome_code":"","fields":[]"#, nil),
             (#""provider_reference":"\#(id)""#, "provider_reference"),
             (#""provider_reference":"\#(String(repeating: "x", count: 129))""#, "provider_reference"),
-            (#""fields":{"a":{}}"#, "fields.a"), (#""fields":{"a b":1}"#, "fields.a b"),
+            (#""fields":{"a":{}}"#, nil), (#""fields":{"a":{"b":1}}"#, "fields.a"),
+            (#""fields":{"a b":1}"#, "fields.a b"),
             (#""fields":{"a":1,"a":2}"#, "fields.a"), (#""fields":"a""#, "fields"),
         ] as [(String, String?)])
     func `has details in the form that a payment has`(members: String, wrong: String?) async throws {

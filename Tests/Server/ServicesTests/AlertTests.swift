@@ -170,7 +170,7 @@ import Testing
         #expect(first.reviews.map(\.logIndex) == last.reviews.map(\.logIndex))
         #expect(last.reviews.map(\.note) == ["not hers"] && last.alert.transaction.label?.verdict == .fraud)
         let counts = try await node.alerts.alertCounts(for: "bob", consistency: .linearizable)
-        #expect(counts == AlertCounts(open: 1, assigned: 1, confirmed: 1, dismissed: 1, mine: 1))
+        #expect(counts == AlertCounts(open: 1, assigned: 1, confirmed: 1, dismissed: 1, declined: 0, mine: 1))
     }
 
     @Test func `goes to one person, however many ask at once`() async throws {

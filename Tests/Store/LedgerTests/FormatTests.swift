@@ -101,7 +101,7 @@ import Testing
     func decisions(version: ClusterVersion) throws {
         var state = try state(version)
         let known: [ClusterVersion: String] = [
-            .v0_1: "085a660e94c0ee23", .v0_2: "0947f9cb90cadb87", .v0_3: "51ebd78075b55e70", .v0_4: "51ebd78075b55e70",
+            .v0_1: "085a660e94c0ee23", .v0_2: "0947f9cb90cadb87", .v0_3: "51ebd78075b55e70", .v0_4: "b60eb4c781a26159",
         ]
         var said: [UInt8] = []
         for (place, amount) in ["3.00", "700.00", "12000.00"].enumerated() {
@@ -226,10 +226,13 @@ import Testing
         #expect(text(commands.flatMap { $0.encode() } + state.timeline.encoded) == "b780ae49ba44ecce")
     }
 
-    @Test("Own data, counters and origins, in a body, in entries and in the state")
-    func ownData() throws {
+    @Test(
+        "Own data, counters and origins, in a body, in entries and in the state",
+        arguments: [(ClusterVersion.v0_3, "6f1c8ede06378a1a"), (.v0_4, "f19134609f260461")])
+    func ownData(version: ClusterVersion, knownProfiles: String) throws {
         let business = try Business(
-            "fields: {card: id}\ncounters: {c: {by: ip, distinct: fields.card, within: 1h}}\nrules: []")
+            "fields: {card: id}\ncounters: {c: {by: ip, distinct: fields.card, within: 1h}}\nrules: []",
+            version: version)
         let words = "reference=r# .card=c# device_id=d# ip=192.0.2.7"
         try business.tell("3x \(words) declined; +1h user_id=bo device_id=d1 fraud; kind=login")
         var profiles = ByteWriter()
@@ -244,7 +247,7 @@ import Testing
             try business.transaction("\(words) kind=refund outcome=declined"), ledger.blindIndex)
         #expect(
             [body, commands.flatMap { $0.encode() }, profiles.bytes].map(text) == [
-                "2b5e141dd53e87a3", "98102a6a1034f985", "6f1c8ede06378a1a",
+                "2b5e141dd53e87a3", "98102a6a1034f985", knownProfiles,
             ])
     }
 

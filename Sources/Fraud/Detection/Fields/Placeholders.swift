@@ -58,6 +58,17 @@ public struct Placeholders: Sendable, Equatable {
         return value.withUTF8 { $0.isEmpty || matcher(ofOwn: field.name.utf8).matches(UnsafeRawBufferPointer($0)) }
     }
 
+    func contains(_ text: String, in operand: TextOperand) -> Bool {
+        switch operand.source {
+        case .part(.user): contains(text, in: .userID)
+        case .part(.device): contains(text, in: .deviceID)
+        case .part(.ip): contains(text, in: .ip)
+        case .part(.reference): contains(text, in: .reference)
+        case .field(let name): Array(text.utf8).withUnsafeBytes(matcher(ofOwn: name).matches)
+        default: false
+        }
+    }
+
     /// Allocates nothing.
     public func containsAny(of fields: OwnFields) -> Bool {
         fields.contains { name, value in value.isEmpty || matcher(ofOwn: name).matches(value) }

@@ -17,7 +17,8 @@ struct RuleCompiler {
         """
 
     /// Compiles all but the rules.
-    init(_ document: RuleDocument, warns: Bool = false) {
+    init(_ document: RuleDocument, warns: Bool = false, placeholders: Placeholders? = nil) {
+        scope.placeholders = placeholders
         scope.version = document.version
         scope.warns = warns || document.checksCodes
         if document.version == 1 { warnings.append(RuleError(line: document.versionLine, reason: Self.versionWarning)) }

@@ -109,6 +109,10 @@ extension RuleExpressionParser {
             if scope.warns, let doubt = own.doubt(comparison, text) {
                 warnings.append(ExpressionError(peek.offset, doubt))
             }
+            if comparison == .equals, scope.placeholders?.contains(text, in: own) == true {
+                let reason = "\"\(text)\" is a placeholder, which counts as unknown: write not known(…)"
+                warnings.append(ExpressionError(peek.offset, reason))
+            }
             // Spaces at the ends count in a part of a text.
             let bytes = ArraySlice("|\(text)|".inNormalForm.utf8).dropFirst().dropLast()
             texts.append(TextOperand(.literal(own.type.ignoresCase ? bytes.lowercased : bytes), own.type))

@@ -6,6 +6,8 @@ struct RuleScope {
     var patternCount = 0
     /// Looks for conditions that are never true.
     var warns = false
+    /// A comparison with one of them gets a warning.
+    var placeholders: Placeholders?
     /// Tables of amounts, and their positions in `RuleCode.tables`.
     var tables: [String: Int] = [:]
     /// Declared lists.

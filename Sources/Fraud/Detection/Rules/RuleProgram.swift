@@ -98,10 +98,12 @@ public final class RuleProgram: Sendable {
     /// Compiles a text, or throws its first error. `faults(in:checksCodes:)` lists them all.
     /// - Parameter checksCodes: refuses countries and currencies that no payment has, as `country == UK`. Rules that a
     ///   cluster has stored may have such codes.
-    public init(yaml: String, checksCodes: Bool = false, warns: Bool = false) throws(RuleError) {
+    public init(
+        yaml: String, checksCodes: Bool = false, warns: Bool = false, placeholders: Placeholders? = nil
+    ) throws(RuleError) {
         let document = try RuleDocument(yaml: yaml, checksCodes: checksCodes)
         if let fault = document.faults.first { throw fault }
-        var compiler = RuleCompiler(document, warns: warns)
+        var compiler = RuleCompiler(document, warns: warns, placeholders: placeholders)
         if let fault = compiler.counterFaults.first { throw fault }
         for rule in document.rules { try compiler.add(rule) }
         readsTexts = !compiler.counters.isEmpty || !compiler.code.tests.isEmpty || !document.fields.isEmpty

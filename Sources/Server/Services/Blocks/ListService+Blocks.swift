@@ -94,6 +94,7 @@ extension ListService {
         guard let key = kind.key(of: text, blindIndex) else {
             throw invalid("must be one IP address; a rule with a list of the kind ip blocks ranges")
         }
+        try refusePlaceholder(text, kind)
         return ListedValue(key: key, keys: [key], sealed: seal(text, key))
     }
 }

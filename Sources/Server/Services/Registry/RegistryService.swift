@@ -145,6 +145,7 @@ public struct RegistryService: LedgerService {
                     InvalidField(field: "name", reason: "must be 1 to 64 of a-z, 0-9 and _, beginning with a letter")
                 ])
             }
+            try lists.refusePlaceholders(among: entries, kind)
             let values = try lists.values(entries, kind)
             return (
                 .putList(
@@ -154,6 +155,7 @@ public struct RegistryService: LedgerService {
         case .addToList(let name, let entries, let reason, let until):
             let list = try await lists.storedList(name)
             let details = lists.details(reason: reason, until: until)
+            try lists.refusePlaceholders(among: entries, list.kind)
             var values = try lists.values(entries, list.kind)
             if details != ListEntryDetails() { values += try lists.otherSpellings(of: values, entries, in: list) }
             return (.addToList(name: name, values: values, details: details), nil)

@@ -7,20 +7,20 @@ extension RuleService {
     /// What activating these rules would mean. Without a majority it compares with the rules that this node knows.
     public func findings(in program: RuleProgram) async -> (warnings: [RuleWarning], removed: [String]) {
         let registry = await latestRegistry()
-        return (Self.warnings(of: program, registry), program.removedRules(since: registry.program))
+        return (warnings(of: program, registry), program.removedRules(since: registry.program))
     }
 
     /// Adds the same to the receipt of a change. It reads the stored versions, so a repeated request gets the same answer.
     func addFindings(to receipt: inout ChangeReceipt) async {
         let registry = await latestRegistry()
         guard let program = Self.program(version: receipt.version, registry) else { return }
-        receipt.warnings = Self.warnings(of: program, registry)
+        receipt.warnings = warnings(of: program, registry)
         let earlier = receipt.changed ? Self.program(version: receipt.version - 1, registry) : program
         receipt.removedRules = earlier.map(program.removedRules)
     }
 
     func warnings(inStored text: String) -> [RuleWarning]? {
-        (try? RuleProgram(yaml: text, warns: true)).map { Self.warnings(of: $0, coordinator.known(\.registry)) }
+        (try? RuleProgram(yaml: text)).map { warnings(of: $0, coordinator.known(\.registry)) }
     }
 
     private func latestRegistry() async -> DetectionRegistry {
@@ -31,11 +31,13 @@ extension RuleService {
         let text =
             version == 0
             ? RuleProgram.standard(in: registry.version).text : registry.rules.last { $0.number == version }?.text
-        return text.flatMap { try? RuleProgram(yaml: $0, warns: true) }
+        return text.flatMap { try? RuleProgram(yaml: $0) }
     }
 
-    private static func warnings(of program: RuleProgram, _ registry: DetectionRegistry) -> [RuleWarning] {
-        program.warnings(with: registry.valueLists).map {
+    private func warnings(of program: RuleProgram, _ registry: DetectionRegistry) -> [RuleWarning] {
+        let placeholders = coordinator.intake.removedPlaceholders
+        let examined = (try? RuleProgram(yaml: program.text, warns: true, placeholders: placeholders)) ?? program
+        return examined.warnings(with: registry.valueLists).map {
             RuleWarning(line: $0.line, column: $0.column, detail: $0.reason)
         }
     }

@@ -24,6 +24,9 @@ public struct Intake: Sendable {
         self.declared = declared
     }
 
+    /// The values that no new payment has. Nil until the upgrade to version 0.4 is finished.
+    public var removedPlaceholders: Placeholders? { removesPlaceholders ? placeholders : nil }
+
     /// Returns the fields that had a placeholder.
     @discardableResult
     public func prepare(_ submitted: inout SubmittedTransaction) -> [Placeholders.Field] {

@@ -185,6 +185,11 @@ private struct DocumentScan {
             let text = ip.inNormalForm
             sent.ip = text.bareIPAddress ?? (placeholders().contains(text, in: .ip) ? nil : ip)
         }
+        if let channel = sent.channel, PaymentChannel(name: channel) == nil,
+            placeholders().contains(channel, in: .fields)
+        {
+            sent.channel = nil
+        }
         if own.faults.isEmpty { sent.fields = own.fields }
         let isInNormalForm = sent.isInNormalForm
         let transaction = isInNormalForm ? sent : sent.inNormalForm

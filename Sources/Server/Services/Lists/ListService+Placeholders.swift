@@ -1,0 +1,31 @@
+import API
+import Basics
+import Coordinator
+import Detection
+import Ledger
+
+/// A placeholder is taken out of every payment, so listing or blocking one would stop nothing.
+extension ListService {
+    private static let advice = "is a placeholder, which counts as absent; a rule finds such payments with not known(…)"
+
+    func refusePlaceholders(among entries: [String], _ kind: ListKind) throws(BackendError) {
+        guard kind == .user || kind == .device, let placeholders = coordinator.intake.removedPlaceholders else {
+            return
+        }
+        let found = entries.filter { placeholders.contains($0.inNormalForm, in: kind == .user ? .userID : .deviceID) }
+        guard !found.isEmpty else { return }
+        throw .invalid(found.prefix(32).map { InvalidField(field: "entries", reason: "\"\($0)\" \(Self.advice)") })
+    }
+
+    func refusePlaceholder(_ value: String, _ kind: BlockKind) throws(BackendError) {
+        guard let placeholders = coordinator.intake.removedPlaceholders else { return }
+        let isPlaceholder =
+            switch kind {
+            case .user: placeholders.contains(value, in: .userID)
+            case .device: placeholders.contains(value, in: .deviceID)
+            case .ip: placeholders.contains(value, in: .ip)
+            case .field(let name): placeholders.contains(OwnFields.Field(name, value))
+            }
+        if isPlaceholder { throw .invalid([InvalidField(field: "value", reason: Self.advice)]) }
+    }
+}
