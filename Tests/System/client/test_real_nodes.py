@@ -90,9 +90,9 @@ class RealNodes(ClusterTest):
             self.client.payments.decide_many([payment(), payment(), payment(amount="0.001")], batch_size=2)
         self.assertEqual([(one.line, one.field) for one in raised.exception.errors], [(3, "amount")])
         self.assertRaises(redoubt.NotFoundError, self.client.payments.get, ID)
-        numbered = self.client.payments.submit(payment(user_id=2**64 + 1, merchant_id=7, device_id=0))
-        (same,) = self.client.payments.list(user_id=str(2**64 + 1), merchant_id=7, device_id=0)
-        self.assertEqual((same.transaction_id, same.merchant_id, same.device_id), (numbered, "7", "0"))
+        numbered = self.client.payments.submit(payment(user_id=2**64 + 1, merchant_id=0, device_id=7))
+        (same,) = self.client.payments.list(user_id=str(2**64 + 1), merchant_id=0, device_id=7)
+        self.assertEqual((same.transaction_id, same.merchant_id, same.device_id), (numbered, "0", "7"))
         labels = [redoubt.Label(transaction_id=one, label="fraud") for one in (stored.transaction_id, ID, "wrong")]
         results = [(one.line, one.status) for one in self.client.labels.add_many(labels, batch_size=2)]
         self.assertEqual(results, [(1, "accepted"), (2, "unknown_transaction"), (3, "invalid")])

@@ -74,7 +74,7 @@ class SafetyTests(ConsoleTest):
             token = self.nodes.token(name, "operator")
             self.office.list_merchant("watched_merchants", name)
             fields = ("user_id", "merchant", "merchant_id", "device_id", "location", "reference")
-            own = {"fields": {"note": name}, "outcome": "declined", "outcome_code": name[:64].strip()}
+            own = {"fields": {"note": name}, "outcome": "authorised", "outcome_code": name[:64].strip()}
             [other, alert] = self.office.pay([{"user_id": name, "merchant": name}, dict.fromkeys(fields, name) | own])
             self.office.ask("POST", f"/alerts/{alert}/review", json.dumps({"action": "note", "note": name}), token)
             kept = f"outside_{RUN}_{number}"

@@ -30,7 +30,8 @@ class Courses(SharedClusterTest):
         return self.nodes.ask("GET", path)
 
     def send(self, method, path, **body):
-        status, text = self.nodes.request(method, path, json.dumps(body), {"Prefer": "wait=20"})
+        headers = {"Prefer": "wait=20", "Content-Type": "application/json"}
+        status, text = self.nodes.request(method, path, json.dumps(body), headers)
         self.assertEqual(status, 200, text)
         return json.loads(text)
 
@@ -119,3 +120,14 @@ class Courses(SharedClusterTest):
         for course, amount in expected.items():
             found = self.get(f"/transactions?{period}&course={course}")["transactions"]
             self.assertEqual([(one["amount"], one["decision"]) for one in found], [(amount, "block")])
+
+    def test_a_placeholder_can_be_neither_blocked_nor_listed(self):
+        for method, path, body in [
+            ("POST", "/blocks", {"kind": "ip", "value": "127.0.0.1", "reason": "card tests"}),
+            ("PUT", "/lists/guests", {"kind": "user", "entries": ["ada", "guest"]}),
+        ]:
+            with self.assertRaisesRegex(OSError, "422.*is a placeholder"):
+                self.nodes.ask(method, path, json.dumps(body))
+
+    def test_a_placeholder_as_the_channel_is_absent(self):
+        self.assertEqual(self.pay(channel="undefined")["decision"], "approve")

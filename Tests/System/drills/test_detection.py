@@ -9,43 +9,48 @@ from programs import PROGRAM, REPOSITORY
 
 
 class Detection(SharedClusterTest):
-    """Twins are two customers at two merchants that differ only in their names."""
+    """Twins are two customers at two merchants that differ only in their names.
+
+    Every stored payment moves the ranks of the whole cluster, so scores are compared in dry runs.
+    """
 
     def setUp(self):
         super().setUp()
         self.nodes.redoubt("model", "push", REPOSITORY / "cluster/models/default.model", "--activate")
 
-    def pay(self, node, user, merchant, minute, amount=30):
-        """Returns the id, and the rest of the answer."""
+    def pay(self, node, user, merchant, minute, amount=30, path="/transactions"):
+        """Returns the id, and the judgement."""
         payment = {"user_id": user, "amount": amount, "currency": "EUR", "merchant": merchant, "merchant_id": merchant}
         payment |= {"location": "Berlin, DE", "occurred_at": f"2026-03-10T10:{minute:02}:00Z"}
-        status, text = self.nodes.request("POST", "/transactions", json.dumps(payment), {"Prefer": "wait=20"}, node)
+        status, text = self.nodes.request("POST", path, json.dumps(payment), {"Prefer": "wait=20"}, node)
         self.assertEqual(status, 200, text)
         answer = json.loads(text)
-        return answer.pop("transaction_id"), answer
+        return answer.get("transaction_id"), {name: answer[name] for name in ("decision", "score", "reasons")}
+
+    def foretell(self, node, twin, minute, amount=30):
+        return self.pay(node, f"user-{twin}", f"kiosk-{twin}", minute, amount, "/transactions?dry_run=true")[1]
 
     def test_a_label_at_one_node_changes_the_next_score_at_another(self):
         frauds = []
         for minute in range(8):
             frauds.append(self.pay(1, f"user-a{minute}", "kiosk-a", minute)[0])
             self.pay(2, f"user-b{minute}", "kiosk-b", minute)
-        self.assertEqual(self.pay(3, "user-a", "kiosk-a", 10)[1], self.pay(3, "user-b", "kiosk-b", 10)[1])
+        self.assertEqual(self.foretell(3, "a", 10), self.foretell(3, "b", 10))
         labels = self.folder / "labels.ndjson"
         labels.write_text("".join(json.dumps({"transaction_id": one, "label": "fraud"}) + "\n" for one in frauds))
         self.nodes.run(PROGRAM, "label", "--file", labels, "--url", f"https://127.0.0.1:{self.nodes.port(1)}")
-        labelled, twin = (self.pay(2, f"user-{name}", f"kiosk-{name}", 20)[1] for name in "ab")
+        labelled, twin = (self.foretell(2, name, 20) for name in "ab")
         self.assertGreater(labelled["score"], twin["score"])
         self.assertEqual(self.nodes.ask("GET", "/merchants/kiosk-a/profile", node=3)["known_frauds"], len(frauds))
         self.check_backtests()
 
     def test_a_new_leader_scores_as_the_old_one_would_have(self):
         for minute in range(30, 36):
-            for name in "cd":
-                self.pay(1, f"user-{name}", f"kiosk-{name}", minute)
+            self.pay(1, "user-c", "kiosk-c", minute)
         leader = self.nodes.leader()
-        before = self.pay(leader, "user-c", "kiosk-c", 40, amount=90)[1]
+        before = self.foretell(leader, "c", 40, amount=90)
         self.nodes.script("kill", leader)
-        self.assertEqual(self.pay(leader % 3 + 1, "user-d", "kiosk-d", 40, amount=90)[1], before)
+        self.assertEqual(self.pay(leader % 3 + 1, "user-c", "kiosk-c", 40, amount=90)[1], before)
         self.nodes.script("up", "--no-sample")
         self.check_backtests()
 

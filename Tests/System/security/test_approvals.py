@@ -100,12 +100,12 @@ class AccessTest(ClusterTest):
         changes = [
             ("PUT", "/rules", {"rules": "# other\n" + rules["rules"]}),
             ("PUT", "/alerts/budget", {"alerts_per_day": 7}),
-            ("PUT", "/observing", {"observing": True}),
             ("PUT", "/lists/blocked", {"kind": "user", "entries": ["new"]}),
             ("DELETE", "/lists/blocked", None),
             ("PUT", "/lists/blocked/entries/new", None),
             ("POST", "/lists/blocked/entries/remove", {"entries": ["old"]}),
             ("POST", "/models/rollback", None),
+            ("PUT", "/observing", {"observing": True}),
         ]
         # PostgreSQL applies entries a moment after they are acknowledged.
         nodes.digest()

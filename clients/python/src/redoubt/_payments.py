@@ -17,6 +17,7 @@ from ._resource import BatchLimit, Mode, Resource, Value, batch_key, in_batches,
 from ._stream import AsyncLabelStream, LabelStream
 from .models import (
     Consistency,
+    Course,
     Decision,
     DryRun,
     Kind,
@@ -132,6 +133,7 @@ class Payments(Resource[Mode]):
         ip: str | None = None,
         reference: str | int | None = None,
         decision: Decision | None = None,
+        course: Course | None = None,
         contains: str | None = None,
         field: str | None = None,
         label: Literal["fraud", "legitimate", "none"] | None = None,
@@ -155,6 +157,7 @@ class Payments(Resource[Mode]):
             "ip": ip,
             "reference": reference,
             "decision": decision,
+            "course": course,
             "contains": contains,
             "field": field,
             "label": label,

@@ -13,6 +13,7 @@ from typing import Literal
 AlertState = Literal["open", "assigned", "confirmed", "dismissed", "declined"]
 Channel = Literal["card_present", "online", "mobile", "atm", "transfer", "other"]
 Consistency = Literal["linearizable", "local"]
+Course = Literal["went_through", "stopped", "declined", "waiting"]
 Decision = Literal["approve", "review", "block", "challenge"]
 Engine = Literal["rules", "hybrid"]
 Kind = Literal["payment", "refund", "incoming", "payout", "login", "signup", "account_change"]
@@ -232,7 +233,7 @@ class StoredPayment:
     provider_reference: str | None = None
     alert: bool | None = None
     observed_decision: Decision | None = None
-    course: str | None = None
+    course: Course | None = None
     """What became of the payment."""
     country: str | None = None
     kind: Kind = "payment"
