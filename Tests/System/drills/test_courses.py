@@ -109,7 +109,9 @@ class Courses(SharedClusterTest):
 
     def test_totals_and_searches_go_by_the_course(self):
         file = self.folder / "past.csv"
-        file.write_text(f"user_id,amount,currency,merchant,occurred_at\n{self.user},901,EUR,shop,2021-05-04T10:00:00Z\n")
+        file.write_text(
+            f"user_id,amount,currency,merchant,occurred_at\n{self.user},901,EUR,shop,2021-05-04T10:00:00Z\n"
+        )
         self.nodes.redoubt("import", file)
         self.pay(amount=902, occurred_at="2021-05-04T11:00:00Z")
         self.decline(self.pay(amount=903, occurred_at="2021-05-04T12:00:00Z"))
