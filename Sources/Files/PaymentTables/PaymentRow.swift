@@ -27,7 +27,7 @@ public struct PaymentRow: Sendable {
     public var reference, location, deviceID, ip, outcomeCode: String?
     /// See `ColumnRole.providerReference`.
     public var providerReference: String?
-    /// Of a refund: the name of the payment in whose row it is, or the id that a provider gives its order.
+    /// The name of the payment in whose row a refund is, or the id that a provider gives its order.
     public var refunded: String?
     public var country: CountryTag?
     public var channel: PaymentChannel?

@@ -14,7 +14,7 @@ struct AttemptIDs: ByteCodable {
     /// As the row names it.
     var customer = ""
     var isFromProvider = false
-    /// Of a refund: the reference of its payment, or the id of its order.
+    /// The reference of a refund's payment, or the id of its order.
     var refunded = ""
 
     init() {}

@@ -22,7 +22,7 @@ struct LiveOrders {
     /// See `AttemptIDs.refunded`.
     private let refundedNames: Set<String>
     private var refunded: [String: Order] = [:]
-    /// Those of the `refundedNames` whose own rows are live payments.
+    /// The `refundedNames` whose own rows are live payments.
     private var livePayments: Set<String> = []
 
     init(refundedNames: Set<String>) { self.refundedNames = refundedNames }
