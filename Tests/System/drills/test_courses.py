@@ -1,9 +1,10 @@
 """What became of a payment counts: declines, observing and imports."""
 
 import json
+import shutil
 import uuid
 
-from clusters import SharedClusterTest
+from clusters import Cluster, ClusterTest, new_folder
 
 RULES = """
 version: 2
@@ -19,10 +20,20 @@ rules:
 """
 
 
-class Courses(SharedClusterTest):
+class Courses(ClusterTest):
+    """With a cluster of their own: their rules and payments would change the backtests and training of other tests."""
+
+    @classmethod
+    def setUpClass(cls):
+        folder = new_folder()
+        cls.addClassCleanup(shutil.rmtree, folder)
+        cls.nodes = Cluster(folder / "courses", 1, {})
+        cls.addClassCleanup(cls.nodes.script, "down", "--wipe")
+        cls.nodes.script("up", "--no-sample")
+
     def setUp(self):
         super().setUp()
-        self.addCleanup(self.send, "PUT", "/rules", rules=self.get("/rules")["rules"])
+        self.addCleanup(self.nodes.check_equal)
         self.send("PUT", "/rules", rules=RULES)
         self.user = uuid.uuid4().hex
 
