@@ -32,6 +32,8 @@ package final class SoloNode: Sendable {
     package let blindIndex: BlindIndex
     private let entries: LogInMemory
     private let loop: EventLoop
+    /// The replica does not run, so this gives the ticks at which refused proposals are sent again and deadlines end.
+    private let ticks: Task<Void, any Error>
     package let log: RaftLog
 
     /// Plays consensus.
@@ -127,6 +129,12 @@ package final class SoloNode: Sendable {
                 damagePath: directory + "/damaged", limits: limits, recordEvent: { _ in }))
         alerts = AlertService(coordinator)
         access = AccessService(coordinator)
+        ticks = Task { [coordinator] in
+            while true {
+                try await Task.sleep(for: .milliseconds(50))
+                coordinator.timePassed()
+            }
+        }
         consensus.coordinator.withLock { $0 = coordinator }
         coordinator.start()
     }
@@ -181,6 +189,7 @@ package final class SoloNode: Sendable {
     package func settle() async throws { try await store.waitUntilApplied(entries.last, deadline: .now + patience) }
 
     package func stop() {
+        ticks.cancel()
         coordinator.stop()
         entries.coordinator.withLock { $0 = nil }
         store.close()
