@@ -18,9 +18,9 @@ public enum AlertLimit: Sendable, Equatable {
     }
 }
 
-/// Chooses doubtful payments for review: those with the highest scores, and not more than a team can work.
+/// Chooses doubtful payments for review: those with the highest ranks, and not more than a team can work.
 ///
-/// A payment is chosen if the share of recent payments that scored at least as high is within the budget. What was chosen
+/// A payment is chosen if the share of recent payments that ranked at least as high is within the budget. What was chosen
 /// too much is made up for within the next payments. Equal payments lead to equal choices on every node.
 public struct AlertBudget: Sendable, Equatable {
     /// The circumstances of one payment.
@@ -30,11 +30,17 @@ public struct AlertBudget: Sendable, Equatable {
         fileprivate let isLate: Bool
         /// Version 0.2 filled the budget, also with ordinary payments, and had clear ones compete.
         let isCeiling: Bool
+        let ranking: AlertRanking
 
         /// - Parameter time: when it counts as accepted.
-        public init(_ limit: AlertLimit, at time: Int64, occurredAt: Int64? = nil, in version: ClusterVersion = .latest)
-        {
-            (self.limit, self.time, isCeiling) = (limit, time, version >= .v0_3)
+        public init(
+            _ limit: AlertLimit, at time: Int64, occurredAt: Int64? = nil, in version: ClusterVersion = .latest,
+            ranking: AlertRanking = .standard
+        ) {
+            self.limit = limit
+            self.time = time
+            self.ranking = version >= .v0_4 ? ranking : .probability
+            isCeiling = version >= .v0_3
             isLate = time - (occurredAt ?? time) > Limits.dayMicroseconds
         }
     }
@@ -56,6 +62,9 @@ public struct AlertBudget: Sendable, Equatable {
     /// - Parameter trial: what is known of its scores; nil: nothing.
     public mutating func changeModel(to trial: AlertBudget?) { scores = trial?.scores ?? ScoreDistribution() }
 
+    /// Ranks of the other ranking say nothing about the next payments.
+    public mutating func forgetRanks() { scores = ScoreDistribution() }
+
     /// - Parameter draw: a random number of the payment's own, 0..<1. One alert in 50 depends on it alone: only so the
     ///   cluster learns what its engine misses.
     package mutating func choose(_ rank: AlertRank, _ suspicion: Suspicion = .doubtful, draw: Float = 1, _ turn: Turn)
@@ -66,6 +75,7 @@ public struct AlertBudget: Sendable, Equatable {
         var isAmongHighest: Bool {
             scores.holds(rank, within: rate * Mathematics.exp2(Self.correction * room), own: turn.isCeiling ? 0 : 0.5)
         }
+        var standsOut: Bool { scores.holds(rank, within: min(rate / 2, 0.01), own: 1) }
         var (outcome, isSample) = (AlertChoice.Outcome.approved, draw < rate / 50)
         if turn.isCeiling {
             let hasRoom = rate > 0 && room - 1 >= -Self.largestBalance
@@ -74,7 +84,9 @@ public struct AlertBudget: Sendable, Equatable {
                 && draw * 50 * Float(volume.payments) < Float(volume.total(.chosen))
             switch suspicion {
             case .ordinary: break
-            case .faint: if room >= 1, scores.holds(rank, within: min(rate / 2, 0.01), own: 1) { outcome = .chosen }
+            case .faint where turn.ranking == .expectedLoss:
+                if hasRoom, isAmongHighest, standsOut || isContested { outcome = .chosen }
+            case .faint: if room >= 1, standsOut { outcome = .chosen }
             case .doubtful:
                 outcome = hasRoom && (room + 1 >= Self.largestBalance || isAmongHighest) ? .chosen : .heldBack
             case .clear: outcome = .clear
@@ -86,6 +98,9 @@ public struct AlertBudget: Sendable, Equatable {
         note(choice, turn, rate: rate)
         return (choice, isSample)
     }
+
+    /// Doubtful payments alone would fill the budget. A faint one then adds no review: it replaces one of less value.
+    private var isContested: Bool { volume.total(.heldBack) > volume.total(.chosen) }
 
     /// Takes in what `choose` has done on the leader.
     public mutating func note(_ choice: AlertChoice, _ turn: Turn) { note(choice, turn, rate: rate(turn)) }
@@ -130,10 +145,18 @@ public struct AlertTerms: Sendable {
     private let time: Int64
     private let version: ClusterVersion
     private let ownTimes: [Int64]
+    private let ranking: AlertRanking
 
     /// - Parameter ownTimes: one for each event of an import. They replace `time`.
-    public init(_ limit: AlertLimit, at time: Int64, ownTimes: [Int64] = [], in version: ClusterVersion = .latest) {
-        (self.limit, self.time, self.ownTimes, self.version) = (limit, time, ownTimes, version)
+    public init(
+        _ limit: AlertLimit, at time: Int64, ownTimes: [Int64] = [], in version: ClusterVersion = .latest,
+        ranking: AlertRanking = .standard
+    ) {
+        self.limit = limit
+        self.time = time
+        self.ownTimes = ownTimes
+        self.version = version
+        self.ranking = ranking
     }
 
     /// Nil for an event that is no payment: it has no part in the budget.
@@ -141,7 +164,7 @@ public struct AlertTerms: Sendable {
         guard event.kind == .payment else { return nil }
         return AlertBudget.Turn(
             limit, at: ownTimes.isEmpty ? time : ownTimes[position], occurredAt: event.occurredAtMicroseconds,
-            in: version)
+            in: version, ranking: ranking)
     }
 }
 

@@ -27,7 +27,7 @@ public struct AlertChoice: Sendable, Equatable {
     public var isChosen: Bool { outcome == .chosen || outcome == .clear }
 }
 
-/// A payment's place among others by its score: the higher, the more suspicious.
+/// A payment's place among others by its score or its expected loss: the higher, the sooner it is reviewed.
 public struct AlertRank: Sendable, Equatable {
     /// 256 for each bin of `ScoreDistribution`.
     public let rawValue: UInt16
@@ -43,6 +43,11 @@ public struct AlertRank: Sendable, Equatable {
     /// By the rules' points, 0...1. Many payments have equal ones; `draw`, 0..<1, decides among them.
     public init(points: Float, draw: Float) {
         self.init(bin: (min(max(points, 0), 1) * 40).rounded(.down) + draw)
+    }
+
+    /// By an expected loss in euros: eight bins for each factor of e. `draw`, 0..<1, adds up to one bin.
+    init(expectedLoss: Float, draw: Float) {
+        self.init(bin: (Mathematics.log2(max(expectedLoss, 1e-9)) * 0.693_147_2 + 12) * 8 + draw)
     }
 
     private init(bin: Float) { rawValue = UInt16(min(max(bin * 256, 0), 65_535)) }

@@ -1,0 +1,70 @@
+/// A payment's claim on the alert budget: whether it competes, and with which rank.
+///
+/// The probability decides whether a payment competes, under either ranking. If the expected loss did, a business
+/// without fraud would review its largest payments all day. Ranking by expected loss therefore changes the order, with
+/// two exceptions: the very largest payments need less probability to compete, and an attack counts for more than the
+/// tiny amounts with which it tests cards.
+package struct BudgetClaim {
+    /// What the rules' points alone would do.
+    package enum Points {
+        case belowBlock, blockTogether, blockByOneRule
+    }
+
+    /// The least amount in euros for a doubtful payment of an attack. A card that passes a test is then used for more.
+    private static let attackEuros: Float = 1_000
+    /// The least expected loss in euros for which an otherwise ordinary payment is worth an analyst's time.
+    private static let reviewEuros: Float = 25
+
+    package private(set) var rank: AlertRank
+    package private(set) var suspicion: Suspicion
+    /// The probability, or without a model the points.
+    private let score: Float
+    /// An ordinary payment competes if at most this share of the payments is as large: 1 % just below a faint
+    /// suspicion, and 0.1 % at a tenth of that probability.
+    private let largestShare: Float
+    /// Orders payments with equal points.
+    private let draw: Float
+
+    /// Without a model.
+    package init(points: Float, draw: Float) {
+        rank = AlertRank(points: points, draw: draw)
+        suspicion = points > 0 ? .doubtful : .ordinary
+        score = points
+        largestShare = 0
+        self.draw = draw
+    }
+
+    /// - Parameter isCeiling: see `AlertBudget.Turn`.
+    package init(probability: Float, _ thresholds: DecisionThresholds, points: Points, isCeiling: Bool) {
+        let isDoubtful = probability >= thresholds.doubtful
+        let pointsBlock = points != .belowBlock
+        // In a business with busy customers many weak rules fire together all day, so they need the model's doubt.
+        if probability >= thresholds.clear || points == .blockByOneRule || pointsBlock && isDoubtful {
+            suspicion = .clear
+        } else if isDoubtful || pointsBlock {
+            suspicion = .doubtful
+        } else {
+            suspicion = 10 * probability >= thresholds.doubtful ? .faint : .ordinary
+        }
+        rank = AlertRank(probability: pointsBlock && !isCeiling ? max(probability, 0.5) : probability)
+        score = probability
+        largestShare = suspicion == .ordinary ? probability / thresholds.doubtful / 10 : 0
+        draw = 0
+    }
+
+    /// - Parameter amountRank: the share of the cluster's payments that are at least as large; negative if unknown.
+    package mutating func rankByExpectedLoss(
+        euros: @autoclosure () -> Double, amountRank: Float, isAttack: @autoclosure () -> Bool
+    ) {
+        if suspicion == .ordinary {
+            guard 0 < amountRank, amountRank <= largestShare, score * Float(euros()) >= Self.reviewEuros else {
+                // A payment that can't be chosen must not raise the bar for the others.
+                rank = AlertRank(rawValue: 0)
+                return
+            }
+            suspicion = .faint
+        }
+        let least = suspicion == .doubtful && isAttack() ? Self.attackEuros : 1
+        rank = AlertRank(expectedLoss: score * max(Float(euros()), least), draw: draw)
+    }
+}
