@@ -167,7 +167,13 @@ public final class Detector {
         var (choice, isSample): (AlertChoice?, Bool) = (nil, false)
         if hearsScores, opinion.decision == .block { demands.block = true }
         if hearsScores, !demands.block, !demands.review, !needsNoVerdict {
-            if let picked = turn.map({ budget.choose(opinion.rank, opinion.suspicion, draw: draw, $0) }) {
+            if let turn {
+                var claim = opinion.claim
+                if turn.ranking == .expectedLoss {
+                    let amountRank = payment.pointee.observation.features[.amountRank]
+                    claim.rankByExpectedLoss(euros: event.amountEuros, amountRank: amountRank, isAttack: isAttack)
+                }
+                let picked = budget.choose(claim.rank, claim.suspicion, draw: draw, turn)
                 choice = picked.choice
                 isSample = picked.isSample
             }
@@ -226,23 +232,19 @@ public final class Detector {
 
     /// What the scores alone say: the decision without a budget, and what a budget needs.
     private func opinion(_ outcome: RuleOutcome, probability: Float?, draw: Float, isCeiling: Bool)
-        -> (decision: Decision, rank: AlertRank, suspicion: Suspicion)
+        -> (decision: Decision, claim: BudgetClaim)
     {
         let (points, byPoints) = (outcome.points, rules.decision(points: outcome.points))
         guard let probability, let thresholds = heldModel?.value.thresholds else {
-            return (byPoints, AlertRank(points: Float(points), draw: draw), points > 0 ? .doubtful : .ordinary)
+            return (byPoints, BudgetClaim(points: Float(points), draw: draw))
         }
-        var (decision, ranked) = (thresholds.decision(probability), probability)
-        var suspicion: Suspicion = 10 * probability >= thresholds.doubtful ? .faint : .ordinary
-        if probability >= thresholds.doubtful || byPoints == .block { suspicion = .doubtful }
-        if probability >= thresholds.clear { suspicion = .clear }
+        var decision = thresholds.decision(probability)
+        var byRules = BudgetClaim.Points.belowBlock
         if byPoints == .block {
             if decision == .approve { decision = .review }
-            if !isCeiling { ranked = max(probability, 0.5) }
-            // In a business with busy customers many weak rules fire together all day.
-            if probability >= thresholds.doubtful || hasBlockingRule(outcome) { suspicion = .clear }
+            byRules = hasBlockingRule(outcome) ? .blockByOneRule : .blockTogether
         }
-        return (decision, AlertRank(probability: ranked), suspicion)
+        return (decision, BudgetClaim(probability: probability, thresholds, points: byRules, isCeiling: isCeiling))
     }
 
     /// Whether the points of one rule alone would block. The reasons have room for only some of the rules.
