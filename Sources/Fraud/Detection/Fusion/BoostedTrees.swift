@@ -75,6 +75,14 @@ public struct BoostedTrees: Sendable, Equatable {
         BoostedTrees(trees: trees.moved(columnCount: columnCount) { $0 }, base: base)
     }
 
+    /// The columns that a tree compares.
+    var readColumns: Set<Int> { Set(trees.nodes.filter { $0.threshold < .infinity }.map(\.column)) }
+
+    /// For rows with only these columns, which must include `readColumns`.
+    func narrowed(to columns: [Int]) -> BoostedTrees {
+        BoostedTrees(trees: trees.moved(columnCount: columns.count) { columns.firstIndex(of: $0)! }, base: base)
+    }
+
     /// For the columns of today, if it knows the first `features` features only.
     func widened(from features: Int) -> BoostedTrees {
         let trees = trees.moved(columnCount: columnCount - features + Feature.count) {
