@@ -53,6 +53,8 @@ public struct FillOrder: Sendable {
     public let filling: Filling
     fileprivate let definitions: [CounterDefinition]
 
+    public var counterCount: Int { definitions.count }
+
     public func parts(of events: [SettledEvent]) -> [FillPart] {
         definitions.map { definition in
             let all = events.compactMap { definition.contribution(of: $0.context) }

@@ -9,7 +9,7 @@ public enum FieldType: String, Sendable, CaseIterable {
     var ignoresCase: Bool { self == .text || self == .email }
 
     /// A number, a boolean or a country as the rules' machine has it; NaN if the text is none.
-    func number(in text: ArraySlice<UInt8>) -> Double {
+    package func number(in text: ArraySlice<UInt8>) -> Double {
         switch self {
         case .number: return Self.decimal(text)
         case .boolean:
@@ -20,6 +20,8 @@ public enum FieldType: String, Sendable, CaseIterable {
         case .id, .text, .email, .ip: preconditionFailure("\(self) is read as a text")
         }
     }
+
+    package func accepts(_ text: ArraySlice<UInt8>) -> Bool { expectation(unmetBy: text) == nil }
 
     /// What a value must be, if this one is not that.
     fileprivate func expectation(unmetBy text: ArraySlice<UInt8>) -> String? {
@@ -64,6 +66,12 @@ public struct DeclaredField: Sendable, Equatable {
 }
 
 extension ArraySlice<UInt8> {
+    /// The fingerprint of `lowercased`. Allocates nothing for ASCII.
+    package var caselessHash: UInt64 {
+        guard allSatisfy({ $0 < 0x80 }) else { return RuleNames.fingerprint(lowercased) }
+        return RuleNames.fingerprint(lazy.map { $0 &- 0x41 < 26 ? $0 | 0x20 : $0 })
+    }
+
     /// The same UTF-8 in small letters.
     var lowercased: Self {
         guard contains(where: { $0 &- 0x41 < 26 || $0 >= 0x80 }) else { return self }

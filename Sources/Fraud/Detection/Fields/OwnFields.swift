@@ -139,7 +139,7 @@ public struct OwnFields: Sendable, Equatable {
     }
 
     @inline(__always)
-    private static func value(ofFieldAt start: Int, in bytes: [UInt8]) -> Range<Int> {
+    static func value(ofFieldAt start: Int, in bytes: [UInt8]) -> Range<Int> {
         let first = start + 4 + Int(bytes[start])
         return first..<first + (Int(bytes[start + 2]) | Int(bytes[start + 3]) << 8)
     }

@@ -30,6 +30,16 @@ public final class PaymentTexts: Sendable, Equatable {
         text(at: OwnFields.value(of: name, in: bytes, from: fieldsStart))
     }
 
+    /// The own fields that have a value.
+    package func forEachField(_ body: (_ name: ArraySlice<UInt8>, _ value: ArraySlice<UInt8>) -> Void) {
+        var start = fieldsStart
+        while start < bytes.count {
+            let value = OwnFields.value(ofFieldAt: start, in: bytes)
+            if !value.isEmpty { body(bytes[start + 4..<value.lowerBound], bytes[value]) }
+            start = value.upperBound
+        }
+    }
+
     func prefetch() {
         bytes.withUnsafeBytes { if let start = $0.baseAddress { prefetchMemory(at: start, bytes: 384) } }
     }

@@ -1,6 +1,7 @@
 import Basics
 
-/// An own field or a counter, as a model reads it. Each gives the fusion two columns:
+/// A field or a counter, as a model reads it. It carries its definition, so the model needs no rules that declare it.
+/// Each gives the fusion two columns:
 ///
 /// - a number: itself, and the amount as a share of it, as for a balance or a limit;
 /// - a text: how common fraud was with this value, and the amount against what is usual with it.
@@ -19,17 +20,48 @@ public struct OwnInput: Sendable, Equatable {
         }
     }
 
+    /// The categories that every payment may have.
+    enum BuiltIn: String, Sendable, CaseIterable {
+        case country, currency, channel
+    }
+
+    enum Definition: Sendable, Equatable {
+        case builtIn(BuiltIn)
+        case field(DeclaredField)
+        /// The days from the date in the field with this name to the payment.
+        case age([UInt8])
+        case counter(CounterDeclaration)
+    }
+
     /// Below all that is known.
     package static let unknown: Float = -1e30
     package static let maximumCategories = 128
+    /// The limits for one model: what rules may declare, and 16 counters more for own ids.
+    package static let maximumCounters = RuleProgram.maximumCounters + 16
+    package static let maximumCells = maximumCounters * CounterShape.defaultCapacity
 
     /// As rules write it, such as `fields.prepaid`.
     public let name: String
     /// It changes with the field's type or the counter's definition.
     package let identity: UInt64
     package let isText: Bool
+    /// Nil for a counter in a model of version 0.3, which has only the identity.
+    let definition: Definition?
     /// The most common first.
     package var categories: [Category] = []
+
+    package var isDefined: Bool { definition != nil }
+
+    package var counter: CounterDefinition? {
+        if case .counter(let declaration) = definition { declaration.compiled } else { nil }
+    }
+
+    /// The own field whose value it is.
+    package var field: DeclaredField? {
+        if case .field(let field) = definition { field } else { nil }
+    }
+
+    package func reads(list name: String) -> Bool { counter?.code.listNames.contains(name) == true }
 
     /// The columns for what `OwnSource.read` has found.
     package func columns(_ found: Columns) -> Columns {
@@ -41,72 +73,86 @@ public struct OwnInput: Sendable, Equatable {
     }
 }
 
-/// Where a set of rules has an `OwnInput`.
-package struct OwnSource: Sendable {
-    private enum Place {
-        case field(DeclaredField)
-        case counter(Int, isSum: Bool)
+extension OwnInput {
+    private init(_ name: String, meaning: String, isText: Bool, _ definition: Definition) {
+        self.init(name: name, identity: RuleNames.fingerprint(meaning.utf8), isText: isText, definition: definition)
     }
 
-    package let input: OwnInput
-    private let place: Place
+    init(_ part: BuiltIn) { self.init(part.rawValue, meaning: part.rawValue, isText: true, .builtIn(part)) }
 
-    /// All that the rules declare, but for IP addresses.
-    package static func all(in rules: RuleProgram) -> [OwnSource] {
-        let fields = rules.fields.filter { $0.type != .ip }.map { field in
-            let input = OwnInput(
-                name: "fields.\(field.name)", identity: RuleNames.fingerprint("\(field.name) \(field.type)".utf8),
-                isText: field.type != .number && field.type != .boolean)
-            return OwnSource(input: input, place: .field(field))
-        }
-        return fields
-            + Set(rules.counterNames.values).sorted().map { place in
-                let counter = rules.counters[place]
-                return OwnSource(
-                    input: OwnInput(name: "counters.\(counter.name)", identity: counter.identity, isText: false),
-                    place: .counter(place, isSum: counter.isMoney))
-            }
+    package init(field name: String, _ type: FieldType) {
+        self.init(
+            "fields.\(name)", meaning: "\(name) \(type)", isText: type != .number && type != .boolean,
+            .field(DeclaredField(name, type)))
     }
 
-    package func read(_ event: borrowing PaymentEvent, _ counts: borrowing Counts) -> OwnInput.Columns {
-        func number(_ value: Double, amount: Double?) -> OwnInput.Columns {
-            guard !value.isNaN else { return OwnInput.Columns(repeating: OwnInput.unknown) }
-            let share = amount.flatMap { value > 0 ? Float(min($0 / value, 1e9)) : nil }
-            return OwnInput.Columns(Float(min(max(value, -1e20), 1e20)), share ?? OwnInput.unknown)
-        }
-        switch place {
-        case .counter(let place, let isSum):
-            return number(
-                place < counts.values.count ? counts.values[place] : .nan, amount: isSum ? event.amountEuros : nil)
-        case .field(let field):
-            guard var text = event.texts?[field: field.nameBytes] else { return number(.nan, amount: nil) }
-            guard input.isText else {
-                let amount = Double(event.amountMinor) / Double(MinorUnits.powersOfTen[Int(event.minorUnitExponent)])
-                return number(field.type.number(in: text), amount: field.type == .number ? amount : nil)
-            }
-            if field.type == .email, let at = text.lastIndex(of: UInt8(ascii: "@")) { text = text[at...] }
-            let hash =
-                field.type == .country
-                ? field.type.number(in: text).bitPattern
-                : RuleNames.fingerprint(field.type.ignoresCase ? text.lowercased : text)
-            return OwnInput.Columns(
-                Float((hash &* 0x9E37_79B9_7F4A_7C15) >> 40), Mathematics.log2(Float(event.amountEuros) + 1))
-        }
+    /// Reads a field of whole numbers as codes, beside the input that reads it as a number.
+    package init(codesOf name: String) {
+        self.init("codes.\(name)", meaning: "\(name) codes", isText: true, .field(DeclaredField(name, .id)))
+    }
+
+    package init(ageOf name: String) {
+        self.init("days_since.\(name)", meaning: "\(name) age", isText: false, .age(Array(name.utf8)))
+    }
+
+    package init(_ declaration: CounterDeclaration) {
+        self.init(
+            name: "counters.\(declaration.compiled.name)", identity: declaration.compiled.identity, isText: false,
+            definition: .counter(declaration))
     }
 }
 
+// MARK: - Bytes
+
 extension OwnInput {
+    /// Version 0.3 has the first two.
+    private enum Form: UInt8, ByteCodable {
+        case number, text, declaredCounter
+    }
+
+    /// Only a counter's definition takes bytes. Any other follows from the name and the identity.
     func encode(into writer: inout ByteWriter) {
-        writer.put(name, identity, isText, UInt8(categories.count))
+        writer.put(name, identity)
+        if case .counter(let declaration) = definition {
+            writer.put(Form.declaredCounter, Array(declaration.text.utf8))
+        } else {
+            writer.put(isText ? Form.text : .number)
+        }
+        writer.put(UInt8(categories.count))
         for number in categories.flatMap({ [$0.mark, $0.fraudShare, $0.logEuros] }) { writer.write(number) }
     }
 
-    init(from reader: inout ByteReader) throws(MalformedBytes) {
-        name = try reader.readString { name in
-            let parts = name.split(separator: ".", omittingEmptySubsequences: false)
-            return parts.count == 2 && parts.allSatisfy { OwnFields.isValid(name: String($0)) }
+    /// The inputs other than counters whose names end like this one.
+    private static func candidates(for name: String) -> [OwnInput] {
+        let field = String(name.drop { $0 != "." }.dropFirst())
+        return BuiltIn.allCases.map { OwnInput($0) } + FieldType.allCases.map { OwnInput(field: field, $0) }
+            + [OwnInput(codesOf: field), OwnInput(ageOf: field)]
+    }
+
+    private static func readCounter(_ name: String, from reader: inout ByteReader) throws(MalformedBytes) -> OwnInput {
+        let text = String(decoding: try reader.readBlock(), as: UTF8.self)
+        do {
+            return OwnInput(try CounterDeclaration(text: text))
+        } catch {
+            throw MalformedBytes(offset: reader.offset, reason: "the definition of \(name): \(error.reason)")
         }
-        (identity, isText) = try (reader.next(), reader.next())
+    }
+
+    init(from reader: inout ByteReader) throws(MalformedBytes) {
+        let name = try reader.readString { name in
+            let parts = name.split(separator: ".", omittingEmptySubsequences: false)
+            return BuiltIn(rawValue: name) != nil
+                || parts.count == 2 && parts.allSatisfy { OwnFields.isValid(name: String($0)) }
+        }
+        let identity = try reader.read(UInt64.self)
+        let form = try Form(from: &reader)
+        let candidates =
+            form == .declaredCounter ? [try Self.readCounter(name, from: &reader)] : Self.candidates(for: name)
+        let match = candidates.first { $0.name == name && $0.identity == identity && $0.isText == (form == .text) }
+        guard match != nil || form != .declaredCounter else {
+            throw MalformedBytes(offset: reader.offset, reason: "\(name) has the definition of another counter")
+        }
+        self = match ?? OwnInput(name: name, identity: identity, isText: form == .text, definition: nil)
         for _ in 0..<(try reader.readCount(atMost: Self.maximumCategories)) {
             categories.append(
                 try Category(mark: reader.readAmount(), fraudShare: reader.readAmount(), logEuros: reader.readAmount()))

@@ -7,6 +7,8 @@ struct RuleCompiler {
 
     /// Each definition once.
     private(set) var counters: [CounterDefinition] = []
+    /// One for each of the first `counters`. The others stand in for features.
+    private(set) var declarations: [CounterDeclaration] = []
     private(set) var counterFaults: [RuleError] = []
     private(set) var scope = RuleScope()
     private(set) var warnings: [RuleError] = []
@@ -40,6 +42,9 @@ struct RuleCompiler {
                 scope.patternCount += definition.code.patternCount
                 let position = position(of: definition)
                 scope.counters[counter.name] = (position, definition)
+                if position == declarations.count {
+                    declarations.append(CounterDeclaration(counter, definition, in: document))
+                }
             } catch {
                 counterFaults.append(error)
             }

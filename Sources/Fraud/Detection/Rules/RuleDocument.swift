@@ -34,6 +34,7 @@ struct RuleDocument {
 
     struct AmountTable {
         let name: String
+        let node: Node
         let other: Double
         let byCurrency: [CurrencyTag: Double]
     }
@@ -211,7 +212,7 @@ struct RuleDocument {
                     "a currency of three capital letters or default expected, found \"\(RuleNames.excerpt(code))\"")
             }
         }
-        return AmountTable(name: name, other: other, byCurrency: byCurrency)
+        return AmountTable(name: name, node: node, other: other, byCurrency: byCurrency)
     }
 
     private mutating func readRules(_ node: Node) {

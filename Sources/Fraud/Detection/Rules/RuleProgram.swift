@@ -61,8 +61,11 @@ public final class RuleProgram: Sendable {
     /// The declared lists, by name.
     public let lists: [String: ListKind]
     public let fields: [DeclaredField]
-    /// The declared ones, and those that stand in for features. Equal definitions are one counter.
+    /// The declared ones, those that stand in for features, and then those of an extension for models. Equal definitions
+    /// are one counter.
     public let counters: [CounterDefinition]
+    /// How many of them belong to the rules themselves.
+    package let ownCounterCount: Int
     /// The position of each declared counter, by name.
     public let counterNames: [String: Int]
     /// Its events need their `texts`.
@@ -76,6 +79,8 @@ public final class RuleProgram: Sendable {
     public let blockPoints: Double
 
     let code: RuleCode
+    /// What models can read beside the features.
+    let sources: [OwnSource]
     let countedFeatures: [(feature: Feature, counter: Int)]
     /// The features in euros that follow the table of rates, and the counts that stop at their ceilings.
     private let convertedFeatures: [Feature]
@@ -109,6 +114,8 @@ public final class RuleProgram: Sendable {
         readsTexts = !compiler.counters.isEmpty || !compiler.code.tests.isEmpty || !document.fields.isEmpty
         countedFeatures = try compiler.countFeatures()
         (fields, counters) = (document.fields, compiler.counters)
+        ownCounterCount = compiler.counters.count
+        sources = OwnSource.all(fields: document.fields, counters: compiler.declarations)
         counterNames = compiler.scope.counters.mapValues(\.position)
         needsVersion0_3 =
             document.hasNewSections || document.lists.values.contains(where: \.holdsTexts)
@@ -138,6 +145,33 @@ public final class RuleProgram: Sendable {
         let before = inOrder.filter { rules[$0.position].phase == .beforeModel }
         compiled = before + inOrder.filter { rules[$0.position].phase == .afterModel }
         countBeforeModel = before.count
+    }
+
+    /// The same rules with more for models: see `RuleProgram+Inputs`.
+    init(_ original: RuleProgram, sources: [OwnSource], counters: [CounterDefinition]) {
+        self.sources = sources
+        self.counters = counters
+        readsTexts = original.readsTexts || sources.count > original.sources.count
+        ownCounterCount = original.ownCounterCount
+        text = original.text
+        version = original.version
+        warnings = original.warnings
+        fingerprint = original.fingerprint
+        rules = original.rules
+        lists = original.lists
+        fields = original.fields
+        counterNames = original.counterNames
+        needsVersion0_3 = original.needsVersion0_3
+        needsVersion0_4 = original.needsVersion0_4
+        reviewPoints = original.reviewPoints
+        blockPoints = original.blockPoints
+        code = original.code
+        countedFeatures = original.countedFeatures
+        convertedFeatures = original.convertedFeatures
+        cappedFeatures = original.cappedFeatures
+        compiled = original.compiled
+        templates = original.templates
+        countBeforeModel = original.countBeforeModel
     }
 
     /// All errors of a text, by line; none if it compiles.
@@ -196,7 +230,7 @@ extension RuleProgram {
         let counts = observation.counts
         var inexact = counts.inexact & code.counters
         if !counts.values.isEmpty {
-            context.counts = counters.indices.map { counters[$0].result(counts.values[$0], for: event) }
+            context.counts = (0..<ownCounterCount).map { counters[$0].result(counts.values[$0], for: event) }
             for (feature, place) in countedFeatures where !counts.values[place].isNaN {
                 if feature.isOfLastDay, observation.coversDay, counters[place].currency == nil { continue }
                 let (value, doubt) = (Float(counts.values[place]), counts.inexact & 1 << place)
