@@ -25,7 +25,10 @@ public struct DetectionRegistry: Sendable, Equatable {
     public internal(set) var rules: [RuleVersion] = []
     /// The cluster's. The standard rules and the budget depend on it.
     public internal(set) var version = ClusterVersion.v0_1 {
-        didSet { valueLists.version = version }
+        didSet {
+            valueLists.version = version
+            updateModelInputs()
+        }
     }
     /// The active rules, if there are own ones. Only a program of another version can have stored some that don't compile.
     var compiled: Result<RuleProgram, RuleError>?
@@ -35,6 +38,7 @@ public struct DetectionRegistry: Sendable, Equatable {
     public internal(set) var models: [StoredModel] = []
     public internal(set) var activeModel: ModelID?
     public internal(set) var shadowModel: ModelID?
+    public internal(set) var modelInputs = ModelInputs()
     /// Oldest first.
     public internal(set) var activations: [ModelActivation] = []
     /// How many alerts the engine may choose; nil: the active model's threshold does.
@@ -151,6 +155,7 @@ public struct DetectionRegistry: Sendable, Equatable {
         revision += 1
         identity = Identity()
         noteFirstEnd()
+        updateModelInputs()
     }
 }
 
