@@ -89,7 +89,8 @@ public struct LedgerHistoryReplay {
                 profiles.upgrade(to: new)
             }
             guard version >= .v0_3 else { return }
-            opener.bodies.readsTexts = trial?.readsTexts == true || registry.program.readsTexts || registry.blocksFields
+            opener.bodies.readsTexts =
+                trial?.readsTexts == true || registry.programWithInputs.readsTexts || registry.blocksFields
             adoptCounters()
         }
     }
@@ -97,7 +98,9 @@ public struct LedgerHistoryReplay {
     private mutating func adoptCounters() {
         guard trial != nil else { return profiles.counters.adopt(registry, hasHistory: hasPayments) }
         let filling = hasPayments ? Filling(revision: registry.revision) : nil
-        trialCounters?.follow(registry.program, lists: registry.valueLists, filling: filling, in: &profiles.counters)
+        trialCounters?.follow(
+            registry.programWithInputs, inputs: registry.modelInputs.carried, lists: registry.valueLists,
+            filling: filling, in: &profiles.counters)
     }
 }
 

@@ -35,7 +35,7 @@ public struct CounterFill: Change {
 }
 
 extension LedgerState {
-    /// Follows every change, which may have brought other rules, lists or rates.
+    /// Follows every change, which may have brought other rules, models, lists or rates.
     mutating func adoptCounters() {
         guard control.clusterVersion >= .v0_3 else { return }
         profiles.counters.adopt(control.registry, hasHistory: control.transactionCount > 0)
@@ -45,7 +45,7 @@ extension LedgerState {
 extension Counters {
     public mutating func adopt(_ registry: DetectionRegistry, hasHistory: Bool) {
         adopt(
-            registry.program, lists: registry.valueLists,
+            registry.programWithInputs, lists: registry.valueLists,
             filling: hasHistory ? Filling(revision: registry.revision) : nil)
     }
 }

@@ -9,7 +9,7 @@ public final class Judge {
 
     private var identity: DetectionRegistry.Identity?
     /// What the detectors were made of, beside the lists.
-    private var adopted: (rules: String, active: ModelID?, shadow: ModelID?, version: ClusterVersion)?
+    private var adopted: (rules: String, inputs: [OwnInput], models: [ModelID?], version: ClusterVersion)?
     private var live: Detector
     private var shadow: Detector?
     private let cacheCapacity: Int
@@ -50,8 +50,8 @@ public final class Judge {
         identity = registry.identity
         merchantNames = registry.valueLists.lists.contains { $0.kind == .merchant } ? blindIndex : nil
         let content = (
-            registry.activeRulesText ?? registry.program.text, registry.activeModel, registry.shadowModel,
-            registry.version
+            registry.activeRulesText ?? registry.program.text, registry.modelInputs.carried,
+            [registry.activeModel, registry.shadowModel], registry.version
         )
         // Lists change often, and new detectors cost time and their caches.
         if let adopted, adopted == content {
@@ -61,7 +61,7 @@ public final class Judge {
         }
         adopted = content
         hits = [:]
-        let rules = trial ?? rules(of: registry)
+        let rules = trial?.extended(by: registry.modelInputs.carried) ?? rules(of: registry)
         let active = registry.activeModel.flatMap { model($0, registry) }
         let inShadow = registry.shadowModel.flatMap { model($0, registry) }
         live = Detector(
@@ -160,6 +160,7 @@ public final class Judge {
                 guard ModelID(model.header.id) == id else {
                     return .unusable(reason: "the artifact is that of model \(model.header.id)")
                 }
+                if let excess = ModelInputs.excess(of: model.ownInputs) { return .unusable(reason: excess) }
                 if model.features > Feature.count(in: version) {
                     return .upgradeUnfinished(what: "a model that this version has trained")
                 }
@@ -175,7 +176,7 @@ public final class Judge {
         if case .failure(let error) = registry.compiled {
             onFault("version \(registry.activeRules) of the rules can't be used, the standard set is: \(error)")
         }
-        return registry.program
+        return registry.programWithInputs
     }
 
     private func model(_ id: ModelID, _ registry: DetectionRegistry) -> DetectionModel? {

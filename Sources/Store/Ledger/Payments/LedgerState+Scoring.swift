@@ -90,6 +90,6 @@ extension LedgerState {
         // Version 0.1 folds any time that a payment gives, and no channel.
         BodyReader(
             sealer: sealer, merchantNames: merchantNames, arrival: control.clusterVersion < .v0_2 ? nil : time,
-            readsTexts: control.registry.program.readsTexts || control.registry.blocksFields)
+            readsTexts: control.registry.programWithInputs.readsTexts || control.registry.blocksFields)
     }
 }

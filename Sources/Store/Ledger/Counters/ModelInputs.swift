@@ -1,0 +1,93 @@
+import Basics
+public import Detection
+
+/// What the active model and the one in shadow read, beside the features.
+///
+/// From version 0.4 on, the state counts for the rules extended by these inputs, so no change of the rules takes one from
+/// a model. This follows from the registry's content alone and is in no checkpoint. A model of version 0.3 has only the
+/// identities of its counters; their definitions come from the stored versions of the rules.
+public struct ModelInputs: Sendable {
+    /// All that the rest depends on.
+    fileprivate struct Basis: Equatable {
+        let rules: UInt64
+        let models: [ModelID]
+        let version: ClusterVersion
+    }
+
+    fileprivate var basis: Basis?
+    /// The active model first.
+    public fileprivate(set) var byModel: [(model: ModelID, inputs: [OwnInput])] = []
+    /// What any rules are extended by. Empty before version 0.4.
+    public fileprivate(set) var carried: [OwnInput] = []
+    fileprivate var extendedRules: RuleProgram?
+
+    /// The limit that a model with these inputs exceeds; nil if there is none.
+    static func excess(of inputs: [OwnInput]) -> String? {
+        let counters = inputs.count { $0.counter != nil || !$0.isDefined }
+        if counters > OwnInput.maximumCounters {
+            return "the model reads \(counters) counters, at most \(OwnInput.maximumCounters)"
+        }
+        let cells = inputs.compactMap(\.counter).reduce(0) { $0 + $1.shape.capacity }
+        guard cells > OwnInput.maximumCells else { return nil }
+        return "the capacities of the model's counters are \(cells), at most \(OwnInput.maximumCells)"
+    }
+}
+
+extension DetectionRegistry {
+    /// What the state counts for: the active rules, extended by the inputs of the models in use.
+    public var programWithInputs: RuleProgram { modelInputs.extendedRules ?? program }
+
+    /// Like `RuleProgram.extended(for:)`, and also for models of version 0.3.
+    public func extending(_ rules: RuleProgram, for models: [DetectionModel]) -> RuleProgram {
+        rules.extended(by: withDefinitions(models.flatMap(\.ownInputs)))
+    }
+
+    /// The names of the inputs that the models in use would lack with these rules.
+    public func missingInputs(with candidate: RuleProgram) -> [(model: ModelID, names: [String])] {
+        var after = self
+        _ = after.apply(
+            .putRules(text: candidate.text, comment: "", restores: nil, expecting: nil), author: "", timeMicroseconds: 0
+        )
+        return after.modelInputs.byModel.compactMap { model, inputs in
+            let missing = inputs.filter { after.programWithInputs.input(matching: $0) == nil }
+            return missing.isEmpty ? nil : (model, missing.map(\.name))
+        }
+    }
+
+    /// Follows every change. Costs next to nothing unless rules, models in use or the version have changed.
+    mutating func updateModelInputs() {
+        let models = [activeModel, shadowModel].compactMap(\.self)
+        let basis = ModelInputs.Basis(rules: activeRules, models: models, version: version)
+        guard basis != modelInputs.basis else { return }
+        var updated = ModelInputs()
+        updated.basis = basis
+        updated.byModel = models.map { id in
+            // The judge reports a model that can't be decoded.
+            let decoded = model(id).flatMap { try? DetectionModel(decoding: $0.artifact) }
+            return (id, withDefinitions(decoded?.ownInputs ?? []))
+        }
+        if version >= .v0_4 {
+            updated.carried = updated.byModel.flatMap(\.inputs)
+            updated.extendedRules = program.extended(by: updated.carried)
+        }
+        modelInputs = updated
+    }
+
+    private func withDefinitions(_ inputs: [OwnInput]) -> [OwnInput] {
+        var inputs = inputs
+        for stored in rules.reversed() where !inputs.allSatisfy(\.isDefined) {
+            guard let program = try? RuleProgram(yaml: stored.text) else { continue }
+            inputs = inputs.map { $0.isDefined ? $0 : program.input(matching: $0) ?? $0 }
+        }
+        return inputs
+    }
+}
+
+extension LedgerState {
+    /// Whether a counter of the active model or of the one in shadow still lacks stored payments. False for other models.
+    public func isFillingCounters(of model: ModelID) -> Bool {
+        control.registry.modelInputs.byModel.contains {
+            $0.model == model && profiles.counters.areFilling(for: $0.inputs)
+        }
+    }
+}
