@@ -101,8 +101,9 @@ public struct ModelTrainer: Sendable {
         var freer = options
         freer.fusion.directions = [FusionColumns.rulesScore: 1]
         let trainer = hasFewFrauds || options.isPortable ? self : ModelTrainer(freer)
+        let selection = options.isPortable ? .empty : samples.selectInputs()
         let prior = options.prior?.fusion.scaled(by: hasFewFrauds ? 1 : 0.3).widened(
-            to: FusionColumns.count + 2 * samples.own.count)
+            to: FusionColumns.count + 2 * selection.indexes.count)
         @Sendable func examples(_ inputs: [OwnInput]) -> BoostedTreesTrainer.Examples {
             let table = samples.fusionTable(rows, forest: forest, logits: logits, inputs: inputs)
             var examples = BoostedTreesTrainer.Examples(table: table, labels: labels, weights: weights)
@@ -113,9 +114,9 @@ public struct ModelTrainer: Sendable {
         let fitted = trainer.crossFittedMargins(
             users: rows.map { samples.users[$0] }, folds: hasFewFrauds ? 5 : options.folds
         ) {
-            examples(samples.ownInputs(learntFrom: $0.map { rows[$0] }))
+            examples(samples.ownInputs(selection, learntFrom: $0.map { rows[$0] }))
         }
-        let inputs = samples.ownInputs(learntFrom: rows)
+        let inputs = samples.ownInputs(selection, learntFrom: rows)
         let all = examples(inputs)
         let (trust, margins) = blend(fitted, all)
         let calibration = Calibration(fitting: margins, labels: labels, weights: weights)
@@ -143,7 +144,7 @@ public struct ModelTrainer: Sendable {
             fusion: prior?.adding(own.scaled(by: trust)) ?? own,
             calibration: calibration, thresholds: thresholds.with(doubtful: doubtful, clear: options.clearProbability),
             ownInputs: inputs)
-        return (model, rows, weights, probabilities)
+        return (model.withoutUnreadInputs(), rows, weights, probabilities)
     }
 
     // MARK: - Forest
