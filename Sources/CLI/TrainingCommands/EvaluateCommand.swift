@@ -167,6 +167,7 @@ struct EvaluateCommand: AsyncParsableCommand {
         let began = ContinuousClock.now
         let result = try Evaluation(options).run(payments) { progress.show(fraction: $0, $1) }
         progress.finish()
+        for warning in result.warnings { StandardError.line("Warning: \(warning)") }
         try scoreFile?.write(result)
         if let curves {
             let series = Evaluation.Engine.allCases.compactMap { engine in

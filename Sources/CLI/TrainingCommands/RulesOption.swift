@@ -12,7 +12,7 @@ struct RulesOption: ParsableArguments {
     @Option(
         name: .long,
         help: ArgumentHelp(
-            "The rules whose points, own fields and counters the models use. Default: the standard rules.",
+            "The rules whose points, types of fields and counters the models use. Default: the standard rules.",
             valueName: "file.yaml"))
     var rules: String?
 
@@ -28,7 +28,7 @@ struct RulesOption: ParsableArguments {
 }
 
 extension PaymentFiles {
-    /// Reads what the rules need, and warns if the files have other own fields than they declare.
+    /// Reads what rules and models need, and warns if the files lack a field that the rules declare.
     init(labelDelayDays: Int, options: ReadingOptions, rules: RuleProgram) {
         self.init(
             labelDelayDays: labelDelayDays, options: options, readsTexts: rules.readsTexts, declared: rules.fields,

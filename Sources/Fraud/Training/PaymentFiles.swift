@@ -20,8 +20,8 @@ public struct PaymentFiles {
     private struct Reading {
         var payments: [LabelledPayment] = []
         var rows: [Row]?
-        /// The names of the own fields that have a value somewhere; of undeclared ones only the first.
-        var fields: Set<String> = []
+        /// The declared fields that have had no value yet.
+        var absentFields: Set<String>
         var failures: [String] = []
     }
 
@@ -30,12 +30,11 @@ public struct PaymentFiles {
     private let labelDelayDays: Int
     private var options: ReadingOptions
     private let readsTexts: Bool
-    private let declared: [DeclaredField]?
     private let exponent: (CurrencyTag) -> UInt8?
 
     /// - Parameter labelDelayDays: when labels arrive after their payments, for files without `labelled_at`.
-    /// - Parameter readsTexts: events get their `texts`, with the own fields.
-    /// - Parameter declared: the own fields of the rules. `options.notice` gets a warning if the files have others.
+    /// - Parameter readsTexts: all events get their `texts`, and not only those with own fields.
+    /// - Parameter declared: the own fields of the rules. `options.notice` gets a warning if the files lack one.
     /// - Parameter exponent: decimals of a currency's minor unit, 0...4; nil for a currency that does not exist.
     public init(
         labelDelayDays: Int, options: ReadingOptions = ReadingOptions(), readsTexts: Bool = false,
@@ -43,9 +42,10 @@ public struct PaymentFiles {
     ) {
         self.labelDelayDays = labelDelayDays
         self.options = options
-        (self.options.labels, self.options.declared) = (.required, declared ?? [])
+        self.options.labels = .required
+        self.options.declared = declared ?? []
+        self.options.keepsOtherColumns = true
         self.readsTexts = readsTexts
-        self.declared = declared
         self.exponent = exponent
     }
 
@@ -62,34 +62,23 @@ public struct PaymentFiles {
         _ path: String, withRows: Bool, progress: (Double, String) -> Void = { _, _ in }
     ) throws(TableError) -> (payments: [LabelledPayment], rows: [Row]?) {
         let files = try Self.files(path)
-        var reading = Reading()
+        var reading = Reading(absentFields: Set(options.declared.map(\.name)))
         if withRows { reading.rows = [] }
         for (position, file) in files.enumerated() {
             progress(Double(position) / Double(files.count), URL(fileURLWithPath: file).lastPathComponent)
             try read(file: file, into: &reading)
         }
         guard reading.failures.isEmpty else { throw TableError(reading.failures.joined(separator: "\n")) }
-        compare(reading.fields, of: path)
+        if !reading.absentFields.isEmpty {
+            let names = reading.absentFields.sorted().joined(separator: ", ")
+            options.notice("Warning: \(path) has no values for fields that the rules declare: \(names)")
+        }
         let (payments, rows) = (reading.payments, reading.rows)
         let times = payments.map(\.event.occurredAtMicroseconds)
         if zip(times, times.dropFirst()).allSatisfy({ $0 <= $1 }) { return (payments, rows) }
         // Swift does not guarantee a stable sort.
         let order = payments.indices.sorted { (times[$0], $0) < (times[$1], $1) }
         return (order.map { payments[$0] }, rows.map { rows in order.map { rows[$0] } })
-    }
-
-    private func compare(_ found: Set<String>, of path: String) {
-        guard let declared else { return }
-        func warn(_ text: String, _ names: Set<String>) {
-            guard !names.isEmpty else { return }
-            let listed = names.sorted().map { String($0.prefix(100)) }.joined(separator: ", ")
-            options.notice("Warning: \(path) \(text): \(listed)")
-        }
-        let names = Set(declared.map(\.name))
-        warn(
-            "has own fields that are not used, because the rules (--rules) don't declare them", found.subtracting(names)
-        )
-        warn("has no values for fields that the rules declare", names.subtracting(found))
     }
 
     private static func files(_ path: String) throws(TableError) -> [String] {
@@ -121,12 +110,7 @@ public struct PaymentFiles {
         let (delay, hasLabelTimes) = (Int64(labelDelayDays) * CalendarDay.microseconds, table.has(.labelledAt))
         while try table.next({ row, cells in
             if row.kind != .payment { table.warn("the row is no payment, so only counters see it", cells) }
-            for field in row.fields {
-                let hasRoom = reading.fields.count < RuleProgram.maximumFields
-                if hasRoom || options.declared.contains(where: { $0.name == field.name }) {
-                    reading.fields.insert(field.name)
-                }
-            }
+            for field in row.fields { reading.absentFields.remove(field.name) }
             var known: Int64? = hasLabelTimes ? row.labelledAt : row.microseconds + delay
             // A refund in the row of its payment has no label.
             if row.isFraud == nil { known = nil }
@@ -148,7 +132,7 @@ public struct PaymentFiles {
             occurredAtMicroseconds: row.microseconds)
         if var ip = row.ip { ip.withUTF8 { event.setAddress(UnsafeRawBufferPointer($0), Self.hash) } }
         (event.kind, event.outcome) = (row.kind, row.outcome)
-        guard readsTexts else { return event }
+        guard readsTexts || !row.fields.isEmpty else { return event }
         event.texts = Self.texts(
             [
                 (.user, row.userID), (.merchant, row.merchant), (.location, row.location),

@@ -61,7 +61,7 @@ public struct Evaluation: Sendable {
         public var warmUpDays = 30
         public var seeds: [UInt64] = [1]
         public var trainer = ModelTrainer.Options()
-        /// The models use their points, declared fields and counters.
+        /// The models use their points, declared fields and counters, and what a `FieldSurvey` adds.
         public var rules = RuleProgram.standard
         /// The share of the judged payments that may be alerts, 0...1.
         public var alertShare = 0.005
@@ -81,6 +81,8 @@ public struct Evaluation: Sendable {
         public package(set) var trainingFrauds = 0
         public package(set) var judgedRows = 0
         public package(set) var judgedFrauds = 0
+        /// About own fields that are left out or doubtful.
+        public package(set) var warnings: [String] = []
 
         package init() {}
     }
@@ -98,9 +100,12 @@ public struct Evaluation: Sendable {
         guard frauds > 0, frauds < judged.count else {
             throw TrainingError("the test window \(options.windows.test) has no frauds or no genuine payments to judge")
         }
-        let rules = options.rules
+        var survey = FieldSurvey()
+        for payment in payments where payment.day < options.windows.test.first { survey.add(payment.event) }
+        let rules = survey.extending(options.rules)
         let replayed = try replay(payments, rules) { progress(0.1 * $0, "replaying history") }
         var result = Result()
+        result.warnings = survey.warnings(for: options.rules) + replayed.samples.selectInputs().warnings
         result.trainingRows = replayed.samples.count
         result.trainingFrauds = replayed.samples.fraudCount
         result.judgedRows = judged.count
