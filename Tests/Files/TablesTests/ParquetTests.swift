@@ -32,6 +32,26 @@ import Testing
         try cells(try fixture.write(bytes, "a.parquet")).dropFirst().map { $0.map { $0.isEmpty ? nil : $0 } }
     }
 
+    @Test func typedCellsAndMetadataSurviveCompression() throws {
+        var writer = ParquetWriter([("t", .text), ("x", .float)], bytesPerGroup: 100, compresses: true)
+        var bytes: [UInt8] = []
+        var expected: [[String]] = [["t", "x"]]
+        for number in 1...600 {
+            let isNumber = number.isMultiple(of: 7)
+            writer.append(.text(isNumber ? nil : "the same text"), to: 0)
+            writer.append(.float(isNumber ? Float(number) + 0.5 : .nan), to: 1)
+            expected.append(isNumber ? ["", "\(number).5"] : ["the same text", ""])
+            if number.isMultiple(of: 100) { bytes += writer.closePage(rows: 100) }
+        }
+        #expect(1..<2_000 ~= bytes.count)
+        let fixture = try TableFixture()
+        defer { withExtendedLifetime(fixture) {} }
+        let path = try fixture.write(bytes + writer.finish(metadata: ["a": "1", "b": "é"]), "a.parquet")
+        #expect(try cells(path) == expected)
+        #expect(try ParquetMetadata.value(of: "b", inFile: path) == "é")
+        #expect(try ParquetMetadata.value(of: "c", inFile: path) == nil)
+    }
+
     /// The header and the rows.
     private func cells(_ path: String) throws -> [[String]] {
         let reader = try TableReader(path: path) { _ throws(TableError) in }

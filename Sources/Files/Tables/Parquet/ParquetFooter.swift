@@ -11,6 +11,16 @@ struct ParquetField {
     let type: ParquetType
 }
 
+/// The texts that a file's writer has put into its footer.
+public enum ParquetMetadata {
+    public static func value(of key: String, inFile path: String) throws(TableError) -> String? {
+        let raw = try RawFile(path: path)
+        defer { withExtendedLifetime(raw) {} }
+        let footer = try ParquetFooter(ParquetFile(descriptor: raw.descriptor, path: path, maximumBytes: nil))
+        return footer.metadata.first { $0[1]?.string == key }?[2]?.string
+    }
+}
+
 /// The schema and the row groups of a file. The numbers of fields and constants are those of parquet.thrift.
 struct ParquetFooter {
     private static let maximumBytes = 256 << 20
@@ -21,6 +31,7 @@ struct ParquetFooter {
     private(set) var fields: [ParquetField] = []
     private(set) var omitted: [(name: String, content: String)] = []
     private(set) var rows = 0
+    fileprivate var metadata: [Thrift] = []
     private let file: ParquetFile
     private let block: ParquetFile.Block
     /// Row groups are parsed one at a time: all together would take many times the footer's size.
@@ -74,6 +85,7 @@ struct ParquetFooter {
                 groupsLeft = try Thrift.readListHead(&reader).count
                 (groups, rows) = (reader, 0)
                 for _ in 0..<groupsLeft { rows += try Thrift.read(&reader)[3]?.size ?? 0 }
+            case 5: metadata = try Thrift.read(&reader, kind: kind).elements
             case 6: writer = try Thrift.read(&reader, kind: kind).string ?? ""
             default: _ = try Thrift.read(&reader, kind: kind)
             }

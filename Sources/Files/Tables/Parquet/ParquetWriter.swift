@@ -1,4 +1,5 @@
 import Basics
+import CCompression
 
 /// What a column of a Parquet file holds. Any cell may be null.
 public enum ParquetKind: Sendable {
@@ -44,7 +45,14 @@ public enum ParquetKind: Sendable {
     }
 }
 
-/// Makes a Parquet file of rows in CSV: flat, in plain encoding and without compression. It holds one row group in memory.
+/// A cell of a Parquet file. Nil, an empty text and NaN are null.
+public enum ParquetCell: Sendable {
+    case text(String?)
+    case time(Int64?)
+    case float(Float)
+}
+
+/// Makes a flat Parquet file in plain encoding. It holds one row group in memory.
 ///
 /// The numbers of fields and constants are those of parquet.thrift in the format's specification.
 public struct ParquetWriter {
@@ -58,9 +66,11 @@ public struct ParquetWriter {
     private var (rows, groupRows) = (0, 0)
     private var offset = 0
 
-    public init(_ columns: [(name: String, kind: ParquetKind)], bytesPerGroup: Int = 16 << 20) {
+    /// - Parameter compresses: pages are packed with zstd.
+    public init(_ columns: [(name: String, kind: ParquetKind)], bytesPerGroup: Int = 16 << 20, compresses: Bool = false)
+    {
         names = columns.map(\.name)
-        self.columns = columns.map { ColumnDraft(kind: $0.kind) }
+        self.columns = columns.map { ColumnDraft(kind: $0.kind, codec: compresses ? .zstd : .uncompressed) }
         self.bytesPerGroup = bytesPerGroup
     }
 
@@ -88,6 +98,16 @@ public struct ParquetWriter {
             position = end.position
             count += 1
         }
+        return closePage(rows: count)
+    }
+
+    /// Adds the next cell of a column, which must be of its kind.
+    public mutating func append(_ cell: ParquetCell, to column: Int) { columns[column].append(cell) }
+
+    /// Ends a page, after each column has got `count` cells.
+    ///
+    /// - Returns: the next bytes of the file; mostly none.
+    public mutating func closePage(rows count: Int) -> [UInt8] {
         guard count > 0 else { return [] }
         for place in columns.indices { columns[place].closePage(rows: count) }
         rows += count
@@ -96,13 +116,18 @@ public struct ParquetWriter {
     }
 
     /// The last bytes of the file.
-    public mutating func finish() -> [UInt8] {
+    ///
+    /// - Parameter metadata: goes into the footer, where `ParquetMetadata` finds it.
+    public mutating func finish(metadata: KeyValuePairs<String, String> = [:]) -> [UInt8] {
         var bytes = closeGroup()
         let root = Thrift.record([4: .text("schema"), 5: .int32(columns.count)])
         let schema = [root] + zip(columns, names).map { $0.kind.element(named: $1) }
         let start = bytes.count
-        Thrift.record([1: .int32(1), 2: .list(schema), 3: .int64(rows), 4: .list(groups), 6: .text("redoubt")])
-            .encode(into: &bytes)
+        var footer: [Int: Thrift] = [
+            1: .int32(1), 2: .list(schema), 3: .int64(rows), 4: .list(groups), 6: .text("redoubt"),
+        ]
+        if !metadata.isEmpty { footer[5] = .list(metadata.map { .record([1: .text($0.key), 2: .text($0.value)]) }) }
+        Thrift.record(footer).encode(into: &bytes)
         var end = ByteWriter()
         end.write(UInt32(bytes.count - start))
         return bytes + end.bytes + Self.magic
@@ -112,18 +137,20 @@ public struct ParquetWriter {
         var bytes = offset == 0 ? Self.magic : []
         defer { offset += bytes.count }
         guard groupRows > 0 else { return bytes }
-        let total = columns.reduce(0) { $0 + $1.pages.count }
-        bytes.reserveCapacity(bytes.count + total)
+        let total = columns.reduce(0) { $0 + $1.unpackedBytes }
+        bytes.reserveCapacity(columns.reduce(bytes.count) { $0 + $1.pages.count })
         var chunks: [Thrift] = []
         for place in columns.indices {
             let (start, size) = (Thrift.int64(offset + bytes.count), Thrift.int64(columns[place].pages.count))
             let description = Thrift.record([
                 1: .int32(columns[place].kind.physical), 2: .list([.int32(0), .int32(3)]),
-                3: .list([.text(names[place])]), 4: .int32(0), 5: .int64(groupRows), 6: size, 7: size, 9: start,
+                3: .list([.text(names[place])]), 4: .int32(columns[place].codec.rawValue), 5: .int64(groupRows),
+                6: .int64(columns[place].unpackedBytes), 7: size, 9: start,
             ])
             chunks.append(.record([2: start, 3: description]))
             bytes += columns[place].pages
             columns[place].pages.removeAll(keepingCapacity: true)
+            columns[place].unpackedBytes = 0
         }
         groups.append(.record([1: .list(chunks), 2: .int64(total), 3: .int64(groupRows)]))
         groupRows = 0
@@ -134,18 +161,40 @@ public struct ParquetWriter {
 /// One column of the open row group.
 private struct ColumnDraft {
     let kind: ParquetKind
+    let codec: ParquetCodec
     var pages: [UInt8] = []
+    /// The size that `pages` would have without compression.
+    var unpackedBytes = 0
     private var values = ByteWriter()
     /// Which cells of the open page have a value, in runs.
     private var levels: [UInt8] = []
     private var run = (hasValues: false, length: 0)
 
-    init(kind: ParquetKind) { self.kind = kind }
+    init(kind: ParquetKind, codec: ParquetCodec) {
+        self.kind = kind
+        self.codec = codec
+    }
+
+    mutating func append(_ cell: ParquetCell) {
+        let before = values.count
+        switch (cell, kind) {
+        case (.text(let text), .text):
+            if var text, !text.isEmpty { text.withUTF8 { values.writeBlock(UnsafeRawBufferPointer($0)) } }
+        case (.time(let time), .time): if let time { values.write(time) }
+        case (.float(let number), .float): if !number.isNaN { values.write(number) }
+        default: preconditionFailure("a cell is of its column's kind")
+        }
+        countCell(hasValue: values.count > before)
+    }
+
+    private mutating func countCell(hasValue: Bool) {
+        if run.hasValues != hasValue { closeRun() }
+        run = (hasValue, run.length + 1)
+    }
 
     /// False if the cell is not of the column's kind.
     mutating func add(_ cell: UnsafeRawBufferPointer) -> Bool {
-        if run.hasValues == cell.isEmpty { closeRun() }
-        run = (!cell.isEmpty, run.length + 1)
+        countCell(hasValue: !cell.isEmpty)
         guard !cell.isEmpty else { return true }
         switch kind {
         case .text: values.writeBlock(cell)
@@ -186,14 +235,23 @@ private struct ColumnDraft {
 
     mutating func closePage(rows: Int) {
         closeRun()
-        var front = ByteWriter()
-        front.writeBlock(levels)
-        let size = Thrift.int32(front.count + values.count)
+        var page = ByteWriter(reservingCapacity: 4 + levels.count + values.count)
+        page.writeBlock(levels)
+        page.append(values.bytes)
+        let stored = codec == .zstd ? Self.packed(page.bytes) : page.bytes
+        let start = pages.count
         let content = Thrift.record([1: .int32(rows), 2: .int32(0), 3: .int32(3), 4: .int32(3)])
-        Thrift.record([1: .int32(0), 2: size, 3: size, 5: content]).encode(into: &pages)
-        pages += front.bytes
-        pages += values.bytes
+        Thrift.record([1: .int32(0), 2: .int32(page.count), 3: .int32(stored.count), 5: content]).encode(into: &pages)
+        unpackedBytes += pages.count - start + page.count
+        pages += stored
         levels.removeAll(keepingCapacity: true)
         values.removeAll()
+    }
+
+    private static func packed(_ bytes: [UInt8]) -> [UInt8] {
+        [UInt8](unsafeUninitializedCapacity: ZSTD_compressBound(bytes.count)) { target, count in
+            count = ZSTD_compress(target.baseAddress, target.count, bytes, bytes.count, 1)
+            precondition(ZSTD_isError(count) == 0, "zstd has the room that it asked for")
+        }
     }
 }
