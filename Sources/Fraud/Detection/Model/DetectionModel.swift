@@ -1,13 +1,17 @@
 public import Basics
 
 /// A trained model: forest, transformer, fusion, calibration and thresholds. They are trained and replaced together.
+///
+/// An imported model has trees from LightGBM instead of the fusion. Its forest and its transformer only give the scores
+/// that rules may read.
 public struct DetectionModel: Sendable, Equatable {
     public private(set) var header: ModelHeader
     /// Its input is the features in order.
     public let forest: IsolationForest
     public let transformer: Transformer
-    /// Its input is `FusionColumns`, and then the columns of `ownInputs`.
+    /// Its input is `FusionColumns`, and then the columns of `ownInputs`. It has no trees in an imported model.
     public let fusion: BoostedTrees
+    private(set) var imported: ImportedFusion?
     public let ownInputs: [OwnInput]
     public let calibration: Calibration
     public private(set) var thresholds: DecisionThresholds
@@ -36,8 +40,29 @@ public struct DetectionModel: Sendable, Equatable {
         self.header.id = RuleNames.fingerprintText(content)
     }
 
+    /// With the forest and the transformer of `base`.
+    init(
+        header: ModelHeader, base: DetectionModel, imported: ImportedFusion, thresholds: DecisionThresholds,
+        ownInputs: [OwnInput]
+    ) {
+        let noTrees = FlatTrees(height: 1, columnCount: FusionColumns.count + 2 * ownInputs.count)
+        self.init(
+            header: header, forest: base.forest, transformer: base.transformer,
+            fusion: BoostedTrees(trees: noTrees, base: 0), calibration: .identity, thresholds: thresholds,
+            ownInputs: ownInputs)
+        self.imported = imported
+        self.header.id = RuleNames.fingerprintText(content)
+    }
+
+    /// Whether LightGBM has trained it. Only a `Detector` can then give its probabilities, because it reads a payment's texts.
+    public var isImported: Bool { imported != nil }
+
     public func with(_ thresholds: DecisionThresholds) -> DetectionModel {
-        DetectionModel(
+        if let imported {
+            return DetectionModel(
+                header: header, base: self, imported: imported, thresholds: thresholds, ownInputs: ownInputs)
+        }
+        return DetectionModel(
             header: header, forest: forest, transformer: transformer, fusion: fusion, calibration: calibration,
             thresholds: thresholds, ownInputs: ownInputs)
     }
@@ -45,6 +70,7 @@ public struct DetectionModel: Sendable, Equatable {
     /// Bytes in memory, without the header.
     package var byteCount: Int {
         forest.byteCount + fusion.byteCount + transformer.parameters.count * MemoryLayout<Float>.stride
+            + (imported?.trees.byteCount ?? 0)
     }
 }
 
@@ -52,11 +78,15 @@ public struct DetectionModel: Sendable, Equatable {
 
 extension DetectionModel {
     /// "RDBTMDL" and the format's version.
-    private static let magic: [UInt8] = Array("RDBTMDL".utf8) + [2]
+    private static let magic: [UInt8] = Array("RDBTMDL".utf8) + [3]
+
+    /// The size of what `encode` gives.
+    var artifactBytes: Int { content.count + 16 }
 
     /// The artifact: magic (8 bytes), checksum of the content (8), and the content: fingerprint of the columns (8),
     /// header, forest, transformer, fusion, calibration, thresholds, and since format 2 the thresholds for a budget and
-    /// the own inputs. Equal models have equal bytes.
+    /// the own inputs. Since format 3 counters have their definitions, and an imported model ends with its trees.
+    /// Equal models have equal bytes.
     public func encode() -> [UInt8] {
         let content = self.content
         var writer = ByteWriter(reservingCapacity: content.count + 16)
@@ -73,9 +103,10 @@ extension DetectionModel {
             throw MalformedBytes(offset: 0, reason: "\(bytes.count) bytes; a model has at most \(Self.maximumBytes)")
         }
         guard bytes.starts(with: Self.magic.dropLast()) else {
-            throw MalformedBytes(offset: 0, reason: "these are not the bytes of a model")
+            throw MalformedBytes(
+                offset: 0, reason: ForeignFormat(of: bytes)?.refusal ?? "these are not the bytes of a model")
         }
-        guard bytes.count >= 16, 1...2 ~= bytes[7] else {
+        guard bytes.count >= 16, 1...3 ~= bytes[7] else {
             throw MalformedBytes(offset: 7, reason: "a model's format that this program doesn't know")
         }
         let result = bytes.withUnsafeBytes { raw in
@@ -107,6 +138,11 @@ extension DetectionModel {
             for _ in 0..<(try reader.read(UInt16.self)) { inputs.append(try OwnInput(from: &reader)) }
         }
         ownInputs = inputs
+        // Clusters refuse a model by its features until their upgrade is finished, so format 3 must have those of 0.4.
+        guard format < 3 || known >= Feature.count(in: .v0_4) else {
+            throw MalformedBytes(offset: 7, reason: "the model's format does not fit its features")
+        }
+        if format > 2, !reader.isAtEnd { imported = try ImportedFusion(from: &reader, ownInputs: inputs) }
         guard forest.columnCount == known, fusion.columnCount == known + FusionColumns.engines + 2 * inputs.count,
             (format > 1) == (known >= Feature.count(in: .v0_3)), reader.isAtEnd
         else { throw MalformedBytes(offset: reader.offset, reason: "the model's parts don't fit together") }
@@ -129,6 +165,7 @@ extension DetectionModel {
         writer.write(thresholds.clear)
         writer.write(UInt16(ownInputs.count))
         for input in ownInputs { input.encode(into: &writer) }
+        imported?.encode(into: &writer)
         return writer.bytes
     }
 }

@@ -19,6 +19,8 @@ public final class Detector {
     private var rows: [Float] = []
     private var forestScores: [Float] = []
     private var margins: [Float] = []
+    /// One payment's inputs for an imported model.
+    private var importedValues: [Float] = []
     private let explainer: ModelExplainer?
     private let nothingFired: [Reason]
 
@@ -134,6 +136,13 @@ public final class Detector {
                 let scores = UnsafeMutableBufferPointer(rebasing: scores[..<count])
                 heldModel.value.forest.scores(UnsafeBufferPointer(rows), stride: width, into: scores)
                 for row in 0..<count { rows[row * width + FusionColumns.forestScore] = scores[row] }
+            }
+            if let imported = heldModel.value.imported {
+                for index in 0..<count {
+                    let row = UnsafeBufferPointer(rebasing: rows[index * width..<(index + 1) * width])
+                    margins[index] = imported.margin(staged[index].event, row, values: &importedValues)
+                }
+                return
             }
             margins.withUnsafeMutableBufferPointer { margins in
                 let margins = UnsafeMutableBufferPointer(rebasing: margins[..<count])

@@ -3,9 +3,9 @@ struct ModelExplainer {
     private let heldModel: Shared<DetectionModel>
     private let rules: RuleProgram
 
-    private static let maximumReasons = 3
+    static let maximumReasons = 3
     /// Findings with a smaller share of the evidence are left out, except for the strongest.
-    private static let leastShare: Float = 0.05
+    static let leastShare: Float = 0.05
 
     init(_ model: Shared<DetectionModel>, _ rules: RuleProgram) {
         heldModel = model
@@ -30,6 +30,7 @@ struct ModelExplainer {
         for event: PaymentEvent, _ observation: Observation, history: TokenSequence, row: UnsafeBufferPointer<Float>,
         besides others: [Reason]
     ) -> [Reason] {
+        if let imported = heldModel.value.imported { return imported.reasons(for: event, row: row, besides: others) }
         let findings = Findings(event, observation, history: history, said: rules.features(saidIn: others))
         let evidence = evidence(row)
         let total = evidence.reduce(0) { $0 + max($1, 0) }
