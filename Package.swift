@@ -240,6 +240,7 @@ let package = Package(
             "CLI/ClientCommands",
             [
                 "API", "HTTPSClient", "PaymentTables", "Tables", "Detection", "Security", "Basics", "CArchive",
+                "CScripts",
                 arguments,
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),
@@ -278,6 +279,7 @@ let package = Package(
             [
                 "NodeCommands", "DataCommands", "ClientCommands", "API", "Node", "Services", "LedgerStore", "Ledger",
                 "Training", "Generator", "Detection", "PaymentTables", "Tables", "Security", "Basics", arguments,
+                signals,
             ]),
         .module(
             "CLI/Commands",

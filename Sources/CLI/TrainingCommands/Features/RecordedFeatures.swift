@@ -1,0 +1,60 @@
+import Basics
+import Detection
+import Ledger
+import PaymentTables
+import Training
+
+/// The features of payments in files, as a training on those files sees them.
+struct RecordedFeatures {
+    private let payments: [LabelledPayment]
+    private let rows: [PaymentFiles.Row]
+    private let rules: RuleProgram
+    private let warnings: [String]
+
+    init(path: String, labelDelayDays: Int, options: ReadingOptions, rules declared: RuleProgram) throws {
+        let files = PaymentFiles(
+            labelDelayDays: labelDelayDays, options: options, readsTexts: true, declared: declared.fields,
+            exponent: { Currency(tag: $0)?.exponent })
+        let read = try files.read(path, withRows: true)
+        var survey = FieldSurvey()
+        for payment in read.payments { survey.add(payment.event) }
+        payments = read.payments
+        rows = read.rows ?? []
+        rules = survey.extending(declared)
+        warnings = survey.warnings(for: declared)
+    }
+
+    func write(_ period: Range<Int64>, to output: FileWriter, progress: (Double?, String) -> Void) throws
+        -> FeatureReport
+    {
+        let definitions = FeatureDefinitions(of: rules)
+        let sources = definitions.sources(in: rules)
+        let lists = ValueLists()
+        let capacities = HistoryTraining.Options()
+        var file = FeatureFile(output, definitions)
+        var history = RecordedHistory(payments)
+        var replay = HistoryReplay(users: capacities.users, merchants: capacities.merchants, rules: rules)
+        var failure: (any Error)?
+        func append(_ visit: HistoryReplay.Visit) {
+            guard failure == nil, period.contains(visit.event.occurredAtMicroseconds) else { return }
+            let context = rules.context(for: visit.event, visit.observation, lists: lists).context
+            let points = Float(rules.evaluate(context, phase: .beforeModel).points)
+            do {
+                try file.append(payment(visit.number), visit.observation, points: points, sources: sources)
+            } catch {
+                failure = error
+            }
+        }
+        try replay.run(&history, progress: { progress($0, "replaying") }, payment: append)
+        if let failure { throw failure }
+        return try file.finish(warnings: warnings)
+    }
+
+    private func payment(_ number: Int) -> FeatureFile.Payment {
+        let payment = payments[number]
+        let isLabelled = payment.isFraud || payment.labelledAtMicroseconds != nil
+        return FeatureFile.Payment(
+            event: payment.event, name: rows[number].transaction, verdict: isLabelled ? payment.verdict : nil,
+            labelledAtMicroseconds: payment.labelledAtMicroseconds)
+    }
+}

@@ -1,0 +1,121 @@
+import Basics
+import Detection
+import Ledger
+import LedgerStore
+import Node
+import Security
+import Training
+
+/// The features of the payments in a node's PostgreSQL.
+///
+/// Nodes store no features, so the history is replayed with the code that decided. A first pass finds the own fields, because
+/// Parquet needs its columns in advance. Deleted payments leave no trace that a replay could notice. So each payment is
+/// also scored again: a score that differs from the stored one shows that its features differ too.
+struct StoredFeatures {
+    private let history: LedgerHistory
+    private let sealer: Sealer
+    private let capacities: LedgerConfiguration
+    private let backfills: Bool
+
+    init(configurationPath: String, backfills: Bool) throws {
+        let configuration = try NodeConfiguration.load(path: configurationPath)
+        sealer = Sealer(try KeyRing.load(path: configuration.sealingKeyPath))
+        history = try LedgerHistory(connectionString: configuration.postgres)
+        capacities = LedgerConfiguration(
+            users: configuration.limits.usersRemembered, merchants: configuration.limits.merchantsRemembered)
+        self.backfills = backfills
+    }
+
+    func write(_ period: Range<Int64>, to output: FileWriter, progress: (Double?, String) -> Void) throws
+        -> FeatureReport
+    {
+        let today = try history.registry()
+        let survey = try survey { progress($0, "finding own fields") }
+        let rules = survey.extending(today.programWithInputs)
+        var definitions = FeatureDefinitions(of: rules, carried: today.modelInputs.carried)
+        if !backfills { definitions.removeCounters(notIn: today.programWithInputs) }
+        var file = FeatureFile(output, definitions, history: history)
+        var replay = LedgerHistoryReplay(
+            configuration: capacities, sealer: sealer, merchantNames: sealer.blindIndex, trial: backfills ? rules : nil,
+            today: today.valueLists)
+        // The replay's events have texts only if the rules of their time read any.
+        var opener = HistoryOpener(sealer: sealer, readsTexts: true)
+        var counting = rules
+        var sources = definitions.sources(in: rules)
+        var gaps = ReplayGaps()
+        let judge = Judge()
+        try read(progress: { progress($0, "replaying") }) { item in
+            try replay.take(item, of: history) { moment, replay in
+                let stored = moment.transaction
+                guard moment.event.kind == .payment, period.contains(moment.event.occurredAtMicroseconds) else {
+                    return stored.ruling
+                }
+                if !backfills, counting !== replay.registry.programWithInputs {
+                    counting = replay.registry.programWithInputs
+                    sources = definitions.sources(in: counting)
+                }
+                var event = moment.event
+                if event.texts == nil { event.texts = try opener.event(of: stored).texts }
+                let again = judge.assess(moment, by: replay.registry)
+                try file.append(
+                    FeatureFile.Payment(
+                        event: event, name: stored.id.description, stored: stored, replayedScore: again.score),
+                    moment.observation, points: again.scores?.rules ?? again.score, sources: sources,
+                    version: replay.registry.version)
+                if again.score != stored.score { gaps.otherScores += 1 }
+                for (input, source) in zip(definitions.inputs, sources) where source == nil {
+                    gaps.absentCounters[input.name, default: 0] += 1
+                }
+                return stored.ruling
+            }
+        }
+        return try file.finish(warnings: gaps.warnings(payments: file.payments) + survey.warnings(for: today.program))
+    }
+
+    private func survey(progress: (Double) -> Void) throws -> FieldSurvey {
+        var survey = FieldSurvey()
+        var opener = HistoryOpener(sealer: sealer, readsTexts: true)
+        try read(progress: progress) { item in
+            if case .transaction(let stored) = item { survey.add(try opener.event(of: stored)) }
+        }
+        return survey
+    }
+
+    private func read(progress: (Double) -> Void, _ body: (LedgerHistoryItem) throws -> Void) throws {
+        var done = 0
+        try history.read { item in
+            try body(item)
+            guard case .transaction = item else { return }
+            done += 1
+            if done.isMultiple(of: 1 << 14) { progress(Double(done) / Double(max(history.transactions, done))) }
+        }
+    }
+}
+
+/// The numbers of payments whose rows fall short.
+private struct ReplayGaps {
+    var otherScores = 0
+    var absentCounters: [String: Int] = [:]
+
+    func warnings(payments: Int) -> [String] {
+        var warnings = absentCounters.sorted { $0.key < $1.key }.map { name, count in
+            "\(name) is missing for \(count) of \(payments) payments, at whose time it did not exist; --backfill computes it"
+        }
+        if otherScores > 0 {
+            warnings.append(
+                "the replay is not exact: replayed_score differs from score for \(otherScores) of \(payments) payments. "
+                    + "Payments that retention or an erasure has deleted are missing from the features of later ones")
+        }
+        return warnings
+    }
+}
+
+extension Judge {
+    fileprivate func assess(_ moment: LedgerHistoryReplay.Moment, by registry: DetectionRegistry) -> Assessment {
+        var observation = moment.observation
+        observation.counts = moment.countsOfTheTime
+        adopt(registry)
+        stage(moment.event, observation, history: moment.history)
+        return judgeStaged()[0].assessment
+    }
+}
