@@ -37,10 +37,10 @@ package struct ModelPushCommand: AdministrationCommand {
             All nodes check the file, which `redoubt train` makes, and keep it. The model decides only when it is \
             activated: by `redoubt model activate`, or at once with --activate.
 
+            The file may also be the text of a binary LightGBM model over columns that `redoubt features` writes.
+
             \(ModelCommand.exitCodes)
             """)
-
-    static let maxBytes = 4 << 20
 
     @OptionGroup package var administration: AdministrationOptions
 
@@ -53,6 +53,8 @@ package struct ModelPushCommand: AdministrationCommand {
     @Flag(name: .long, help: "Let it score in the shadow from now on.")
     package var shadow = false
 
+    @OptionGroup(title: "LightGBM") var lightGBM: LightGBMOptions
+
     package init() {}
 
     package func validate() throws {
@@ -60,7 +62,7 @@ package struct ModelPushCommand: AdministrationCommand {
     }
 
     package func answer(from cluster: ClusterClient) async throws -> ChangeResult {
-        let artifact = try InputFile.bytes(file, maxBytes: Self.maxBytes)
+        let artifact = try await lightGBM.artifact(of: file, for: cluster)
         let pushed: ChangeReceipt = try await cluster.send(.pushModel(artifact), patienceSeconds: 30)
         guard let id = pushed.model, activate || shadow else { return ChangeResult(model: .push, pushed) }
         let request: AdministrationRequest = activate ? .activateModel(id) : .shadowModel(id)

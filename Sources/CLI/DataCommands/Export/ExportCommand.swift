@@ -20,6 +20,8 @@ struct ExportCommand: AsyncParsableCommand {
 
               redoubt export --from 2026-01-01 --to 2026-02-01 --output january.parquet
               redoubt export --label fraud --format ndjson
+
+            To train a model of your own, `redoubt features` exports each payment's features as they were at its decision.
             """)
 
     @Option(name: .long, help: ArgumentHelp("Where the payments go. Default: standard output.", valueName: "file"))
