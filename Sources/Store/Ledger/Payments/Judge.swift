@@ -162,7 +162,8 @@ public final class Judge {
                 }
                 if let excess = ModelInputs.excess(of: model.ownInputs) { return .unusable(reason: excess) }
                 if model.features > Feature.count(in: version) {
-                    return .upgradeUnfinished(what: "a model that this version has trained")
+                    let what = model.isImported ? "a model of LightGBM" : "a model that this version has trained"
+                    return .upgradeUnfinished(what: what)
                 }
             } catch {
                 return .unusable(reason: "\(error)")
