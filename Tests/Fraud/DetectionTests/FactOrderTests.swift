@@ -59,7 +59,8 @@ private struct Story {
         profiles.counters.adopt(Self.rules)
         var known = zip(bare, facts).map { PaymentFacts(delay == 0 ? $1.event : $0, $1.ruling) }
         for (_, step, number) in steps.sorted(by: { $0.turn < $1.turn }) {
-            let (now, end) = (known[number], facts[number])
+            let now = known[number]
+            let end = facts[number]
             switch step {
             case .payment:
                 if tokens.count == number { tokens.append(profiles.observe(now.event).token) }
@@ -113,8 +114,11 @@ struct FactOrderTests {
 
     @Test(arguments: UInt64(1)...6, [4, 1_000])
     func `and neither do the leader's batches, which it can undo`(seed: UInt64, capacity: Int) throws {
-        var (leader, follower) = (Profiles(capacity: capacity), Profiles(capacity: capacity))
-        var (lessons, rulings, undos) = (Lessons(), [Ruling](), [Profiles.Undo]())
+        var leader = Profiles(capacity: capacity)
+        var follower = Profiles(capacity: capacity)
+        var lessons = Lessons()
+        var rulings = [Ruling]()
+        var undos = [Profiles.Undo]()
         var halfway: [UInt8] = []
         for (number, facts) in Story(seed: seed).facts.enumerated() {
             if lessons.areDue(before: facts.event, in: leader) || number == 150 {

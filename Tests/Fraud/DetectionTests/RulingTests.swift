@@ -20,7 +20,9 @@ struct RulingTests {
         by detector: Detector, of payment: PaymentEvent = event(), after profiles: Profiles = Profiles(capacity: 10),
         mode: Ruling.Mode = .enforced, terms: AlertTerms? = nil
     ) -> Ruling {
-        var (profiles, budget, result) = (profiles, AlertBudget(), Ruling.approve)
+        var profiles = profiles
+        var budget = AlertBudget()
+        var result = Ruling.approve
         _ = profiles.stage(payment) { detector.stage(payment, $0, history: $1) }
         detector.assessStaged(&budget, terms, mode: mode) { assessment in
             result = assessment.ruling

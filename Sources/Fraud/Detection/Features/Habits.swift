@@ -104,7 +104,8 @@ struct Habits: Sendable {
         meanEuros = max(meanEuros + (bounded - meanEuros) * weight, 0)
         let log = Mathematics.log2(max(euros, 0.01))
         guard count > 0 else {
-            (meanLog, deviationLog) = (log, 0.5)
+            meanLog = log
+            deviationLog = 0.5
             return
         }
         let reach = isSettled ? 3 * max(deviationLog, 0.1) : .infinity

@@ -3,8 +3,9 @@
 
 struct UserPatch: Sendable {
     let key: UInt64
-    private let numbers: (Int64, Int64, Int64, Int64, UInt8)
-    private let estimates: (Double, Double, Double, Double, Double)
+    private let count, firstAt, lastAt, gapCount: Int64
+    private let channels: UInt8
+    private let meanEuros, meanLog, deviationLog, largestEuros, meanGapLog: Double
     private let hours: InlineArray<8, UInt16>
     private let days: UserDays
     private let knowsCourses: Bool
@@ -25,11 +26,16 @@ struct UserPatch: Sendable {
         key = event.userKey
         knowsCourses = state.knowsCourses
         settled = state.settled
-        numbers = (state.habits.count, state.firstAt, state.lastAt, state.gapCount, state.habits.channels)
-        estimates = (
-            state.habits.meanEuros, state.habits.meanLog, state.habits.deviationLog, state.habits.largestEuros,
-            state.meanGapLog
-        )
+        count = state.habits.count
+        firstAt = state.firstAt
+        lastAt = state.lastAt
+        gapCount = state.gapCount
+        channels = state.habits.channels
+        meanEuros = state.habits.meanEuros
+        meanLog = state.habits.meanLog
+        deviationLog = state.habits.deviationLog
+        largestEuros = state.habits.largestEuros
+        meanGapLog = state.meanGapLog
         hours = state.habits.hours
         days = state.days
         digest = state.sequence.digest
@@ -47,11 +53,16 @@ struct UserPatch: Sendable {
     }
 
     func restore(_ state: inout UserState) {
-        (state.habits.count, state.firstAt, state.lastAt, state.gapCount, state.habits.channels) = numbers
-        (
-            state.habits.meanEuros, state.habits.meanLog, state.habits.deviationLog, state.habits.largestEuros,
-            state.meanGapLog
-        ) = estimates
+        state.habits.count = count
+        state.firstAt = firstAt
+        state.lastAt = lastAt
+        state.gapCount = gapCount
+        state.habits.channels = channels
+        state.habits.meanEuros = meanEuros
+        state.habits.meanLog = meanLog
+        state.habits.deviationLog = deviationLog
+        state.habits.largestEuros = largestEuros
+        state.meanGapLog = meanGapLog
         state.habits.hours = hours
         state.days = days
         state.sequence.removeLast(restoring: oldestToken, digest: digest)

@@ -10,17 +10,20 @@ extension Profiles {
     }
 
     mutating func foldAttemptBefore0_4(_ event: PaymentEvent, _ token: Token, _ undo: inout Undo?) -> Waiting {
-        let (version, euros, undoably) = (version, event.amountEuros, undo != nil)
+        let version = version
+        let euros = event.amountEuros
+        let undoably = undo != nil
         let mayTeach = version < .v0_3 || event.mayTeach
         var waits: Waiting = (version >= .v0_3 && mayTeach && event.userKey != 0, false)
-        var (isHigh, isNewPayee, isCrowd) = (false, false, false)
+        var isHigh = false
+        var isNewPayee = false
+        var isCrowd = false
         var leaving: Contribution?
         if event.userKey != 0 {
             let copiesUser = undoably && !patchUser(before: event, &undo)
             let change = users.change(event.userKey, default: UserProfile(), undoably: copiesUser) { user in
-                (isHigh, leaving) = (
-                    user.state.habits.isHigh(euros: euros), user.state.overflow(by: event, euros: euros)
-                )
+                isHigh = user.state.habits.isHigh(euros: euros)
+                leaving = user.state.overflow(by: event, euros: euros)
                 user.state.foldAttempt(event, isHigh: isHigh, token: token, version)
                 if version < .v0_3 { user.state.learn(event) }
             }
@@ -52,7 +55,9 @@ extension Profiles {
     }
 
     mutating func foldBefore0_4(_ label: LabelEvent, undoably: Bool) -> Undo {
-        let (payment, isFraud, learns) = (label.payment, label.verdict == .fraud, version >= .v0_3)
+        let payment = label.payment
+        let isFraud = label.verdict == .fraud
+        let learns = version >= .v0_3
         var undo = Undo()
         guard payment.kind == .payment else { return undo }
         // An amount that is unusual for the user is no strong sign against the merchant.
@@ -62,7 +67,8 @@ extension Profiles {
                 of: payment, from: label.previous, to: label.verdict, isExplained: ratio >= UserProfile.explainingRatio)
         }
         let isHabit = label.verdict == nil ? payment.goesThrough(label.ruling.decision) : !isFraud
-        let (changesFrauds, clears) = (isFraud || label.previous == .fraud, isHabit && isMereAttempt(payment))
+        let changesFrauds = isFraud || label.previous == .fraud
+        let clears = isHabit && isMereAttempt(payment)
         // Only the label that is taken back had made a stopped payment a habit.
         let forgets =
             isFraud || !isHabit && users[payment.userKey]?.state.place(of: payment, isMereAttempt: false) != nil
@@ -80,7 +86,9 @@ extension Profiles {
 
     /// A challenged payment goes through now.
     mutating func foldBefore0_4(_ report: OutcomeEvent) -> Undo {
-        let (event, outcome, decision) = (report.before.event, report.after.event.outcome, report.after.ruling.decision)
+        let event = report.before.event
+        let outcome = report.after.event.outcome
+        let decision = report.after.ruling.decision
         var undo = Undo()
         guard event.kind == .payment, event.mayTeach, decision != .block else { return undo }
         if outcome == .declined, decision != .challenge, var merchant = merchants[event.merchantKey],

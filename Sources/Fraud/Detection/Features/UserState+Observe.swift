@@ -20,7 +20,8 @@ extension UserState {
     /// The features of a user without earlier payments.
     static func observeStranger(_ event: PaymentEvent, euros: Float, into features: inout FeatureVector) {
         observeNoHabits(event, into: &features)
-        (features[.gapSeconds], features[.repeats1h]) = (FeatureVector.unknown, 0)
+        features[.gapSeconds] = FeatureVector.unknown
+        features[.repeats1h] = 0
         guard event.kind == .payment else { return }
         for feature in [Feature.count1h, .count24h, .count7d, .count30d, .distinctMerchants24h] {
             features[feature] = 1
@@ -49,7 +50,8 @@ extension UserState {
             Self.observeNoHabits(event, into: &features)
             return UserNovelty()
         }
-        (features[.userPayments], features[.usualAmount]) = (Float(habits.count), mean)
+        features[.userPayments] = Float(habits.count)
+        features[.usualAmount] = mean
         features[.userAgeDays] = max(moment.days(since: firstAt), 0)
         features[.ratioToMean] = min(euros / mean, 1e9)
         features[.ratioToMax] = min(euros / Float(max(habits.largestEuros, 0.01)), 1e9)
@@ -104,7 +106,8 @@ extension UserState {
         features[.smallCount1h] = day.hourSmall
         features[.distinctMerchants24h] = day.distinctMerchants
         features[.newMerchants24h] = day.newMerchants
-        (features[.repeats1h], features[.lastAmount]) = (day.hourRepeats, day.lastEuros)
+        features[.repeats1h] = day.hourRepeats
+        features[.lastAmount] = day.lastEuros
         if day.count + own > 0 { features[.mean24h] = (day.sum + euros) / (day.count + own) }
         if day.lastEuros >= 0 { features[.ratioToLast] = min(amount / max(day.lastEuros, 0.01), 1e9) }
         return day

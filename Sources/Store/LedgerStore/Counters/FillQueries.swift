@@ -18,14 +18,20 @@ public struct SettledPayment: Sendable, Equatable {
         id: TransactionID, userKey: UInt64, body: [UInt8], acceptedAtMicroseconds: Int64, ruling: Ruling,
         verdict: Verdict?, outcome: OutcomeReport?
     ) {
-        (self.id, self.userKey, self.body, self.acceptedAtMicroseconds) = (id, userKey, body, acceptedAtMicroseconds)
-        (self.ruling, self.verdict, self.outcome) = (ruling, verdict, outcome)
+        self.id = id
+        self.userKey = userKey
+        self.body = body
+        self.acceptedAtMicroseconds = acceptedAtMicroseconds
+        self.ruling = ruling
+        self.verdict = verdict
+        self.outcome = outcome
     }
 }
 
 extension FillOrder {
     public func parts(of payments: [SettledPayment], _ sealer: Sealer) throws(LedgerError) -> [FillPart] {
-        var (bodies, events) = (BodyReader(sealer: sealer, readsTexts: true), [SettledEvent]())
+        var bodies = BodyReader(sealer: sealer, readsTexts: true)
+        var events = [SettledEvent]()
         for payment in payments {
             bodies.arrival = payment.acceptedAtMicroseconds
             let event = try bodies.event(payment.id, payment.userKey, payment.body, group: 0).with(payment.outcome)

@@ -167,9 +167,8 @@ extension LedgerStore {
         ) n ON true
         """
 
-    static let laterOutcome = LaterFacts.outcome()
     /// What `transactionColumns` needs beside `t`.
-    static let attachments = "\(newestLabel) \(laterOutcome)"
+    static let attachments = "\(newestLabel) \(LaterFacts.outcome())"
 
     /// The transaction, as the database has it.
     ///
