@@ -46,10 +46,12 @@ class Backups(ClusterTest):
     @only_full
     def test_a_target_that_is_away_costs_no_payment(self) -> None:
         cluster = self.start(backup={"log_seconds": 1})
+        cluster.redoubt("backup", "status", "--check")
         away = self.target.rename(self.folder / "away")
         cluster.pay(100)
         failure = eventually("a failure", lambda: cluster.redoubt("backup", "status")["log"]["failure"])
         self.assertIn(f"{self.target}: cannot open", failure)
+        cluster.refusal("backup", "status", "--check")
         cluster.redoubt("cluster", "transfer")
         cluster.pay(100)
         eventually("an age", lambda: all(cluster.metric("redoubt_backup_log_age_seconds", n) >= 2 for n in (1, 2, 3)))

@@ -25,7 +25,23 @@ struct BackupStatusCommand: AdministrationCommand {
 
     @OptionGroup var administration: AdministrationOptions
 
-    func answer(from cluster: ClusterClient) async throws -> BackupStatus { try await cluster.send(.backupStatus) }
+    @Flag(name: .customLong("check"), help: "End with exit code 1 if it shows a failure.")
+    var checks = false
+
+    func answer(from cluster: ClusterClient) async throws -> CheckedBackupStatus {
+        let status: BackupStatus = try await cluster.send(.backupStatus)
+        let failures = [status.log.failure, status.full.failure, status.test.failure, status.pruneFailure]
+        return CheckedBackupStatus(status: status, isFailure: checks && failures.contains { $0 != nil })
+    }
+}
+
+struct CheckedBackupStatus: CommandResult {
+    let status: BackupStatus
+    let isFailure: Bool
+
+    var text: String { status.text }
+
+    func encode(to encoder: any Encoder) throws { try status.encode(to: encoder) }
 }
 
 struct BackupNowCommand: AdministrationCommand {
