@@ -94,7 +94,7 @@ struct DocumentFields {
         let text: String
         switch required(name) {
         case .string(let given) where given.inNormalForm.isEmpty: return nil
-        case .array([]): return nil
+        case .array([]), .object(StrictDocument()): return nil
         case .string(let given): text = given.inNormalForm
         case .number(let digits) where JSONNumber.isInteger(digits.utf8): text = digits
         default: return fault(name, "must be a string or an integer")
@@ -196,11 +196,11 @@ struct DocumentFields {
         return document.members.contains { $0.name == name && $0.value != .null }
     }
 
-    /// Whether an optional field is absent, a blank text or an empty array.
+    /// Whether an optional field is absent, a blank text, `[]` or `{}`, as in a payment.
     mutating func isEmpty(_ name: String) -> Bool {
         guard isPresent(name), let value = required(name) else { return true }
         if case .string(let text) = value { return text.inNormalForm.isEmpty }
-        return value == .array([])
+        return value == .array([]) || value == .object(StrictDocument())
     }
 
     mutating func required(_ name: String) -> StrictDocument.Value? {

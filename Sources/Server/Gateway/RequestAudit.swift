@@ -16,7 +16,7 @@ extension Route {
         "/activity", "/activity/totals", "/merchants/{id}/profile",
         "/alerts/counts", "/alerts/statistics", "/alerts/budget", "/observing",
         "/rules", "/rules/history", "/rules/backtest", "/rules/backtest/{id}", "/counters",
-        "/rules/vocabulary",
+        "/rules/vocabulary", "/rates",
         "/rules/suggestions",
         "/models", "/models/compare", "/models/{id}", "/models/{id}/artifact",
         "/webhooks", "/webhooks/{name}", "/pipeline", "/revocations", "/keys", "/retention", "/erasures/{number}",
