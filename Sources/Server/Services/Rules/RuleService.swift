@@ -80,14 +80,16 @@ public struct RuleService: LedgerService {
 
     /// Throws `invalidRules` with all faults if the text is not a valid rule set.
     /// - Parameter isStored: the cluster has it already.
-    public static func program(_ text: String, isStored: Bool = false) throws(BackendError) -> RuleProgram {
+    public static func program(
+        _ text: String, isStored: Bool = false, placeholders: Placeholders? = nil
+    ) throws(BackendError) -> RuleProgram {
         guard text.utf8.count <= DetectionRegistry.rulesBytes else {
             throw .invalidRules([
                 InputFault(detail: "\(text.utf8.count) bytes, the limit is \(DetectionRegistry.rulesBytes)")
             ])
         }
         do throws(RuleError) {
-            return try RuleProgram(yaml: text, checksCodes: !isStored)
+            return try RuleProgram(yaml: text, checksCodes: !isStored, placeholders: placeholders)
         } catch {
             let faults = RuleProgram.faults(in: text, checksCodes: !isStored).prefix(Self.listedFaults)
             throw .invalidRules(faults.map { InputFault(line: $0.line, column: $0.column, detail: $0.reason) })
