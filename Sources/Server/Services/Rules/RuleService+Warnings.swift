@@ -5,6 +5,8 @@ import Ledger
 
 extension RuleService {
     /// What activating these rules would mean. Without a majority it compares with the rules that this node knows.
+    ///
+    /// - Parameter program: compiled with warnings, and with the cluster's placeholders.
     public func findings(in program: RuleProgram) async -> (warnings: [RuleWarning], removed: [String]) {
         let registry = await latestRegistry()
         return (warnings(of: program, registry), program.removedRules(since: registry.program))
@@ -13,31 +15,32 @@ extension RuleService {
     /// Adds the same to the receipt of a change. It reads the stored versions, so a repeated request gets the same answer.
     func addFindings(to receipt: inout ChangeReceipt) async {
         let registry = await latestRegistry()
-        guard let program = Self.program(version: receipt.version, registry) else { return }
+        guard let program = Self.text(version: receipt.version, registry).flatMap(examine) else { return }
         receipt.warnings = warnings(of: program, registry)
-        let earlier = receipt.changed ? Self.program(version: receipt.version - 1, registry) : program
+        guard receipt.changed else { return receipt.removedRules = [] }
+        let earlier = Self.text(version: receipt.version - 1, registry).flatMap { try? RuleProgram(yaml: $0) }
         receipt.removedRules = earlier.map(program.removedRules)
     }
 
     func warnings(inStored text: String) -> [RuleWarning]? {
-        (try? RuleProgram(yaml: text)).map { warnings(of: $0, coordinator.known(\.registry)) }
+        examine(text).map { warnings(of: $0, coordinator.known(\.registry)) }
     }
 
     private func latestRegistry() async -> DetectionRegistry {
         (try? await coordinator.registry.current().registry) ?? coordinator.known(\.registry)
     }
 
-    private static func program(version: UInt64, _ registry: DetectionRegistry) -> RuleProgram? {
-        let text =
-            version == 0
-            ? RuleProgram.standard(in: registry.version).text : registry.rules.last { $0.number == version }?.text
-        return text.flatMap { try? RuleProgram(yaml: $0) }
+    private static func text(version: UInt64, _ registry: DetectionRegistry) -> String? {
+        guard version > 0 else { return RuleProgram.standard(in: registry.version).text }
+        return registry.rules.last { $0.number == version }?.text
+    }
+
+    private func examine(_ text: String) -> RuleProgram? {
+        try? RuleProgram(yaml: text, warns: true, placeholders: coordinator.intake.removedPlaceholders)
     }
 
     private func warnings(of program: RuleProgram, _ registry: DetectionRegistry) -> [RuleWarning] {
-        let placeholders = coordinator.intake.removedPlaceholders
-        let examined = (try? RuleProgram(yaml: program.text, warns: true, placeholders: placeholders)) ?? program
-        return examined.warnings(with: registry.valueLists).map {
+        program.warnings(with: registry.valueLists).map {
             RuleWarning(line: $0.line, column: $0.column, detail: $0.reason)
         }
     }
