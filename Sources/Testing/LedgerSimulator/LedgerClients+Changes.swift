@@ -31,6 +31,7 @@ extension RegistryChange: SimulatedChange {
         [
             operation { clients, _ in clients.ruleChange() }, operation(weight: 3) { $0.listChange($1) },
             operation { $0.blockChange($1) },
+            operation { clients, _ in clients.version >= .v0_4 ? .changePlaceholders(clients.placeholders()) : nil },
         ]
     }
 }
@@ -41,17 +42,13 @@ extension BlockSetting: SimulatedChange {
     }
 }
 
-extension PlaceholderChange: SimulatedChange {
-    static var operations: [LedgerClients.Operation] {
-        [
-            operation { clients, _ in
-                let field = clients.random.chance(percent: 50) ? "user_id" : "fields.card"
-                let values = [clients.random.chance(percent: 50) ? "null" : "walk-in"]
-                return clients.random.chance(percent: 50)
-                    ? Self(field: field, adding: values)
-                    : Self(field: field, resets: clients.random.chance(percent: 30), removing: values)
-            }
-        ]
+extension LedgerClients {
+    fileprivate func placeholders() -> PlaceholderChange {
+        let field = random.pick(["user_id", "fields.card"])
+        let values = [random.pick(["null", "walk-in"])]
+        return random.chance(percent: 50)
+            ? PlaceholderChange(field: field, adding: values)
+            : PlaceholderChange(field: field, resets: random.chance(percent: 30), removing: values)
     }
 }
 

@@ -65,7 +65,9 @@ extension DetectionRegistry {
             guard observing.isOn != isOn else { return nil }
             observing = Observing(isOn: isOn, mark: mark)
             return mark.revision
+        case .changePlaceholders(let change): return try changePlaceholders(change) ? mark.revision : nil
         case .upgrade(let new, let isNew):
+            foundPlaceholders(for: new, isNew: isNew, author: mark.author)
             version = new
             if isNew, alertLimitMark == nil { alertLimit = .standard }
             return mark.revision
@@ -76,6 +78,7 @@ extension DetectionRegistry {
         switch change {
         case .putRules: activeRules
         case .putRates: ratesMark?.revision ?? 0
+        case .changePlaceholders: 0
         case .putList(let name, _, _, _, _), .addToList(let name, _, _), .removeFromList(let name, _):
             lists[name]?.mark.revision ?? 0
         case .putModel(let id, _): model(id)?.mark.revision ?? 0
@@ -106,7 +109,7 @@ extension DetectionRegistry {
         case .setAlertLimit: return precondition.holds(for: alertLimitMark?.revision ?? 0)
         case .putRates: return precondition.holds(for: ratesMark?.revision ?? 0)
         case .setObserving: return precondition.holds(for: observing.version)
-        case .upgrade: return true
+        case .upgrade, .changePlaceholders: return true
         }
     }
 

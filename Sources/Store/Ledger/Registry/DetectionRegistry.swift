@@ -44,6 +44,8 @@ public struct DetectionRegistry: Sendable, Equatable {
     /// The last change of the rates; nil if there was none.
     public internal(set) var ratesMark: ChangeMark?
     public internal(set) var observing = Observing()
+    /// Valid values count as absent only from version 0.4 on.
+    public internal(set) var placeholders = Placeholders.upgraded
     /// What the lists come to for the rules.
     public internal(set) var valueLists = ValueLists()
     /// Of all entries of lists; `Int64.max`: none has an end.
@@ -144,7 +146,7 @@ public struct DetectionRegistry: Sendable, Equatable {
             && (one.activeModel, one.shadowModel, one.activations, one.alertLimit, one.alertLimitMark)
                 == (other.activeModel, other.shadowModel, other.activations, other.alertLimit, other.alertLimitMark)
             && one.observing == other.observing
-            && (one.rates, one.ratesMark) == (other.rates, other.ratesMark)
+            && (one.rates, one.ratesMark, one.placeholders) == (other.rates, other.ratesMark, other.placeholders)
     }
 
     mutating func noteChange() {

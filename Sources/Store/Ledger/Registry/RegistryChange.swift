@@ -7,6 +7,7 @@ public enum RegistryChange: Sendable, Equatable {
     case putRules(text: String, comment: String, restores: UInt64?, expecting: UInt64?)
     /// Replaces all own rates.
     case putRates(OwnRates)
+    case changePlaceholders(PlaceholderChange)
     /// The list becomes this, or comes into being.
     case putList(
         name: String, kind: ListKind, description: String, values: [ListedValue],
@@ -113,6 +114,9 @@ extension RegistryChange: Change {
     /// Why nodes of this version can't read the change; nil: they can.
     public func refusal(in version: ClusterVersion) -> RegistryRefusal? {
         if version < .v0_4, case .putRates = self { return .upgradeUnfinished(what: "an own exchange rate") }
+        if version < .v0_4, case .changePlaceholders = self {
+            return .upgradeUnfinished(what: "a change of placeholders")
+        }
         if version < .v0_4, case .putRules(let text, _, _, _) = self,
             (try? RuleProgram(yaml: text))?.needsVersion0_4 == true
         {
@@ -158,6 +162,7 @@ extension RegistryChange: ByteCodable {
         case upgrade = 12
         case putListWithDetails = 13
         case addToListWithDetails = 14
+        case changePlaceholders = 19
         case setObserving = 20
         case putRates = 15
     }
@@ -178,6 +183,7 @@ extension RegistryChange: ByteCodable {
             if hasDetails { details.encode(into: &writer) }
         case .removeFromList(let name, let keys): writer.put(Tag.removeFromList, name, keys)
         case .putRates(let rates): writer.put(Tag.putRates, rates)
+        case .changePlaceholders(let change): writer.put(Tag.changePlaceholders, change)
         case .deleteList(let name): writer.put(Tag.deleteList, name)
         case .putModel(let id, let artifact): writer.put(Tag.putModel, id.rawValue, artifact)
         case .activateModel(let id): writer.put(Tag.activateModel, id)
@@ -216,6 +222,7 @@ extension RegistryChange: ByteCodable {
             let name = try reader.readString()
             self = .removeFromList(name: name, keys: try reader.readArray())
         case .putRates: self = .putRates(try reader.next())
+        case .changePlaceholders: self = .changePlaceholders(try reader.next())
         case .deleteList: self = .deleteList(name: try reader.readString())
         case .putModel:
             let id = try ModelID(from: &reader)
@@ -241,6 +248,7 @@ extension RegistryChange: ByteCodable {
         case .putList(_, _, _, let values, let details), .addToList(_, let values, let details):
             values.reduce(256 + (details.reason?.sealed.count ?? 0)) { $0 + 32 + $1.sealed.count }
         case .putRates(let rates): 64 + rates.unitsPerEuro.count * 12
+        case .changePlaceholders(let change): change.byteCount
         case .removeFromList(_, let keys): 128 + keys.count * 8
         case .putModel(_, let artifact): artifact.count + 64
         case .deleteList, .activateModel, .rollBackModel, .shadowModel, .removeModel, .setAlertLimit, .setObserving,
