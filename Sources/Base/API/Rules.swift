@@ -94,7 +94,7 @@ public struct ChangeReceipt: Codable, Equatable, Sendable {
     public var model: String?
     /// The change is not made: this request waits for a second person. Clients get a `PendingChange` then.
     public var approval: UInt64?
-    /// Only for rules.
+    /// For rules and lists. A list's entries count as its lines.
     public var warnings: [RuleWarning]?
     public var removedRules: [String]?
 

@@ -31,7 +31,8 @@ import Testing
         #expect(try await pay(node, 1) == "0")
         try await node.coordinator.change(VersionChange(to: .v0_4))
         #expect(try await pay(node, 2) == "0")
-        try await node.coordinator.change(PlaceholderChange(field: "user_id", resets: true))
+        try await node.coordinator.change(
+            RegistryChange.changePlaceholders(PlaceholderChange(field: "user_id", resets: true)))
         #expect(try await pay(node, 3) == "")
         #expect(try await pay(node, 1) == "0", "a repetition")
     }
@@ -44,17 +45,22 @@ import Testing
         #expect(try await pay(node, 2) == "")
     }
 
-    @Test func `a change is refused beyond the limit and under four eyes`() async throws {
+    @Test func `a change is refused beyond the limit, and waits for a second person`() async throws {
         let node = try SoloNode.leading()
         defer { node.stop() }
-        func add(_ values: [String]) async throws -> PlaceholderChange.Outcome {
-            try await node.coordinator.change(PlaceholderChange(field: "device_id", adding: values)).outcome
+        func add(_ values: [String]) async throws -> ChangeReceipt {
+            let change = PlaceholderChange(field: "user_id", adding: values)
+            return try await node.coordinator.registry.change(.changePlaceholders(change), author: "ada")
         }
         try await node.coordinator.change(VersionChange(to: .latest))
-        #expect(try await add(["a"]) == .changed)
-        #expect(try await add(["a"]) == .unchanged)
-        #expect(try await add((1...256).map { "d\($0)" }) == .tooMany)
+        #expect(try await add(["a"]).changed)
+        #expect(try await !add(["a"]).changed)
+        let limit = InvalidField(field: "add", reason: "must leave at most 256 values in a field, and 64 fields")
+        await #expect(throws: BackendError.invalid([limit])) { try await add((1...256).map { "d\($0)" }) }
         try await node.coordinator.change(AccessChange.requireApprovals)
-        #expect(try await add(["b"]) == .fourEyes)
+        #expect(try await add(["b"]).approval == 1)
+        #expect(try await pay(node, 1, user: "b") == "b")
+        try await node.coordinator.change(AccessChange.close(request: 1, .approve, note: ""), by: "bob")
+        #expect(try await pay(node, 2, user: "b") == "")
     }
 }

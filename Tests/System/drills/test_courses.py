@@ -5,6 +5,7 @@ import shutil
 import uuid
 
 from clusters import Cluster, ClusterTest, new_folder
+from programs import PROGRAM
 
 RULES = """
 version: 2
@@ -141,6 +142,39 @@ class Courses(ClusterTest):
         ]:
             with self.assertRaisesRegex(OSError, "422.*is a placeholder"):
                 self.nodes.ask(method, path, json.dumps(body))
+
+    def test_a_list_of_ip_addresses_warns_of_placeholders(self):
+        made = self.send("PUT", "/lists/ips", kind="ip", entries=["192.0.2.1", "127.0.1.0/24", "0.0.0.0/1", "::1"])
+        self.assertEqual([one["line"] for one in made["warnings"]], [2, 4])
+        self.assertIn('Warning: the ip "0.0.0.0" is a', self.nodes.run(PROGRAM, "lists", "add", "ips", "0.0.0.0"))
+        self.assertNotIn("warnings", self.send("PUT", "/lists/ips", kind="ip", entries=["192.0.2.1"]))
+
+    def test_a_rule_that_compares_with_a_placeholder_gets_a_warning(self):
+        rules = RULES + """  - {id: unnamed, when: 'reference == "null"', decision: review}"""
+        answers = [self.send("POST", "/rules/validate", rules=rules), self.send("PUT", "/rules", rules=rules)]
+        for answer in [*answers, self.get("/rules")]:
+            self.assertIn("is a placeholder", answer["warnings"][0]["detail"])
+
+    def test_a_new_placeholder_waits_for_a_second_person(self):
+        second = ("--token", self.nodes.token("bob", "operator"))
+        self.nodes.redoubt("approvals", "on")
+        try:
+            change = {"field": "user_id", "add": [self.user, "guest"], "remove": ["-1"]}
+            request = self.nodes.ask("POST", "/placeholders", json.dumps(change))["approval"]
+            self.assertEqual(self.get(f"/approvals/{request}")["details"], {"entries": [self.user], "removed": ["-1"]})
+            before = self.pay()
+            self.nodes.redoubt("approvals", "approve", request, *second)
+        finally:
+            end = self.nodes.ask("PUT", "/approvals/setting", '{"required": false}')["approval"]
+            self.nodes.redoubt("approvals", "approve", end, *second)
+        stored = [self.get(f"/transactions/{one['transaction_id']}") for one in (before, self.pay())]
+        self.assertEqual([one["user_id"] for one in stored], [self.user, ""])
+        self.assertEqual(self.nodes.redoubt("rules", "backtest", "--version", "as-they-were")["report"]["changed"], 0)
+
+    def test_an_outcome_takes_empty_objects_as_a_payment_does(self):
+        path = f"/transactions/{self.pay()['transaction_id']}/outcome"
+        answer = self.send("POST", path, outcome="declined", outcome_code={}, provider_reference={})
+        self.assertEqual(answer["status"], "accepted")
 
     def test_a_placeholder_as_the_channel_is_absent(self):
         self.assertEqual(self.pay(channel="undefined")["decision"], "approve")

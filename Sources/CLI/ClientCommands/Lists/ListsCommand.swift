@@ -233,9 +233,10 @@ extension ChangeResult {
     /// - Parameter until: of the values that were added.
     fileprivate init(list name: String, change: ChangeReceipt, until: String? = nil) {
         let end = until.map { $0 == "never" ? " The values have no end." : " The values leave it at \($0)." }
+        let warnings = (change.warnings ?? []).map { "\nWarning: \($0.detail)." }.joined()
         self.init(
-            change, "\(name) is changed, in effect from log entry \(change.logIndex) on.\(end ?? "")",
-            unchanged: "Nothing changed in \(name).")
+            change, "\(name) is changed, in effect from log entry \(change.logIndex) on.\(end ?? "")" + warnings,
+            unchanged: "Nothing changed in \(name)." + warnings)
     }
 }
 

@@ -4,12 +4,14 @@ import Coordinator
 import Detection
 import Ledger
 import NIOHTTP1
+import Services
 
 extension Route {
     static let placeholders: [Route] = [
         Route(.GET, "/placeholders", .analyst, query: ["consistency"]) {
             let state = try await $0.ledger.control(try $1.query.consistency())
-            return try .json(PlaceholderList(state.placeholders.values, active: state.clusterVersion >= .v0_4))
+            let values = state.registry.placeholders.values
+            return try .json(PlaceholderList(values, active: state.clusterVersion >= .v0_4))
         },
         Route(.POST, "/placeholders", .supervisor, body: .json(65_536)) { try await $0.changePlaceholders($1) },
     ]
@@ -20,24 +22,12 @@ extension Responder {
         var fields = try DocumentFields(request.body)
         let change = fields.placeholderChange()
         try fields.finish()
-        note(
-            "\(change.resets ? "reset" : "changed") the placeholders of \(change.field): "
-                + "\(change.added.count) added, \(change.removed.count) removed", request)
-        let made = try await ledger.change(change, if: nil, by: request.author, memo: [], deadlineMilliseconds: nil)
-        switch made.outcome {
-        case .tooMany:
-            throw Problem.invalid(
-                "add",
-                "must leave at most \(Placeholders.maximumValues) values in a field, and \(Placeholders.maximumFields) fields"
-            )
-        case .fourEyes:
-            throw Problem(
-                .forbidden, "placeholders can't be changed while four eyes are on: turn them off for the change")
-        case .changed, .unchanged:
-            // The next payment at this node then meets the new list.
-            _ = try? await ledger.control(.linearizable)
-            return try .json(PlaceholderReceipt(changed: made.outcome == .changed, logIndex: made.index))
+        let reply = try await perform(.changePlaceholders(change), if: nil, request) {
+            try .json(PlaceholderReceipt(changed: $0.changed, logIndex: $0.logIndex))
         }
+        // The next payment at this node then meets the new list.
+        _ = try? await ledger.control(.linearizable)
+        return reply
     }
 }
 

@@ -140,6 +140,11 @@ public final class AccessService: LedgerService {
             let gone = Set(keys)
             details.removed = try stored(in: name) { gone.contains($0) }
         case .deleteList(let name): details.removed = try stored(in: name) { _ in true }
+        case .changePlaceholders(let change):
+            let before = registry.placeholders.values(for: change.field)
+            let after = change.applied(to: registry.placeholders).values(for: change.field)
+            details.entries = after.filter { !before.contains($0) }
+            details.removed = before.filter { !after.contains($0) }
         default: return nil
         }
         return details

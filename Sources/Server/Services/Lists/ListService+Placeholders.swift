@@ -17,6 +17,23 @@ extension ListService {
         throw .invalid(found.prefix(32).map { InvalidField(field: "entries", reason: "\"\($0)\" \(Self.advice)") })
     }
 
+    /// A list of IP addresses only gets warnings: published lists have such ranges, and an own field may be in them.
+    /// Nil if there are none.
+    func warnings(about change: DetectionChange) -> [RuleWarning]? {
+        let entries: [String]
+        switch change {
+        case .putList(_, .ip, _, let all, _, _): entries = all
+        case .addToList(let name, let added, _, _) where coordinator.known({ $0.registry.list(name)?.kind }) == .ip:
+            entries = added
+        default: return nil
+        }
+        let covered = coordinator.intake.removedPlaceholders?.coveredIndexes(among: entries.map(\.inNormalForm)) ?? []
+        guard !covered.isEmpty else { return nil }
+        return covered.map {
+            RuleWarning(line: $0 + 1, column: nil, detail: "the ip \"\(entries[$0])\" \(Self.advice)")
+        }
+    }
+
     func refusePlaceholder(_ value: String, _ kind: BlockKind) throws(BackendError) {
         guard let placeholders = coordinator.intake.removedPlaceholders else { return }
         let isPlaceholder =

@@ -11,6 +11,7 @@ public enum DetectionChange: Sendable, Equatable, CustomStringConvertible {
     /// Nil restores the version before the active one.
     case rollBackRules(to: UInt64?)
     case putRates(OwnRates)
+    case changePlaceholders(PlaceholderChange)
     /// Creates the list or replaces all its entries. The reason and the end are those of all entries; nil: entries that are
     /// there already keep their own.
     case putList(
@@ -44,6 +45,7 @@ public enum DetectionChange: Sendable, Equatable, CustomStringConvertible {
         case .putRules: "replace the rules"
         case .rollBackRules: "roll the rules back"
         case .putRates(let rates): rates.description
+        case .changePlaceholders(let change): change.description
         case .putList(let name, _, _, _, _, _): "replace the list \(name)"
         case .addToList(let name, let entries, _, _): "add \(entries.count) to the list \(name)"
         case .removeFromList(let name, let entries): "remove \(entries.count) from the list \(name)"
@@ -76,6 +78,7 @@ public struct RegistryService: LedgerService {
     ) async throws(BackendError) -> ChangeReceipt {
         var receipt = try await commit(change, if: precondition, author: author)
         if change.isOfRules, receipt.approval == nil { await coordinator.rules.addFindings(to: &receipt) }
+        if let warnings = coordinator.lists.warnings(about: change) { receipt.warnings = warnings }
         return receipt
     }
 
@@ -138,6 +141,9 @@ public struct RegistryService: LedgerService {
             _ = try RuleService.program(text)
             return (.putRules(text: text, comment: comment, restores: nil, expecting: expecting), nil)
         case .putRates(let rates): return (.putRates(rates), nil)
+        case .changePlaceholders(let change):
+            try await coordinator.require(.v0_4, for: "changes of placeholders")
+            return (.changePlaceholders(change), nil)
         case .rollBackRules(let version): return (try await coordinator.rules.rollBack(to: version), nil)
         case .putList(let name, let kind, let description, let entries, let reason, let until):
             guard RuleNames.isValid(name) else {
@@ -215,6 +221,8 @@ public struct RegistryService: LedgerService {
         case .unusable(let reason):
             if change.isOfRules {
                 .invalidRules([InputFault(detail: reason)])
+            } else if case .changePlaceholders = change {
+                .invalid([InvalidField(field: "add", reason: reason)])
             } else {
                 .invalid([InvalidField(field: "model", reason: reason)])
             }

@@ -13,7 +13,7 @@ extension Coordinator {
     public var intake: Intake {
         known {
             Intake(
-                placeholders: $0.placeholders, removesPlaceholders: $0.clusterVersion >= .v0_4,
+                placeholders: $0.registry.placeholders, removesPlaceholders: $0.clusterVersion >= .v0_4,
                 declared: $0.registry.program.fields)
         }
     }

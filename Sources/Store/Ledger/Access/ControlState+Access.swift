@@ -140,6 +140,9 @@ extension DetectionRegistry {
         switch change {
         case .putRules: writer.write(activeRules)
         case .putRates: writer.writeOptional(ratesMark?.revision)
+        case .changePlaceholders(let change):
+            // Only a reset overwrites values that it does not name.
+            if change.resets { writer.writeArray(placeholders.values(for: change.field)) }
         case .putList(let name, _, _, _, _), .deleteList(let name): writer.writeOptional(list(name)?.mark.revision)
         case .addToList(let name, let values, _): write(entries: values.map(\.key), of: name)
         case .removeFromList(let name, let keys): write(entries: keys, of: name)
@@ -165,6 +168,7 @@ extension RegistryChange {
         case .putRules(_, _, let version?, _): "roll the rules back to version \(version)"
         case .putRules: "replace the rules"
         case .putRates(let rates): rates.description
+        case .changePlaceholders(let change): change.description
         case .putList(let name, _, _, let values, _): "put the list \(name) with \(entries(values.count))"
         case .addToList(let name, let values, _): "add \(entries(values.count)) to the list \(name)"
         case .removeFromList(let name, let keys): "remove \(entries(keys.count)) from the list \(name)"

@@ -28,8 +28,6 @@ public struct VersionChange: Change {
         if let timeline, state.timeline == nil {
             state.timeline = Timeline(id: timeline, isUpgraded: state.clusterVersion >= .v0_2)
         }
-        let isFounding = state.clusterVersion == .v0_1 && entry.author == Self.founder
-        if version >= .v0_4, isNew || isFounding { state.placeholders = .standard }
         state.clusterVersion = version
         if state.activity == nil { state.activity = Activity(startMicroseconds: entry.timeMicroseconds) }
         _ = RegistryChange.upgrade(version, isNew: isNew).apply(to: &state, entry)

@@ -1,18 +1,11 @@
 public import Basics
-import Detection
+public import Detection
 
 /// Changes the placeholders of one field. It names differences, so two people can't undo each other's changes.
-public struct PlaceholderChange: Change {
-    public enum Outcome: UInt8, ChangeOutcome {
-        case changed, unchanged, tooMany
-        /// A placeholder hides a customer or a device from rules and blocks, so one person must not add it alone.
-        case fourEyes
-
-        public var effect: ChangeEffect { self == .changed ? .changed : self == .unchanged ? .unchanged : .refused }
-    }
-
-    public static let kind = ChangeKind("changes of placeholders", tag: 35, since: .v0_4)
-
+///
+/// A placeholder hides a customer or a device from rules and blocks. So this is a `RegistryChange`, which four eyes cover.
+/// Like the text of the rules, it is not encrypted.
+public struct PlaceholderChange: Sendable, Equatable, CustomStringConvertible {
     public let field: String
     /// The field first gets the values of a new cluster.
     public let resets: Bool
@@ -26,31 +19,49 @@ public struct PlaceholderChange: Change {
         self.removed = removed
     }
 
-    public var byteCount: Int { (added + removed).reduce(128) { $0 + 2 + $1.utf8.count } }
+    var byteCount: Int { (added + removed).reduce(128) { $0 + 2 + $1.utf8.count } }
 
-    /// Placeholders are settings like the text of the rules, and are not encrypted.
-    public func resealed(by resealer: Resealer) -> Self { self }
+    /// For approvals and the audit log.
+    public var description: String {
+        "\(resets ? "reset" : "change") the placeholders of \(field): add \(added.count), remove \(removed.count)"
+    }
 
-    public func apply(to state: inout ControlState, _ entry: ChangeEntry) -> Outcome {
-        guard state.clusterVersion >= Self.kind.since else { return .unchanged }
-        var values = state.placeholders.values
+    public func applied(to placeholders: Placeholders) -> Placeholders {
+        var values = placeholders.values
         if resets { values[field] = Placeholders.standard.values[field] }
         let before = Set(Placeholders(values).values(for: field))
         let after = before.union(added).subtracting(removed)
         if after != before { values[field] = Array(after) }
-        let changed = Placeholders(values)
-        guard changed != state.placeholders else { return .unchanged }
-        guard after.count <= Placeholders.maximumValues, values.count <= Placeholders.maximumFields else {
-            return .tooMany
-        }
-        guard !state.approvals.isRequired else { return .fourEyes }
-        state.placeholders = changed
-        return .changed
+        return Placeholders(values)
     }
+}
 
+extension PlaceholderChange: ByteCodable {
     public func encode(into writer: inout ByteWriter) { writer.put(field, resets, added, removed) }
 
     public init(from reader: inout ByteReader) throws(MalformedBytes) {
         try self.init(field: reader.next(), resets: reader.next(), adding: reader.next(), removing: reader.next())
+    }
+}
+
+extension DetectionRegistry {
+    /// False if it is so already.
+    mutating func changePlaceholders(_ change: PlaceholderChange) throws(RegistryRefusal) -> Bool {
+        let changed = change.applied(to: placeholders)
+        guard changed != placeholders else { return false }
+        guard changed.values(for: change.field).count <= Placeholders.maximumValues,
+            changed.values.count <= Placeholders.maximumFields
+        else {
+            let limits = "\(Placeholders.maximumValues) values in a field, and \(Placeholders.maximumFields) fields"
+            throw .unusable(reason: "must leave at most \(limits)")
+        }
+        placeholders = changed
+        return true
+    }
+
+    /// Gives a new cluster its placeholders. Call it before the registry has the new version.
+    mutating func foundPlaceholders(for new: ClusterVersion, isNew: Bool, author: String) {
+        let isFounding = version == .v0_1 && author == VersionChange.founder
+        if new >= .v0_4, isNew || isFounding { placeholders = .standard }
     }
 }

@@ -1,5 +1,5 @@
 public import Basics
-public import Detection
+import Detection
 
 /// All of the replicated state but its large memories: settings, counts and positions.
 ///
@@ -9,7 +9,7 @@ public struct ControlState: Sendable, Equatable {
     public static let kinds: [any Change.Type] = [
         RegistryChange.self, AccessChange.self, KeyChange.self, PrivacyChange.self, PurgeChange.self, StreamChange.self,
         ChangeList<DeliveryChange>.self, ChangeList<BackupNote>.self, TrainingNote.self, VersionChange.self,
-        CounterFill.self, BlockSetting.self, PlaceholderChange.self,
+        CounterFill.self, BlockSetting.self,
     ]
 
     /// What all nodes keep to.
@@ -31,8 +31,6 @@ public struct ControlState: Sendable, Equatable {
     public internal(set) var revocations = Revocations()
     public internal(set) var approvals = Approvals()
     public internal(set) var analystsMayBlock = false
-    /// Valid values count as absent only from version 0.4 on.
-    public internal(set) var placeholders = Placeholders.upgraded
     /// The end of the audit log.
     public internal(set) var audit = AuditChain()
     /// Nil while the cluster has its first key.
@@ -70,7 +68,7 @@ public struct ControlState: Sendable, Equatable {
             Part(.v0_3, \.analystsMayBlock),
             Part(.v0_4, \.timeline), Part(.v0_4, \.backups.unconfirmedSinceMicroseconds),
             Part(.v0_4, \.registry.observing),
-            Part(.v0_4, \.placeholders),
+            Part(.v0_4, \.registry.placeholders),
             Part(.v0_4, \.registry.ownRates), Part(.v0_4, \.registry.ratesMark),
         ]
     }
