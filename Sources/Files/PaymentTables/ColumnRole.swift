@@ -9,6 +9,8 @@ public enum ColumnRole: Int, CaseIterable, Sendable {
     case providerReference
     case occurredAt, timeOfDay, timeZone, userID, merchantID, merchant, amount, currency
     case country, location, deviceID, ip, channel, kind, outcome, outcomeCode
+    /// What became of the payment.
+    case course
     /// Own fields as a JSON object.
     case fields
     /// A refund that is in the row of its payment.
@@ -27,7 +29,7 @@ public enum ColumnRole: Int, CaseIterable, Sendable {
 
     /// A row can do without it if a column with a likely name has something else.
     var mayMeanOther: Bool {
-        [.reference, .country, .deviceID, .ip, .kind, .outcome, .outcomeCode, .fields].contains(self)
+        [.reference, .country, .deviceID, .ip, .kind, .outcome, .outcomeCode, .course, .fields].contains(self)
     }
 
     /// By its name, or by another one that a column may have for certain.
@@ -84,6 +86,7 @@ public enum ColumnRole: Int, CaseIterable, Sendable {
         case .kind: ("kind", "", "kind transactiontype txntype txtype eventtype type")
         case .outcome: ("outcome", "", "outcome paymentstatus transactionstatus status result")
         case .outcomeCode: ("outcome_code", "", "outcomecode declinecode failurecode")
+        case .course: ("course", "", "course")
         case .fields: ("fields", "", "fields")
         case .refundedAmount: ("refunded_amount", "", "")
         case .refundedAt: ("refunded_at", "", "")
@@ -121,6 +124,11 @@ public enum ColumnRole: Int, CaseIterable, Sendable {
                     "authorised":
                         "approved accepted success successful succeeded paid completed complete captured settled",
                     "declined": "decline failed failure refused rejected denied blocked",
+                ]
+            case .course:
+                [
+                    "went_through": "approve approved allow allowed accept accepted review",
+                    "stopped": "block blocked reject rejected deny denied", "waiting": "challenge challenged",
                 ]
             case .channel:
                 [

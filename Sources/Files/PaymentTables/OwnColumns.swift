@@ -33,7 +33,7 @@ struct OwnColumns {
         var others: [Column] = []
         var names = Set(columns.fields.keys).union(options.mapping.constantFields.keys)
         names.formUnion(columns.header.compactMap(Self.fieldName))
-        let isExport = columns.keys.contains("acceptedat") && columns.keys.contains("decision")
+        let isExport = columns.isExport
         let keepsOthers = options.keepsOtherColumns && !options.mapping.ignored.contains("*")
         for (place, title) in columns.header.enumerated() where !columns.fields.values.contains([place]) {
             let key = columns.keys[place]

@@ -32,6 +32,10 @@ public struct PaymentRow: Sendable {
     public var country: CountryTag?
     public var channel: PaymentChannel?
     public var outcome: PaymentOutcome?
+    /// A block or a challenge if the row has no outcome, and says that the payment was stopped or waits.
+    public var ruling = Ruling.approve
+    /// A row that says nothing went through.
+    public var course: Course { Course(ruling, outcome) }
     public var fields: [OwnFields.Field] = []
     public var isFraud: Bool?
     public var labelledAt: Int64?

@@ -37,6 +37,7 @@ extension PaymentTable {
         guard payment.kind == .payment, let column = table.column(.refundedAmount, row) else { return nil }
         var refund = payment
         refund.providerReference = nil
+        refund.ruling = .approve
         refund.refunded = payment.reference ?? payment.id
         refund.money = try money(row, column).money
         guard refund.money?.minorUnits != 0 else { return nil }

@@ -6,6 +6,8 @@ import Tables
 /// What a table has had so far.
 struct RowCounts {
     var (events, payments, refunds, declined, guests, frauds) = (0, 0, 0, 0, 0, 0)
+    var stopped = 0
+    var waiting = 0
     /// Refunds by their sign alone.
     var negatives = 0
     /// Rows whose customer may stand for all guests.
@@ -20,6 +22,8 @@ struct RowCounts {
         if row.kind == .payment { payments += 1 }
         if row.kind == .refund { refunds += 1 }
         if row.outcome == .declined { declined += 1 }
+        if row.course == .stopped { stopped += 1 }
+        if row.course == .waiting { waiting += 1 }
         if row.userID == nil { guests += 1 }
         if row.kind == .payment, let user = row.userID, Placeholders.standard.contains(user, in: .userID) {
             placeholders[user, default: 0] += 1
@@ -43,7 +47,7 @@ extension PaymentTable {
             .merchant,
             ["merchant", "payee", "seller", "vendor", "recipient", "beneficiary", "terminal", "store", "shop"]
         ),
-        (.label, ["fraud", "chargeback", "dispute"]),
+        (.label, ["fraud", "chargeback", "dispute"]), (.course, ["decision", "blocked"]),
     ]
 
     func reportColumns() {
@@ -73,6 +77,9 @@ extension PaymentTable {
                 "Warning:",
                 "later labels must name the reference, not \(reader.header[id].shown); --column reference=NAME changes that"
             )
+        }
+        if decisions != nil, !has(.course) {
+            table.say("assumed", "blocks and challenges were enforced; --constant course=went_through changes that")
         }
         if table.columns.hasMinorUnits { table.say("amounts", "in minor units: 1250 is 12.50 EUR") }
         if !has(.merchant), !has(.merchantID) {
@@ -109,6 +116,7 @@ extension PaymentTable {
             }
             for role in roles where !(role == .merchant && has(.merchantID)) {
                 if has(role), !([.kind, .outcome].contains(role) && isGuessed(role)) { continue }
+                if role == .course, columns.isExport { continue }
                 if role == .label, table.options.labels == .ignored { continue }
                 let name = columns.header[place].shown
                 table.say(
@@ -136,6 +144,9 @@ extension PaymentTable {
         for field in Placeholders.Field.allCases {
             guard let rows = counts.removed[field] else { continue }
             table.say("assumed", "\(rows) rows have a placeholder in \(field.rawValue), which counts as absent")
+        }
+        if counts.stopped + counts.waiting > 0 {
+            table.say("courses", "\(counts.stopped) rows were stopped, and \(counts.waiting) wait after a challenge")
         }
         table.reportRows(
             "\(counts.payments) payments, \(counts.refunds) refunds, \(counts.events - counts.payments - counts.refunds) "

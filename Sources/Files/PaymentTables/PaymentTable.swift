@@ -16,6 +16,7 @@ public final class PaymentTable {
     let exponent: Exponent
     private(set) var own: OwnColumns
     private var spelling: SpellingColumns?
+    private(set) var decisions: ExportedDecisions?
     var counts = RowCounts()
     /// Most rows have the currency of the row before.
     var lastCurrency: (code: String, tag: CurrencyTag, decimals: UInt8)?
@@ -39,6 +40,7 @@ public final class PaymentTable {
     private func adoptColumns() {
         own = OwnColumns(table.columns, table.options)
         if table.options.keepsSpelling { spelling = SpellingColumns(table.columns, format: table.reader.format) }
+        decisions = ExportedDecisions(table.columns)
         reportColumns()
     }
 
@@ -155,6 +157,7 @@ public final class PaymentTable {
         if let kind = table.columns[.kind], row.text(kind).lowercased().hasPrefix("decline") {
             payment.outcome = .declined
         }
+        readCourse(row, into: &payment)
         payment.outcomeCode = value(.outcomeCode, row, "needs an outcome, and at most 64 characters") {
             payment.outcome != nil && $0.unicodeScalars.count <= 64 ? $0 : nil
         }
@@ -174,6 +177,17 @@ public final class PaymentTable {
         }
         payment.spelling = spelling?.spelling(of: row, payment, table)
         return payment
+    }
+
+    private func readCourse(_ row: TableRow, into payment: inout PaymentRow) {
+        let stated = word(.course, row, \.name) { Course(name: $0) }
+        guard payment.outcome == nil else { return }
+        switch stated ?? decisions?.course(of: row) {
+        case .stopped: payment.ruling = .block
+        case .waiting: payment.ruling = .challenge
+        case .declined: payment.outcome = .declined
+        case .wentThrough, nil: break
+        }
     }
 
     /// A provider's row can do without an order number that a spreadsheet has spoilt.

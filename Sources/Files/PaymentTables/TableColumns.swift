@@ -28,6 +28,8 @@ final class TableColumns {
     subscript(role: ColumnRole) -> Int? { sources[role.rawValue].columns.first }
 
     func key(_ role: ColumnRole) -> String? { self[role].map { keys[$0] } }
+    /// Whether Redoubt has written the table.
+    var isExport: Bool { keys.contains("acceptedat") && keys.contains("decision") }
     func has(_ role: ColumnRole) -> Bool { self[role] != nil || sources[role.rawValue].constant != nil }
     func mayHaveValue(_ role: ColumnRole) -> Bool { valued >> role.rawValue & 1 == 1 }
 

@@ -2,7 +2,7 @@
 /// the outcome alone.
 public enum Course: UInt8, Sendable, CaseIterable, BitwiseCopyable {
     case wentThrough
-    /// Redoubt blocked it.
+    /// Redoubt blocked it, or an import says that it was blocked.
     case stopped
     /// The issuer, the bank or the application refused it.
     case declined
@@ -11,12 +11,17 @@ public enum Course: UInt8, Sendable, CaseIterable, BitwiseCopyable {
 
     /// A reported outcome outranks the decision: the application knows what happened.
     public init(_ ruling: Ruling, _ outcome: PaymentOutcome?) {
-        switch (outcome, ruling.decision) {
-        case (.declined, _): self = .declined
-        case (nil, .block) where ruling.mode == .enforced: self = .stopped
-        case (nil, .challenge) where ruling.mode == .enforced: self = .waiting
+        switch (outcome, ruling.mode, ruling.decision) {
+        case (.declined, _, _): self = .declined
+        case (nil, .enforced, .block), (nil, .importedStopped, _): self = .stopped
+        case (nil, .enforced, .challenge), (nil, .importedWaiting, _): self = .waiting
         default: self = .wentThrough
         }
+    }
+
+    public init?(name: String) {
+        guard let course = Self.allCases.first(where: { $0.name == name }) else { return nil }
+        self = course
     }
 
     /// As the API and the rules spell it.

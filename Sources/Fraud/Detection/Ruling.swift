@@ -8,6 +8,9 @@ public struct Ruling: Sendable, Equatable {
         case observed = "mode.observing"
         /// Only a block or a challenge gets it: other imported payments count as gone through anyway.
         case imported = "mode.import"
+        /// What the file of an import says. It counts instead of the decision, which was made afterwards.
+        case importedStopped = "import.stopped"
+        case importedWaiting = "import.waiting"
         case challengeWithAlert = "alert.review"
         case noAlert = "alert.none"
         /// The alert needs a verdict even if the payment is declined.
@@ -19,6 +22,8 @@ public struct Ruling: Sendable, Equatable {
             switch self {
             case .observed: "the cluster only observes, so the answer was approve"
             case .imported: "imported, so this decision had no effect"
+            case .importedStopped: "imported as stopped at its time, whatever this decision says"
+            case .importedWaiting: "imported as challenged at its time, whatever this decision says"
             case .challengeWithAlert: "challenged, and suspicious enough for a review"
             case .noAlert: "declined and no part of an attack, so it needs no verdict"
             case .attack: "it may be part of an attack, so it needs a verdict even if it is declined"
@@ -26,19 +31,30 @@ public struct Ruling: Sendable, Equatable {
         }
 
         /// These bits are part of the log's format.
-        fileprivate var bit: UInt8 {
+        fileprivate var bit: UInt16 {
             switch self {
             case .observed: 4
             case .imported: 8
             case .challengeWithAlert: 16
             case .noAlert: 32
             case .attack: 64
+            case .importedStopped: 128
+            case .importedWaiting: 256
             }
         }
     }
 
     public enum Mode: Sendable {
-        case enforced, observed, imported
+        case enforced, observed, imported, importedStopped, importedWaiting
+
+        /// For an imported payment with this course. A declined one has its outcome to say so.
+        public init(importing course: Course) {
+            switch course {
+            case .stopped: self = .importedStopped
+            case .waiting: self = .importedWaiting
+            case .wentThrough, .declined: self = .imported
+            }
+        }
     }
 
     public static let approve = Ruling(.approve)
@@ -48,7 +64,7 @@ public struct Ruling: Sendable, Equatable {
 
     /// What rules and model decided, whether or not it was enforced.
     public let decision: Decision
-    private var bits: UInt8 = 0
+    private var bits: UInt16 = 0
 
     public init(_ decision: Decision) { self.decision = decision }
 
@@ -67,7 +83,11 @@ public struct Ruling: Sendable, Equatable {
     }
 
     public var notes: [Note] { bits == 0 ? [] : Note.allCases.filter(has) }
-    public var mode: Mode { has(.observed) ? .observed : has(.imported) ? .imported : .enforced }
+    public var mode: Mode {
+        if has(.importedStopped) { return .importedStopped }
+        if has(.importedWaiting) { return .importedWaiting }
+        return has(.observed) ? .observed : has(.imported) ? .imported : .enforced
+    }
     /// What the application is told to do.
     public var answer: Decision { has(.observed) ? .approve : decision }
     /// Whether analysts get the payment, unless it is imported.
@@ -78,12 +98,12 @@ public struct Ruling: Sendable, Equatable {
     public var alertDecision: Decision { answer == .block ? .block : .review }
 }
 
-/// Without notes the byte is that of the decision.
+/// Without notes the number is that of the decision.
 extension Ruling: RawRepresentable {
-    public var rawValue: UInt8 { decision.rawValue | bits }
+    public var rawValue: UInt16 { UInt16(decision.rawValue) | bits }
 
-    public init?(rawValue: UInt8) {
-        guard rawValue < 128, let decision = Decision(rawValue: rawValue & 3) else { return nil }
+    public init?(rawValue: UInt16) {
+        guard rawValue < 512, let decision = Decision(rawValue: UInt8(rawValue & 3)) else { return nil }
         self.decision = decision
         bits = rawValue & ~3
     }

@@ -1,4 +1,5 @@
 public import API
+public import Detection
 public import Ledger
 
 /// A validated transaction of a client, before it is sealed, ordered and scored.
@@ -15,6 +16,8 @@ public struct SubmittedTransaction: Sendable, Equatable {
     public internal(set) var withPlaceholders: Transaction?
     /// The own fields that do not fit their declared types, as `Intake` found them.
     public package(set) var warnings: [InvalidField] = []
+    /// What an import says became of a payment that has no outcome.
+    public package(set) var importedCourse = Course.wentThrough
 
     public init(
         transaction: Transaction, id: TransactionID? = nil, isOccurrenceGiven: Bool = true, sent: Transaction? = nil

@@ -35,6 +35,8 @@ struct CourseTests {
             (.approve, .declined, .declined), (.block, .declined, .declined),
             (.block.with(.observed), nil, .wentThrough),
             (.challenge.with(.imported), nil, .wentThrough), (.block.with(.imported), .declined, .declined),
+            (.approve.with(.importedStopped), nil, .stopped), (.block.with(.importedWaiting), nil, .waiting),
+            (.approve.with(.importedStopped), .authorised, .wentThrough),
         ] as [(Ruling, PaymentOutcome?, Course)])
     func `only a payment that went through teaches`(ruling: Ruling, outcome: PaymentOutcome?, course: Course) {
         var profiles = regular()
@@ -78,7 +80,8 @@ struct CourseTests {
 
     @Test func `facts still correct what version 0.3 has learned`() {
         var profiles = regular(in: .v0_3)
-        let (approved, blocked) = (event(device: 2), event(device: 3, atSeconds: 10))
+        let approved = event(device: 2)
+        let blocked = event(device: 3, atSeconds: 10)
         let attack = event(user: 2, atSeconds: 20)
         profiles.fold(approved)
         profiles.fold(blocked, nil, .block)

@@ -102,6 +102,34 @@ import Testing
         #expect(follower.encode() == leader.encode())
     }
 
+    @Test("Payments keep the courses that it gives them, on all nodes", arguments: 1...3 as ClosedRange<UInt64>)
+    func courses(seed: UInt64) throws {
+        var (leader, database, log) = try founded()
+        var random = SeededRandom(seed: seed)
+        let plain = batch(0..<60)
+        let courses = plain.records.map { _ in [Course.wentThrough, .stopped, .waiting][random.below(3)] }
+        let batch = ProposedImport(records: plain.records, labels: plain.labels, courses: courses)
+        #expect(try ProposedImport(decoding: batch.encoded) == batch)
+        #expect(plain.encoded == plain.records.encoded + plain.labels.encoded, "as in version 0.3")
+        try database.commit(try take(batch, &leader, database).command, &leader, &log)
+        guard case .import(_, let entry) = log.last else {
+            Issue.record("no entry")
+            return
+        }
+        #expect(entry.records.map { Course($0.ruling, nil) } == courses)
+
+        var follower = LedgerState(configuration: configuration)
+        for command in log {
+            try follower.fold(Command.decode(command.encode()), at: follower.applied.next, sealer: ledger.sealer)
+        }
+        #expect(follower.encode() == leader.encode())
+        for record in entry.records {
+            let report = OutcomeReport(id: record.id, outcome: .authorised, code: nil)
+            let outcome = LedgerOutcome(report, userKey: record.userKey, ruling: record.ruling, body: record.body)
+            #expect(try LedgerOutcome(decoding: outcome.encoded) == outcome)
+        }
+    }
+
     @Test("A repetition changes nothing, and an id with other content refuses the batch")
     func repetitions() throws {
         var (state, database, log) = try founded()

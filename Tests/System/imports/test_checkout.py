@@ -51,7 +51,7 @@ class Checkout(ImportTest):
     def test_a_shop_and_its_provider(self) -> None:
         self.shop = self.up()
         checks = [self.placeholders, self.mistyped_fields, self.one_device, self.disputes, self.export_of_stripe]
-        checks += [self.one_customer, self.one_refund, self.third_id, self.second_id_later]
+        checks += [self.one_customer, self.one_refund, self.missing_refunds, self.third_id, self.second_id_later]
         for check in checks:
             with self.subTest(check.__name__):
                 check()
@@ -127,8 +127,8 @@ class Checkout(ImportTest):
         waiting = self.pay(reference="pi_a", user_id=17)["transaction_id"]
         declined = self.pay(reference="pi_b", outcome="declined")["transaction_id"]
         file = self.file(STRIPE, *attempts("a"), *attempts("b"), *attempts("c"))
-        self.assertEqual(self.imported(file), (6, 2, 2))
-        self.assertEqual(self.imported(file), (0, 8, 0))
+        self.assertEqual(self.imported(file), (7, 2, 2))
+        self.assertEqual(self.imported(file), (0, 9, 0))
         self.assertEqual([self.stored(name)["transaction_id"] for name in ("ch_a2", "ch_b1")], [waiting, declined])
         self.assertEqual((self.stored("pi_a")["outcome"], self.stored("pi_c")["reference"]), ("authorised", "ch_c2"))
         self.shop.redoubt("label", "--file", self.file(DISPUTES, dispute("ch_b2", "pi_b")))
@@ -142,7 +142,7 @@ class Checkout(ImportTest):
         self.assertEqual(self.said(file).count("your own ids, give --column user_id=NAME"), 1)
         customers = [self.stored(name)["user_id"] for name in ("ch_d1", "ch_e2", "ch_e2:refund", "ch_n2:refund")]
         self.assertEqual(customers, ["dora", "emil", "emil", "cus_n"])
-        self.assertEqual(self.imported(file), (0, 8, 0))
+        self.assertEqual(self.imported(file), (0, 9, 0))
         self.pay(reference="order-9", user_id="paul", occurred_at="2025-03-13T10:00:00Z")
         file = self.file(
             "Date,Time,TimeZone,Name,Type,Status,Currency,Gross,From Email Address,Transaction ID,Invoice Number",
@@ -164,6 +164,41 @@ class Checkout(ImportTest):
         self.imported(self.file(STRIPE, "ch_s,2025-03-01 10:00:01,40.00,0,eur,Paid,cus_s,pi_s"))
         file = self.file(STRIPE, "ch_s,2025-03-01 10:00,40.00,10.00,eur,Paid,cus_s,pi_s")
         self.assertEqual(self.imported(file), (1, 1, 0))
+
+    def missing_refunds(self) -> None:
+        # By customer: the totals of the payments, the refunds that came live, and what is missing of each total.
+        cases: dict[str, tuple[list[int], list[dict[str, Any]], list[int]]] = {
+            "nora": ([10], [], [10]),
+            "pat": ([30], [{"amount": 5}, {"amount": 7}], [18]),
+            "tom": ([10, 10], [{"amount": 10}], [10, 0]),
+            "eva": ([10, 30], [{"amount": 10}], [0, 30]),
+            "max": ([30, 25], [{"amount": amount} for amount in (20, 10, 15, 10)], [0, 0]),
+            "ida": ([20, 20], [{"amount": 15}], [20, 5]),
+            "dan": ([10], [{"amount": 10, "outcome": "declined"}, {"amount": 10, "currency": "USD"}], [10]),
+            "old": ([10], [{"amount": 10, "occurred_at": "2025-03-01T09:00:00Z"}, {"amount": 11}], [10]),
+            "": ([12], [{"amount": 4}], [8]),
+        }
+        rows, expected = {}, {}
+        for user, (totals, refunds, missing) in cases.items():
+            for number, (total, rest) in enumerate(zip(totals, missing, strict=True)):
+                name = f"{user}{number}"
+                self.pay(reference=f"pi_{name}", user_id=user)
+                rows[name] = f"ch_{name},2025-03-01 10:00:01,40.00,{total},eur,Paid,,pi_{name}"
+                if rest:
+                    expected[f"ch_{name}:refund"] = (user, f"{rest}.00")
+            for refund in refunds:
+                self.pay(user_id=user, kind="refund", **refund)
+
+        def stored() -> dict[str, tuple[str, str]]:
+            found = self.shop.ask("GET", "/transactions?kind=refund")["transactions"]
+            return {one.get("reference"): (one["user_id"], one["amount"]) for one in found if "reference" in one}
+
+        before = stored()
+        # As if the import had been interrupted after this row.
+        self.assertIn("'ch_ida1' is reduced", self.said(self.file(STRIPE, rows["ida1"])))
+        for new in (len(expected) - 1, 0):
+            self.assertEqual(self.imported(self.file(STRIPE, *rows.values()))[0], new)
+            self.assertEqual(stored(), before | expected)
 
     def third_id(self) -> None:
         self.pay(reference="o_f")

@@ -174,7 +174,7 @@ class Export(ImportTest):
         self.assertIn("writes no .xlsx files", cluster.refusal("export", "--output", self.folder / "a.XLSX"))
         for name, *more in (["plain"], ["a.txt", "--format=csv"]):
             cluster.redoubt("export", "--to=2020-01-01", "--output", self.folder / name, *more)
-            self.assertRegex(self.folder.joinpath(name).read_text(), "^transaction_id,.*,fields,provider_reference\n$")
+            self.assertRegex(self.folder.joinpath(name).read_text(), "^transaction_id,.*,provider_reference,course\n$")
 
         def end(words: str, output: int) -> tuple[int, bytes]:
             command = [str(PROGRAM), *words.split()]

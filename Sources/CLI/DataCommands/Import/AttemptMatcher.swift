@@ -15,6 +15,9 @@ struct PlannedRow {
     /// The stored payment that has its shared id, its amount and about its time.
     var candidate: ImportMatches.Known?
 
+    /// The cluster has it, or has its reference.
+    var isStored: Bool { match != nil || taken.contains(payment.reference) }
+
     /// An id of the row that no stored payment has. An earlier import of the row can only have left out the second.
     var freeID: String? {
         let names = [payment.providerReference] + (match?.references == nil ? [] : [payment.reference])

@@ -10,7 +10,7 @@ import Tables
 /// into one order of time.
 ///
 /// The `AttemptMatcher` needs the attempts of an order together. Rows come sorted by their references, so those that share a
-/// second id instead wait in a further sort. Refunds come last: see `LiveOrders`.
+/// second id instead wait in a further sort. Refunds come last: see `LiveOrders` and `RefundTotals`.
 final class ImportPlan {
     private static let bytesPerBatch = 4 << 20
     /// So many rows are matched together. The attempts of one order stay together up to the larger number.
@@ -40,6 +40,7 @@ final class ImportPlan {
     private let bySecondID = DiskSort()
     private let refunds = DiskSort()
     private var liveOrders: LiveOrders
+    private var refundTotals = RefundTotals()
     /// The rows with the name that was read last, and those that wait for the matcher.
     private var namesakes: [PlannedRow] = []
     private var part: [PlannedRow] = []
@@ -80,6 +81,7 @@ final class ImportPlan {
         try await walk(refunds, ask) { key, payment in part.append(PlannedRow(payment: payment, isNew: key.second == 0))
         }
         try await match(first: part.count, ask)
+        if let client { try await addRefundTotals(client) }
         for (names, labels) in rows.unusedLabels { try await add(labels, named: names, client) }
     }
 
@@ -207,6 +209,10 @@ final class ImportPlan {
                         + "its customer. If a column has your own ids, give --column user_id=NAME",
                     at: place(row.payment))
             }
+            if let live = liveOrders.livePayment(refundedBy: row.payment) {
+                try refundTotals.add(row, of: live)
+                guard row.isStored else { continue }
+            }
             if let match = row.match { try add(row, storedAs: match) } else { try add(unmatched: row) }
         }
     }
@@ -240,17 +246,18 @@ final class ImportPlan {
             known += 1
             return try add(payment, isNew: false, isStored: row.isNew)
         }
-        if liveOrders.mayRepeatRefunds(payment) {
-            return warnings.add(
-                "the refund total of '\(payment.attempt.refunded.shown)' is left out, because that payment came live and "
-                    + "its refunds may have too. If they did not, import a list of the refunds",
-                at: place(payment))
-        }
         for name in row.taken where name == payment.reference || name == payment.providerReference {
             warnings.add(ImportBatch.warning(taken: name), at: place(payment))
             if name == payment.reference { payment.reference = "" } else { payment.providerReference = "" }
         }
         try add(payment, isNew: row.isNew)
+    }
+
+    private func addRefundTotals(_ client: ClusterClient) async throws {
+        for total in try await refundTotals.compare(with: client) {
+            if let remark = total.remark { warnings.add(remark, at: place(total.row.payment)) }
+            if let rest = total.rest { try add(unmatched: rest) } else { known += 1 }
+        }
     }
 
     private func place(_ payment: StagedPayment) -> String { sources[payment.source].invalid.place(payment.line) }
@@ -281,8 +288,8 @@ final class ImportPlan {
         // A repeated row may come before the row that counts.
         let place = isNew || isStored ? order : .max
         if !labelledNames.isEmpty, isNew || isStored {
-            // A refund may have the ids of its payment, and a declined attempt that of its order.
-            let own = payment.attempt.outcome == PaymentOutcome.declined.name ? [payment.attempt.own] : []
+            // A refund may have the ids of its payment, and a failed attempt that of its order.
+            let own = payment.hasFailed ? [payment.attempt.own] : []
             for name in payment.isPaid ? payment.attempt.names + [payment.providerReference] : own
             where labelledNames.contains(name) && labelled[name] == nil {
                 labelled[name] = (payment.id, time, place)

@@ -115,6 +115,12 @@ final class ImportRows {
         var row = read
         let given = row.clusterID
         if !target.takesEvents { try reduce(&row, cells, of: table) }
+        if row.ruling != .approve, !target.takesCourses {
+            table.warn(
+                "courses are not stored until `redoubt cluster upgrade finish`; the row is imported without its own",
+                cells)
+            row.ruling = .approve
+        }
         try row.validate(now: now)
         var payment = StagedPayment(row, id: given ?? (target.takesEvents ? nil : row.spelling?.id) ?? read.idByMeaning)
         if let name = read.reference ?? (given == nil ? row.id : nil) {
@@ -148,7 +154,7 @@ final class ImportRows {
         if let name = row.providerReference, payment.isIDGiven || name != payment.reference {
             if let fault = Self.fault(ofReference: name) {
                 table.warn("'\(name.shown)' is not stored as the provider_reference, which \(fault)", cells)
-            } else if payment.isIDGiven || !target.placeholders.contains(name, in: .reference) {
+            } else if payment.isIDGiven || !target.placeholders.contains(name, in: .providerReference) {
                 payment.providerReference = name
             }
         }

@@ -10,6 +10,7 @@ struct ImportTarget {
     private(set) var takesEvents = true
     /// It has version 0.4 or a later one.
     private(set) var takesSecondIDs = true
+    var takesCourses: Bool { takesSecondIDs }
     private(set) var placeholders = Placeholders.standard
     private(set) var declared: [DeclaredField] = []
     /// The time of its newest payment; nil if it has none.

@@ -23,13 +23,14 @@ struct LiveOrders {
     private let refundedNames: Set<String>
     private var refunded: [String: Order] = [:]
     /// The `refundedNames` whose own rows are live payments.
-    private var livePayments: Set<String> = []
+    private var livePayments: [String: ImportMatches.Known] = [:]
 
     init(refundedNames: Set<String>) { self.refundedNames = refundedNames }
 
-    /// Whether it is the refund total of a live payment. The refunds in it may have come live too, under ids of their own.
-    func mayRepeatRefunds(_ row: StagedPayment) -> Bool {
-        row.isRefundTotal && livePayments.contains(row.attempt.refunded)
+    /// For a refund total, the payment of its order that came live. Its refunds may have come live too.
+    func livePayment(refundedBy row: StagedPayment) -> ImportMatches.Known? {
+        guard row.isRefundTotal else { return nil }
+        return livePayments[row.attempt.refunded] ?? refunded[row.attempt.refunded]?.stored
     }
 
     /// The rows keep their transaction ids, so a second import finds them.
@@ -41,7 +42,7 @@ struct LiveOrders {
                 orders[name] = Order(stored: stored, customerInFile: row.payment.attempt.customer)
             }
             if row.match == stored, refundedNames.contains(row.payment.reference) {
-                livePayments.insert(row.payment.reference)
+                livePayments[row.payment.reference] = stored
             }
         }
         for index in rows.indices {

@@ -9,6 +9,8 @@ import Tables
 struct StagedPayment: ByteCodable {
     /// Two rows with one reference may be so far apart, and still be the same payment.
     static let sameTimeMicroseconds: Int64 = 2 * 86_400_000_000
+    /// A refund total has the reference of its payment with this end.
+    static let endOfRefundTotals = ":refund"
 
     var id: TransactionID
     /// The id is the row's own, as in an export.
@@ -19,8 +21,10 @@ struct StagedPayment: ByteCodable {
     var attempt = AttemptIDs()
     /// Another payment with its name is an error, and not only a reason to go without the reference.
     var mustBeUnique = false
-    /// It is a payment, and was not declined.
+    /// It is a payment, and went through.
     var isPaid: Bool
+    /// It did not go through, whatever its kind.
+    var hasFailed: Bool
     var microseconds: Int64
     /// The number of its file, its line, and its place among the file's events.
     var source = 0, line = 0, number = 0
@@ -37,11 +41,15 @@ struct StagedPayment: ByteCodable {
     var cells: [UInt8] = []
 
     init(_ row: PaymentRow, id: TransactionID) {
-        (self.id, isIDGiven, isPaid) = (id, row.clusterID != nil, row.kind == .payment && row.outcome != .declined)
+        self.id = id
+        isIDGiven = row.clusterID != nil
+        hasFailed = row.course != .wentThrough
+        isPaid = row.kind == .payment && !hasFailed
         (microseconds, line) = (row.microseconds, row.line)
         var (first, second) = (JSONWriter(capacity: 128), JSONWriter())
         row.writeEssentials(&first)
         row.writeDetails(&second)
+        if row.ruling != .approve { second.field("course", row.course.name) }
         (essentials, details) = (first.bytes, second.bytes)
     }
 
@@ -52,7 +60,7 @@ struct StagedPayment: ByteCodable {
         attempt.encode(into: &writer)
         writer.write(
             UInt8((isIDGiven ? 1 : 0) | (mustBeUnique ? 2 : 0)) | (isPaid ? 4 : 0) | (isNamedByLabel ? 8 : 0))
-        isScouted.encode(into: &writer)
+        writer.put(isScouted, hasFailed)
         for value in [Int(microseconds), source, line, number] { writer.write(value) }
         for block in [essentials, details, cells] { writer.writeBlock(block) }
         writer.writeArray(earlierIDs)
@@ -69,6 +77,7 @@ struct StagedPayment: ByteCodable {
             flags & 1 > 0, flags & 2 > 0, flags & 4 > 0, flags & 8 > 0
         )
         isScouted = try Bool(from: &reader)
+        hasFailed = try Bool(from: &reader)
         (microseconds, source, line, number) = try (reader.read(), reader.read(), reader.read(), reader.read())
         (essentials, details, cells) = try (
             Array(reader.readBlock()), Array(reader.readBlock()), Array(reader.readBlock())
@@ -86,7 +95,7 @@ struct StagedPayment: ByteCodable {
     var sharesSecondID: Bool { !providerReference.isEmpty && providerReference == attempt.shared }
 
     /// It is the total of a payment's refunds, which may be higher in a later file.
-    var isRefundTotal: Bool { !isPaid && reference.hasSuffix(":refund") }
+    var isRefundTotal: Bool { !isPaid && reference.hasSuffix(Self.endOfRefundTotals) }
 
     /// Its line for `POST /import`.
     var json: [UInt8] {

@@ -12,6 +12,8 @@ struct Demands: Equatable {
         case .enforced: ruling
         case .observed: ruling.with(.observed)
         case .imported: block || challenge ? ruling.with(.imported) : ruling
+        case .importedStopped: ruling.with(.importedStopped)
+        case .importedWaiting: ruling.with(.importedWaiting)
         }
     }
 

@@ -150,6 +150,7 @@ private struct ExportRows {
         case .result(.label): write(view.label?.verdict?.name)
         case .result(.labelSource): write(view.label?.source)
         case .result(.labelledAt): write(time: view.label?.labelledAtMicroseconds)
+        case .course: write(Course(view.decision.ruling, view.transaction.paymentOutcome).name)
         }
     }
 

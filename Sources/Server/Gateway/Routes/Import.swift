@@ -76,7 +76,7 @@ func readImportLines(
 
 /// The payments and labels in the body of an import.
 private struct ImportLines {
-    let parser: TransactionParser
+    private var parser: TransactionParser
     private(set) var payments: [SubmittedTransaction] = []
     /// Without their ids.
     private var labels: [ImportedLabel<ProposedLabel>] = []
@@ -87,7 +87,11 @@ private struct ImportLines {
     private let unknown = TransactionID.unknown
     private let now: Int64
 
-    init(parser: TransactionParser, now: Int64) { (self.parser, self.now) = (parser, now) }
+    init(parser: TransactionParser, now: Int64) {
+        self.parser = parser
+        self.parser.takesCourse = true
+        self.now = now
+    }
 
     /// The id counts if a payment has it. But a line with the same reference may repeat a payment that has another id.
     mutating func chooseNames(stored: Set<TransactionID>) {

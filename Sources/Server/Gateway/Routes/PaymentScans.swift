@@ -38,9 +38,7 @@ extension Request {
             ["fraud", "legitimate", PaymentSieve.noLabel].contains(text) ? text : nil
         }
         let courses = Course.allCases.map(\.name).joined(separator: ", ")
-        sieve.course = try query.value("course", "must be one of \(courses)") { name in
-            Course.allCases.first { $0.name == name }
-        }
+        sieve.course = try query.value("course", "must be one of \(courses)") { Course(name: $0) }
         let kinds = PaymentField.kind.words.joined(separator: ", ")
         sieve.kind = try query.value("kind", "must be one of \(kinds)") { EventKind(name: $0) }
         sieve.country = try query.value("country", "must be a country's name or code of ISO 3166, such as DE") {

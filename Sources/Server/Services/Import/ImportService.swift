@@ -20,6 +20,10 @@ public struct ImportService: LedgerService {
     ) async throws(BackendError) -> ImportReceipt {
         try await coordinator.require(.v0_2, for: "imports")
         try await coordinator.check(payments)
+        let courses = payments.map(\.importedCourse)
+        if courses.contains(where: { $0 != .wentThrough }) {
+            try await coordinator.require(.v0_4, for: "imports of stopped or waiting payments")
+        }
         let version = clusterVersion
         var records = payments.map { payment in
             guard let id = payment.id else { preconditionFailure("an imported payment has an id") }
@@ -27,7 +31,7 @@ public struct ImportService: LedgerService {
         }
         func commit() async throws(BackendError) -> (UInt64, ImportOutcome) {
             let made = try await coordinator.commit(
-                .import(ProposedImport(records: records, labels: labels)), by: author,
+                .import(ProposedImport(records: records, labels: labels, courses: courses)), by: author,
                 deadlineMilliseconds: Self.importMilliseconds
             ).map { if case .import(let outcome) = $0 { outcome } else { nil } }
             return (made.index, made.outcome)

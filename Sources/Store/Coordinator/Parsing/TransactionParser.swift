@@ -16,6 +16,8 @@ public struct TransactionParser: Sendable {
     static let maxReportedFaults = 32
 
     public let maxDocumentBytes: Int
+    /// A document may have the member `course`, as a line of an import does.
+    public var takesCourse = false
     /// Asked only about an IP address or a country that is not valid. `Intake` removes all other placeholders.
     private let placeholders: @Sendable () -> Placeholders
 
@@ -36,7 +38,7 @@ public struct TransactionParser: Sendable {
     ) throws(TransactionParserError) -> SubmittedTransaction {
         guard document.count <= maxDocumentBytes else { throw .tooLarge(limit: maxDocumentBytes) }
         return try JSONEncoding.withUTF8(document) { document throws(TransactionParserError) in
-            var scan = DocumentScan(document.assumingMemoryBound(to: UInt8.self))
+            var scan = DocumentScan(document.assumingMemoryBound(to: UInt8.self), takesCourse: takesCourse)
             do throws(JSONSyntaxError) {
                 try scan.run()
             } catch {
@@ -71,8 +73,12 @@ private struct DocumentScan {
     private var faults: [InvalidField] = []
     /// Faults of unknown and repeated fields.
     private var strayFaults: [InvalidField] = []
+    private let takesCourse: Bool
+    private var hasSeenCourse = false
+    private var course = Course.wentThrough
 
-    init(_ bytes: UnsafeBufferPointer<UInt8>) {
+    init(_ bytes: UnsafeBufferPointer<UInt8>, takesCourse: Bool) {
+        self.takesCourse = takesCourse
         self.bytes = bytes
         cursor = JSONCursor(bytes)
     }
@@ -108,6 +114,7 @@ private struct DocumentScan {
         let isEmptyCollection = cursor.takeEmptyCollection()
         let value = isEmptyCollection ? .null : try cursor.value()
         guard let field else {
+            if takesCourse, string(key) == "course" { return readCourse(value) }
             noteStray(string(key), "is not a field of a transaction; put your own data into \"fields\"")
             return
         }
@@ -137,6 +144,16 @@ private struct DocumentScan {
         case .object:
             note(field, mustBe(field) + ", not an object")
         }
+    }
+
+    private mutating func readCourse(_ value: JSONValue) {
+        if hasSeenCourse { return noteStray("course", "appears in the document more than once") }
+        hasSeenCourse = true
+        if case .null = value { return }
+        guard case .string(let text) = value, let named = isBlank(text) ? course : Course(name: string(text)) else {
+            return noteStray("course", "must be one of \(Course.allCases.map(\.name).joined(separator: ", "))")
+        }
+        course = named
     }
 
     private func isBlank(_ text: JSONText) -> Bool {
@@ -190,15 +207,18 @@ private struct DocumentScan {
         {
             sent.channel = nil
         }
+        if course == .declined, sent.outcome == nil { sent.outcome = PaymentOutcome.declined.name }
         if own.faults.isEmpty { sent.fields = own.fields }
         let isInNormalForm = sent.isInNormalForm
         let transaction = isInNormalForm ? sent : sent.inNormalForm
         checkPresence(in: transaction)
         let invalid = transaction.validate() + transaction.faults(arrivingAt: now)
         if faults.isEmpty, strayFaults.isEmpty, own.faults.isEmpty, invalid.isEmpty {
-            return SubmittedTransaction(
+            var submitted = SubmittedTransaction(
                 transaction: transaction, id: id, isOccurrenceGiven: occurredAt != nil,
                 sent: isInNormalForm || !sent.validate().isEmpty ? nil : sent)
+            if transaction.outcome == nil { submitted.importedCourse = course }
+            return submitted
         }
         if currency == nil, isPresent(.amount) { checkAmountForm() }
         let named = Set(faults.map(\.field))

@@ -14,25 +14,28 @@ public enum ExportColumn: Equatable, Sendable {
 
     case field(PaymentField)
     case result(Result)
+    /// What became of the payment.
+    case course
 
     /// Its Parquet export takes no other number.
     public static let countIn0_2 = 23
     public static let countIn0_3 = 29
 
-    /// Programs rely on the places of released columns, so later fields come last.
+    /// Programs rely on the places of released columns, so a field of a later version must follow the course.
     public static let all: [ExportColumn] = {
         let first: [PaymentField] = [
             .transactionID, .occurredAt, .userID, .amount, .currency, .merchant, .merchantID, .location, .deviceID, .ip,
             .channel,
         ]
         let later = PaymentField.allCases.filter { !first.contains($0) }
-        return first.map(field) + Result.allCases.map(result) + later.map(field)
+        return first.map(field) + Result.allCases.map(result) + later.map(field) + [.course]
     }()
 
     public var name: String {
         switch self {
         case .field(let field): field.name
         case .result(let result): result.rawValue
+        case .course: "course"
         }
     }
 }

@@ -1,4 +1,5 @@
 public import Basics
+public import Detection
 
 /// A label among the payments of an import.
 public struct ImportedLabel<Label: ByteCodable & Sendable & Equatable>: Sendable, Equatable {
@@ -19,10 +20,14 @@ public struct ProposedImport: Sendable, Equatable {
 
     public var records: [ProposedRecord]
     public let labels: [ImportedLabel<ProposedLabel>]
+    /// What became of each record, unless it has an outcome. Before version 0.4 all went through.
+    public let courses: [Course]
 
-    public init(records: [ProposedRecord], labels: [ImportedLabel<ProposedLabel>]) {
+    public init(records: [ProposedRecord], labels: [ImportedLabel<ProposedLabel>], courses: [Course]? = nil) {
+        precondition(courses?.count ?? records.count == records.count, "each record has a course")
         self.records = records
         self.labels = labels
+        self.courses = courses ?? records.map { _ in .wentThrough }
     }
 }
 
@@ -99,12 +104,22 @@ extension ImportedLabel: ByteCodable {
 
 extension ProposedImport: ByteCodable {
     public static let minimumByteCount = 8
+    /// Before the number of records, which is never so large: the courses follow the labels.
+    private static let coursesMark = UInt32.max
 
-    public func encode(into writer: inout ByteWriter) { writer.put(records, labels) }
+    public func encode(into writer: inout ByteWriter) {
+        guard courses.contains(where: { $0 != .wentThrough }) else { return writer.put(records, labels) }
+        writer.put(Self.coursesMark, records, labels)
+        for course in courses { course.encode(into: &writer) }
+    }
 
     public init(from reader: inout ByteReader) throws(MalformedBytes) {
+        var ahead = reader
+        let hasCourses = try ahead.read(UInt32.self) == Self.coursesMark
+        if hasCourses { reader = ahead }
         records = try reader.readArray()
         labels = try ImportedLabel<ProposedLabel>.read(&reader, among: records.count)
+        courses = try records.map { _ throws(MalformedBytes) in try hasCourses ? Course(from: &reader) : .wentThrough }
     }
 }
 

@@ -44,7 +44,8 @@ extension LedgerState {
                 let record = batch.records[place]
                 let named = record.references.compactMap { keys[$0] ?? known.keys[$0] }
                 try draft.add(
-                    record, known: deleted.contains(record.id) ? nil : ids[record.id] ?? known.ids[record.id],
+                    record, batch.courses[place],
+                    known: deleted.contains(record.id) ? nil : ids[record.id] ?? known.ids[record.id],
                     holder: named.first { $0.first != record.id && !deleted.contains($0.first) })
             case .label(let place):
                 let label = batch.labels[place].label
@@ -76,6 +77,9 @@ extension LedgerState {
                     undo.keys.append(insert(key, of: record.id, record.fingerprint, .pending(undo.ordinal)))
                 }
                 let own = LedgerImport.acceptance(of: record.occurredAtMicroseconds, at: time)
+                if control.clusterVersion >= .v0_4 {
+                    scoring.change(to: Ruling.Mode(importing: draft.courses[place]), &self)
+                }
                 scoring.take(draft.events, at: place, ownTime: own, &self, &undo)
             case .label(let place):
                 let label = draft.labels[place].label
@@ -147,6 +151,7 @@ private struct ImportDraft {
     private var bodies: BodyReader
     private(set) var records: [ProposedRecord] = []
     private(set) var events: [PaymentEvent] = []
+    private(set) var courses: [Course] = []
     private(set) var places: [TransactionID: Int] = [:]
     private(set) var labels: [ImportedLabel<ProposedLabel>] = []
     private(set) var labelEvents: [LabelEvent] = []
@@ -161,7 +166,9 @@ private struct ImportDraft {
     /// - Parameters:
     ///   - known: the fingerprint that the ledger has for the id.
     ///   - holder: the other payment that has one of its references.
-    mutating func add(_ record: ProposedRecord, known: UInt64?, holder: KnownKey?) throws(LedgerError) {
+    mutating func add(
+        _ record: ProposedRecord, _ course: Course, known: UInt64?, holder: KnownKey?
+    ) throws(LedgerError) {
         let earlier =
             places[record.id].map { records[$0].fingerprint } ?? record.references.compactMap { references[$0] }.first
         if let fingerprint = known ?? earlier ?? holder?.fingerprint {
@@ -172,6 +179,7 @@ private struct ImportDraft {
         places[record.id] = records.count
         for reference in record.references { references[reference] = record.fingerprint }
         records.append(record)
+        courses.append(course)
     }
 
     /// - Parameter latest: the payment's label before this import.

@@ -15,7 +15,7 @@ public struct PaymentProgress: Sendable, Equatable {
 }
 
 extension PaymentProgress: ByteCodable {
-    public static let minimumByteCount = 2
+    public static let minimumByteCount = 3
 
     public func encode(into writer: inout ByteWriter) { writer.put(ruling, outcome) }
 

@@ -45,25 +45,26 @@ public struct Amendment: Sendable, Equatable {
 
 extension LedgerOutcome: ByteCodable {
     public static let minimumByteCount = 31
-    /// In the byte of the ruling: the parts of version 0.4 follow.
-    private static let extendedFlag: UInt8 = 128
+    /// In the place of the decision: the whole ruling and the parts of version 0.4 follow the body.
+    private static let extendedMark: UInt8 = 128
 
     public func encode(into writer: inout ByteWriter) {
-        let isExtended = earlier != nil || verdict != nil || amendment != nil
-        writer.put(report, userKey, ruling.rawValue | (isExtended ? Self.extendedFlag : 0), body)
-        if isExtended { writer.put(earlier, verdict, amendment) }
+        let isExtended = earlier != nil || verdict != nil || amendment != nil || !ruling.notes.isEmpty
+        writer.put(report, userKey, isExtended ? Self.extendedMark : ruling.decision.rawValue, body)
+        if isExtended { writer.put(ruling, earlier, verdict, amendment) }
     }
 
     public init(from reader: inout ByteReader) throws(MalformedBytes) {
         report = try reader.next()
         userKey = try reader.read()
-        let byte = try reader.read(UInt8.self)
-        guard let ruling = Ruling(rawValue: byte & ~Self.extendedFlag) else {
-            throw MalformedBytes(offset: reader.offset - 1, reason: "an unknown ruling")
+        guard reader.peek() == Self.extendedMark else {
+            ruling = Ruling(try Decision(from: &reader))
+            body = try reader.next()
+            return
         }
-        self.ruling = ruling
+        _ = try reader.read(UInt8.self)
         body = try reader.next()
-        guard byte & Self.extendedFlag != 0 else { return }
+        ruling = try reader.next()
         earlier = try reader.readOptional()
         verdict = try reader.readOptional()
         amendment = try reader.readOptional()

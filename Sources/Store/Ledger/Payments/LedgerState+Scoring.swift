@@ -7,7 +7,7 @@ public import Security
 struct Scoring {
     private let judge: Judge
     private let time: Int64
-    private let mode: Ruling.Mode
+    private var mode: Ruling.Mode
     private var ownTimes: [Int64] = []
     private var lessons = Lessons()
     private(set) var tokens: [Token] = []
@@ -36,6 +36,13 @@ struct Scoring {
         if let ownTime { ownTimes.append(ownTime) }
         guard state.profiles.counters.readDecisions, let last = finish(&state).last else { return }
         state.profiles.counters.note(last.decision.ruling, of: event)
+    }
+
+    /// Judges the events that follow in this mode.
+    mutating func change(to new: Ruling.Mode, _ state: inout LedgerState) {
+        guard new != mode else { return }
+        finish(&state)
+        mode = new
     }
 
     /// Brings the profiles of this event up to date.

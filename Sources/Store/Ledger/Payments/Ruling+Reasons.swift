@@ -40,4 +40,17 @@ extension Ruling {
     package var isFlagged: Bool { decision.isAlert || isAlert }
 }
 
-extension Ruling: ByteCodable {}
+extension Ruling: ByteCodable {
+    public static var minimumByteCount: Int { 2 }
+
+    public func encode(into writer: inout ByteWriter) { writer.write(rawValue) }
+
+    public init(from reader: inout ByteReader) throws(MalformedBytes) {
+        guard let ruling = Ruling(rawValue: try reader.read()) else {
+            throw MalformedBytes(offset: reader.offset - 2, reason: "an unknown ruling")
+        }
+        self = ruling
+    }
+}
+
+extension Course: ByteCodable {}

@@ -87,7 +87,7 @@ struct OriginSurvey {
             guard !ids.isEmpty else { continue }
             let rows = try connection.query(
                 """
-                SELECT t.id, t.body, o.outcome, o.code
+                SELECT t.id, t.body, o.outcome, o.code, \(LedgerStore.ruling)
                 FROM unnest($1::uuid[]) AS w (wanted), \(LedgerStore.transaction(withID: "wanted"))
                     \(LaterFacts.outcome(before: "$2, \(Int32.max)"))
                 WHERE t.decision = 'approve' AND t.log_index <= $2
@@ -97,7 +97,7 @@ struct OriginSurvey {
                 guard payment.key(key.kind) == key, span ~= payment.time else { continue }
                 // Declined attempts may belong to an attack, but make nobody a regular, and no origin public.
                 let outcome = try rows.outcome(row, 2, of: payment.id)?.outcome ?? payment.outcome
-                let wentThrough = Course(.approve, outcome) == .wentThrough
+                let wentThrough = Course(try rows.ruling(row, 4), outcome) == .wentThrough
                 guard wentThrough || payment.time >= start else { continue }
                 if payment.time < start { earlier.append(payment) } else { during.append(payment) }
                 if wentThrough, !suspects.contains(payment.user) {

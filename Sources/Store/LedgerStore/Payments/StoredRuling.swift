@@ -16,7 +16,7 @@ extension LedgerStore {
 extension PostgresResult {
     func ruling(_ row: Int, _ column: Int) throws(PostgresError) -> Ruling {
         let number = try int4(row, column)
-        guard let ruling = UInt8(exactly: number).flatMap(Ruling.init(rawValue:)) else {
+        guard let ruling = UInt16(exactly: number).flatMap(Ruling.init(rawValue:)) else {
             throw PostgresError(.unexpectedResult, "the database gives the unknown ruling \(number)")
         }
         return ruling
