@@ -49,7 +49,7 @@ public enum SpreadsheetText {
     /// alone say the opposite.
     public static func isEscaped(header: [String], quotedNames: Set<Int>) -> Bool {
         quotedNames == [header.count - 1]
-            ? header == namesIn0_2 : header == namesIn0_3 || header == namesIn0_3 + ["provider_reference"]
+            ? header == namesIn0_2 : header == namesIn0_3 || header == namesIn0_3 + ["provider_reference", "course"]
     }
 
     /// The first line of an export that is escaped.
