@@ -131,7 +131,8 @@ public struct PaymentFiles {
             // A refund in the row of its payment has no label.
             if row.isFraud == nil { known = nil }
             reading.payments.append(
-                LabelledPayment(event: event(row), isFraud: row.isFraud == true, labelledAtMicroseconds: known))
+                LabelledPayment(
+                    event: event(row), isFraud: row.isFraud == true, labelledAtMicroseconds: known, ruling: row.ruling))
             reading.rows?.append(Row(file: path, line: row.line, transaction: row.id ?? String(row.number)))
         }) {}
         do { try table.invalid.finish(options.notice) } catch { reading.failures.append("\(error)") }

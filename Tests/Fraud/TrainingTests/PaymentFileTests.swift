@@ -30,6 +30,13 @@ struct PaymentFileTests {
         #expect(payment.event.deviceKey == 0)
     }
 
+    @Test("A row that was stopped or waits has such a ruling")
+    func rulings() throws {
+        let rows = ["stopped", "waiting", "went_through", ""].map { "0,2018-04-01T00:00:31Z,596,3156,57.1,0,\($0)\n" }
+        let payments = try read(header.replacing("scenario", with: "course") + rows.joined())
+        #expect(payments.map(\.ruling) == [.block, .challenge, .approve, .approve])
+    }
+
     @Test("A customer is the same however the accents of the name are stored")
     func normalForm() throws {
         let rows = ["Ren\u{E9}", "Rene\u{301}", "\" Ren\u{E9}\u{A0}\"", "Rene"].map {
