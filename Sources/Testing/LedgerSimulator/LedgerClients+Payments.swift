@@ -207,6 +207,7 @@ extension LedgerClients {
             let id = random.chance(percent: 60) ? payments[random.next(below: after)].id : anyID()
             return ImportedLabel(label(of: id, node, isDated: true), after: after)
         }
-        return ProposedImport(records: payments.map { $0.record(node) }, labels: labels)
+        let courses = version >= .v0_4 ? payments.map { _ in random.pick(Course.allCases) } : nil
+        return ProposedImport(records: payments.map { $0.record(node) }, labels: labels, courses: courses)
     }
 }
