@@ -483,7 +483,8 @@ paths:
         One JSON object on each line, in the order in which things happened: a transaction with transaction_id and
         occurred_at, or a label with labelled_at and a transaction_id or reference. At most 4,096 lines and 8 MiB. All
         lines are taken or none, and a repetition changes nothing. Send the next request after the answer, to keep the
-        order. A 409 until an upgrade from 0.1 is finished.
+        order. A 409 until an upgrade from 0.1 is finished. A transaction without an outcome went through, unless its
+        `course` is stopped, waiting or declined. The first two are a 409 until the upgrade to 0.4 is finished.
       parameters:
         - $ref: "#/components/parameters/IdempotencyKey"
       requestBody:
@@ -596,7 +597,7 @@ paths:
         - name: Redoubt-Columns
           in: header
           schema: { type: integer, minimum: 23 }
-          description: The most columns to send; there are 30. Without it CSV has the first 23, and NDJSON has all.
+          description: The most columns to send; there are 31. Without it CSV has the first 23, and NDJSON has all.
       responses:
         "200":
           description: A line for each payment. The first page of CSV begins with the names of the columns.
@@ -1478,7 +1479,7 @@ paths:
       tags: [lists]
       operationId: changePlaceholders
       summary: Changes the placeholders of one field. Role supervisor.
-      description: Stored payments stay as they are. While four eyes are on, a change is a 403.
+      description: Stored payments stay as they are.
       parameters:
         - $ref: "#/components/parameters/IdempotencyKey"
       requestBody:
@@ -1505,6 +1506,7 @@ paths:
                 properties:
                   changed: { type: boolean }
                   log_index: { type: integer }
+        "202": { $ref: "#/components/responses/Pending" }
         "400": { $ref: "#/components/responses/Problem" }
         "401": { $ref: "#/components/responses/Unauthorized" }
         "403": { $ref: "#/components/responses/Problem" }
@@ -4830,6 +4832,8 @@ components:
         changed: { type: boolean, description: False if it was so already. }
         log_index: { type: integer }
         model: { $ref: "#/components/schemas/ModelID" }
+        warnings: { type: array, items: { $ref: "#/components/schemas/RuleWarning" }, description: For rules and lists. The entries of a list count as its lines. }
+        removed_rules: { type: array, items: { type: string }, description: The ids of the rules that the change has removed. }
     AccessReceipt:
       type: object
       required: [changed, log_index]
@@ -4873,8 +4877,6 @@ components:
             removed: { type: array, items: { type: string }, description: What it loses. }
             reason: { type: string, description: Of the entries. }
             until: { type: string, description: "Of the entries: a time, or never." }
-        warnings: { type: array, items: { $ref: "#/components/schemas/RuleWarning" }, description: Only for rules. }
-        removed_rules: { type: array, items: { type: string }, description: The ids of the rules that the change has removed. }
     RuleWarning:
       type: object
       required: [line, detail]

@@ -6,6 +6,7 @@ from ._version import __version__
 from ._webhooks import verify_webhook
 from .errors import (
     APIError,
+    ApprovalPendingError,
     AuthenticationError,
     ConfigurationError,
     ConflictError,
@@ -80,6 +81,7 @@ __all__ = [
     "AlertVolume",
     "AlertWithReviews",
     "AsyncAlertStream",
+    "ApprovalPendingError",
     "AsyncClient",
     "AsyncLabelStream",
     "AuthenticationError",

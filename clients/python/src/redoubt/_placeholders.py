@@ -4,11 +4,21 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from functools import partial
+from typing import Any
 
 from ._calls import Request
 from ._codec import decode, encode
 from ._resource import Mode, Resource, key_or_new, operation
+from .errors import ApprovalPendingError
 from .models import Consistency, PlaceholderList
+
+
+def _changed(answer: Any) -> bool | ApprovalPendingError:
+    if "approval" not in answer:
+        return decode(bool, answer["changed"])
+    pending = ApprovalPendingError(f"request {answer['approval']} waits for a second person")
+    pending.approval = decode(int, answer["approval"])
+    return pending
 
 
 class Placeholders(Resource[Mode]):
@@ -33,4 +43,7 @@ class Placeholders(Resource[Mode]):
             raise TypeError("add and remove take several values, not one str")
         body = encode({"field": field, "reset": reset, "add": list(add), "remove": list(remove)})
         request = Request("POST", "/placeholders", headers={"Idempotency-Key": key_or_new(idempotency_key)}, body=body)
-        return await self._cluster.call(request, lambda answer: decode(bool, answer["changed"]))
+        result = await self._cluster.call(request, _changed)
+        if isinstance(result, ApprovalPendingError):
+            raise result
+        return result

@@ -72,5 +72,11 @@ class OutcomeUnknownError(RedoubtError):
     idempotency_key: str | None = None
 
 
+class ApprovalPendingError(RedoubtError):
+    """Four eyes are on. Nothing has changed yet: the request with the id `approval` waits for a second person."""
+
+    approval: int = 0
+
+
 class SignatureError(RedoubtError):
     """A webhook's delivery is not signed with any of the secrets, or not recently."""
