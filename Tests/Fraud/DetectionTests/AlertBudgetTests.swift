@@ -167,6 +167,7 @@ private struct Stream {
                 var reader = ByteReader(raw)
                 var budget = try AlertBudget(from: &reader)
                 try budget.decodeAdditions(from: &reader)
+                budget.ranking = .standard
                 return budget
             }
         }

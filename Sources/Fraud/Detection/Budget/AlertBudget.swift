@@ -46,6 +46,8 @@ public struct AlertBudget: Sendable, Equatable {
     }
 
     private var scores = ScoreDistribution()
+    /// The one by which `scores` are ranked. Checkpoints hold it from version 0.4 on.
+    package var ranking = AlertRanking.probability
     public private(set) var volume = DailyVolume()
     /// Alerts that the payments so far allowed, less those that were made. Old payments have a balance of their own.
     private var balance: Float = 0
@@ -60,16 +62,24 @@ public struct AlertBudget: Sendable, Equatable {
 
     /// Another model scores from now on.
     /// - Parameter trial: what is known of its scores; nil: nothing.
-    public mutating func changeModel(to trial: AlertBudget?) { scores = trial?.scores ?? ScoreDistribution() }
+    public mutating func changeModel(to trial: AlertBudget?) {
+        scores = trial?.scores ?? ScoreDistribution()
+        ranking = trial?.ranking ?? ranking
+    }
 
     /// Ranks of the other ranking say nothing about the next payments.
-    public mutating func forgetRanks() { scores = ScoreDistribution() }
+    private mutating func adopt(_ new: AlertRanking) {
+        guard new != ranking else { return }
+        ranking = new
+        scores = ScoreDistribution()
+    }
 
     /// - Parameter draw: a random number of the payment's own, 0..<1. One alert in 50 depends on it alone: only so the
     ///   cluster learns what its engine misses.
     package mutating func choose(_ rank: AlertRank, _ suspicion: Suspicion = .doubtful, draw: Float = 1, _ turn: Turn)
         -> (choice: AlertChoice, isSample: Bool)
     {
+        adopt(turn.ranking)
         let rate = rate(turn)
         let room = (isOld(turn) ? oldBalance : balance) + rate
         var isAmongHighest: Bool {
@@ -103,7 +113,10 @@ public struct AlertBudget: Sendable, Equatable {
     private var isContested: Bool { volume.total(.heldBack) > volume.total(.chosen) }
 
     /// Takes in what `choose` has done on the leader.
-    public mutating func note(_ choice: AlertChoice, _ turn: Turn) { note(choice, turn, rate: rate(turn)) }
+    public mutating func note(_ choice: AlertChoice, _ turn: Turn) {
+        adopt(turn.ranking)
+        note(choice, turn, rate: rate(turn))
+    }
 
     private mutating func note(_ choice: AlertChoice, _ turn: Turn, rate: Float) {
         // An attack must not raise the bar for the doubtful payments after it.

@@ -2,16 +2,16 @@
 ///
 /// The probability decides whether a payment competes, under either ranking. If the expected loss did, a business
 /// without fraud would review its largest payments all day. Ranking by expected loss therefore changes the order, with
-/// two exceptions: the very largest payments need less probability to compete, and an attack counts for more than the
-/// tiny amounts with which it tests cards.
+/// two exceptions: the very largest payments need less probability to compete, and a payment that looks like one of a
+/// series counts for more than its amount, because its review stops the rest.
 package struct BudgetClaim {
     /// What the rules' points alone would do.
     package enum Points {
         case belowBlock, blockTogether, blockByOneRule
     }
 
-    /// The least amount in euros for a doubtful payment of an attack. A card that passes a test is then used for more.
-    private static let attackEuros: Float = 1_000
+    /// The least amount in euros for a doubtful payment of a series: a test of cards, a takeover or a ring.
+    private static let seriesEuros: Float = 300
     /// The least expected loss in euros for which an otherwise ordinary payment is worth an analyst's time.
     private static let reviewEuros: Float = 25
 
@@ -52,11 +52,11 @@ package struct BudgetClaim {
         draw = 0
     }
 
-    /// - Parameter amountRank: the share of the cluster's payments that are at least as large; negative if unknown.
     package mutating func rankByExpectedLoss(
-        euros: @autoclosure () -> Double, amountRank: Float, isAttack: @autoclosure () -> Bool
+        euros: @autoclosure () -> Double, _ features: borrowing FeatureVector, isAttack: @autoclosure () -> Bool
     ) {
         if suspicion == .ordinary {
+            let amountRank = features[.amountRank]
             guard 0 < amountRank, amountRank <= largestShare, score * Float(euros()) >= Self.reviewEuros else {
                 // A payment that can't be chosen must not raise the bar for the others.
                 rank = AlertRank(rawValue: 0)
@@ -64,7 +64,10 @@ package struct BudgetClaim {
             }
             suspicion = .faint
         }
-        let least = suspicion == .doubtful && isAttack() ? Self.attackEuros : 1
+        // A new device says nothing in a business where that is common.
+        let mayBeTakeover = 0..<0.25 ~= features[.newDeviceRank]
+        let mayBeRing = features[.deviceUsers] >= 3
+        let least = suspicion == .doubtful && (mayBeTakeover || mayBeRing || isAttack()) ? Self.seriesEuros : 1
         rank = AlertRank(expectedLoss: score * max(Float(euros()), least), draw: draw)
     }
 }
