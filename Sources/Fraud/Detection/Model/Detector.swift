@@ -170,8 +170,8 @@ public final class Detector {
             if let turn {
                 var claim = opinion.claim
                 if turn.ranking == .expectedLoss {
-                    let amountRank = payment.pointee.observation.features[.amountRank]
-                    claim.rankByExpectedLoss(euros: event.amountEuros, amountRank: amountRank, isAttack: isAttack)
+                    claim.rankByExpectedLoss(
+                        euros: event.amountEuros, payment.pointee.observation.features, isAttack: isAttack)
                 }
                 let picked = budget.choose(claim.rank, claim.suspicion, draw: draw, turn)
                 choice = picked.choice
@@ -204,7 +204,13 @@ public final class Detector {
         return Assessment(
             ruling: ruling, score: scores?.probability ?? Float(outcome.points), reasons: reasons,
             scores: scores,
-            shadowHits: outcome.shadowHits, choice: choice, fired: outcome.fired)
+            shadowHits: outcome.shadowHits, choice: choice, fired: outcome.fired,
+            missingInputs: scores == nil ? MissingInputs() : missingInputs(at: position))
+    }
+
+    private func missingInputs(at position: Int) -> MissingInputs {
+        guard version >= .v0_4, !ownInputs.isEmpty else { return MissingInputs() }
+        return MissingInputs(columns: rows[(position * width + FusionColumns.count)..<(position + 1) * width])
     }
 
     /// What the rules ask for, and whether model and points may add to it.
