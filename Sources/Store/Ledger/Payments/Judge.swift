@@ -94,7 +94,7 @@ public final class Judge {
                 assessment.scores.map {
                     RecordScores.ShadowScore(
                         probability: $0.probability, decision: assessment.ruling.decisionForAlerts,
-                        choice: assessment.choice)
+                        choice: assessment.choice, missingInputs: assessment.missingInputs)
                 })
         }
         var judged: [Judged] = []
@@ -104,6 +104,7 @@ public final class Judge {
                 model: assessment.scores,
                 shadow: beside.isEmpty ? nil : beside[judged.count], choice: assessment.choice)
             if namesRules { scores.fired = assessment.fired }
+            scores.missingInputs = assessment.missingInputs
             let decision = ScoredDecision(
                 decision: assessment.decision, score: assessment.score, reasons: json(of: assessment))
             judged.append((assessment, decision, scores))
