@@ -363,7 +363,8 @@ let package = Package(
         .tests("Fraud/Generator", ["Detection"]),
         .tests("Base/Postgres", ["PostgresFixture", logging]),
         .tests("Base/Kafka", ["CRdkafka", "SocketFixture", logging]),
-        .tests("Store/Ledger", ["Raft", "Detection", "Security", "Basics", "LedgerFixture", "ModelFixture"]),
+        .tests(
+            "Store/Ledger", ["Raft", "Detection", "Generator", "Security", "Basics", "LedgerFixture", "ModelFixture"]),
         .tests(
             "Store/Coordinator",
             [
