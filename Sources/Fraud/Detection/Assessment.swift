@@ -58,6 +58,8 @@ public struct Assessment: Sendable, Equatable {
     /// Nil if the payment did not compete for an alert budget.
     public let choice: AlertChoice?
     public let fired: FiredRules
+    /// From version 0.4 on.
+    public let missingInputs: MissingInputs
 
     /// The score of each engine.
     public struct Scores: Sendable, Equatable {
@@ -80,7 +82,7 @@ public struct Assessment: Sendable, Equatable {
 
     public init(
         ruling: Ruling, score: Float, reasons: [Reason], scores: Scores? = nil, shadowHits: [ShadowHit] = [],
-        choice: AlertChoice? = nil, fired: FiredRules = FiredRules()
+        choice: AlertChoice? = nil, fired: FiredRules = FiredRules(), missingInputs: MissingInputs = MissingInputs()
     ) {
         self.ruling = ruling
         self.score = score
@@ -89,6 +91,7 @@ public struct Assessment: Sendable, Equatable {
         self.shadowHits = shadowHits
         self.choice = choice
         self.fired = fired
+        self.missingInputs = missingInputs
     }
 
     /// "hybrid", or "rules" without a model.

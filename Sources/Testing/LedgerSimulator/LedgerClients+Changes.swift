@@ -127,7 +127,9 @@ extension LedgerClients {
         }
         if version >= .v0_2, random.chance(percent: 30) {
             if version >= .v0_4, random.chance(percent: 40) { return .setObserving(random.chance(percent: 40)) }
-            return .setAlertLimit(random.pick([nil, .perDay(5), .perThousand(100)]))
+            let ranking: AlertRanking? = version >= .v0_4 ? random.pick([nil, .probability, .expectedLoss]) : nil
+            if let ranking, random.chance(percent: 60) { return .setAlertRanking(ranking) }
+            return .setAlertLimit(random.pick([nil, .perDay(5), .perThousand(100)]), ranking: ranking)
         }
         var counters = version >= .v0_3 && random.chance(percent: 80) ? Self.countingRules : ""
         if version >= .v0_4, !counters.isEmpty { counters += Self.countersOf0_4 }

@@ -26,7 +26,8 @@ enum Counted {
     private static let entries: [String] =
         ["transactions", "verify", "labels", "reviews", "import", "audit", "answer", "outcomes"]
         + [
-            ("RegistryChange", "putRules putList addToList removeFromList deleteList setAlertLimit setObserving"),
+            ("RegistryChange", "putRules putList addToList removeFromList deleteList"),
+            ("RegistryChange", "setAlertLimit setAlertRanking setObserving"),
             ("AccessChange", "revoke lift request close expire"), ("KeyChange", "activate reseal finishResealing"),
             ("PrivacyChange", "setRetention expire hold release erase"), ("PurgeChange", "begin report"),
         ].flatMap { kind, cases in cases.split(separator: " ").map { "\(kind).\($0)" } }

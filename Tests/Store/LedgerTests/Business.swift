@@ -50,10 +50,15 @@ final class Business {
         guard let command = taken.command else { return taken.outcome }
         leader.confirm(at: leader.applied.next)
         try follower.fold(.command, command.encode(), at: leader.applied, sealer: ledger.sealer)
-        guard case .transactions(_, let groups, _) = command else { return taken.outcome }
+        guard case .transactions(_, let groups, let models) = command else { return taken.outcome }
         for record in groups.flatMap(\.records) {
             known.payments[record.id] = KnownPayment(
-                userKey: record.userKey, body: record.body, judged: JudgedPayment(), verdict: nil)
+                userKey: record.userKey, body: record.body, judged: JudgedPayment(model: models.active), verdict: nil)
+            if let model = models.active, let scores = record.scores.model {
+                known.payments[record.id]?.predictions = [
+                    ModelPrediction(model: model, probability: scores.probability)
+                ]
+            }
             known.payments[record.id]?.ruling = record.ruling
         }
         return taken.outcome

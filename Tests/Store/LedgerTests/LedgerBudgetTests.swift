@@ -42,6 +42,22 @@ import Testing
         #expect(state.registry.alertLimit == nil)
     }
 
+    @Test func `ranks by expected loss in a new cluster, and in an upgraded one when told to`() throws {
+        #expect(try upgraded().state.registry.alertRanking == .expectedLoss)
+        let business = try Business(version: .v0_3)
+        for change in [RegistryChange.setAlertRanking(.expectedLoss), .setAlertLimit(nil, ranking: .probability)] {
+            #expect(try business.change(change) == .refused(.upgradeUnfinished(what: "a ranking of the alert budget")))
+        }
+        try business.change(VersionChange(to: .latest))
+        #expect(business.follower.registry.alertRanking == .probability)
+        try business.change(RegistryChange.setAlertLimit(.perDay(3), ranking: .expectedLoss))
+        try business.change(RegistryChange.setAlertLimit(.perDay(4)))
+        #expect(business.follower.registry.alertRanking == .expectedLoss)
+        try business.change(RegistryChange.setAlertRanking(.probability))
+        let registry = business.follower.registry
+        #expect(registry.alertLimit == .perDay(4) && registry.alertRanking == .probability)
+    }
+
     @Test("Every node, and a node that restarts, chooses as the leader does", arguments: [false, true])
     func equality(hasModels: Bool) throws {
         var (leader, log) = try upgraded()
@@ -66,6 +82,10 @@ import Testing
             let lost = try ledger.take([group(step * 20..<step * 20 + 9)], &leader, now: newYear + 1)
             leader.undo(try #require(lost.undo))
             try take(ledger.take([group(step * 20..<step * 20 + 20)], &leader, now: newYear + Int64(step)).command)
+            if step == 80 {
+                let change = RegistryChange.setAlertRanking(.probability)
+                try take(leader.take(change, author: "a", nowMicroseconds: newYear).command)
+            }
             if step == 60, hasModels {
                 let change = RegistryChange.activateModel(leader.registry.shadowModel)
                 try take(leader.take(change, author: "a", nowMicroseconds: newYear).command)

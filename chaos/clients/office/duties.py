@@ -176,6 +176,18 @@ def observe_and_decline(books: Books, chance: random.Random) -> None:
     assert alert["revision"] > 0 or is_attack, f"the alert of a declined payment waits: {alert}"
 
 
+def change_ranking(books: Books, _: random.Random) -> None:
+    """The budget ranks the other way from now on, and keeps its limit."""
+    gus, hal = Clerk("office-gus", books), Clerk("office-hal", books)
+    before = gus.ask("GET /alerts/budget").body
+    ranking = "probability" if before["ranking"] == "expected_loss" else "expected_loss"
+    pending = gus.ask("PUT /alerts/budget", body={"ranking": ranking})
+    hal.ask("POST /approvals/{id}/approve", pending.body["approval"])
+    after = gus.ask("GET /alerts/budget").body
+    assert after["ranking"] == ranking, f"the ranking is not {ranking}: {after}"
+    assert after["alerts_per_thousand"] == before["alerts_per_thousand"], f"the limit has changed: {after}"
+
+
 def revoke_token(books: Books, _: random.Random) -> None:
     token = mint(f"office-leaver-{len(books.revoked_tokens)}", "viewer")
 
@@ -214,6 +226,7 @@ RESTS: dict[Callable[[Books, random.Random], None], float] = {
     take_verdict_back: 4,
     resend_with_outcome: 2,
     observe_and_decline: 6,
+    change_ranking: 6,
     revoke_token: 5,
     change_key: 15,
     back_up: 15,

@@ -146,7 +146,7 @@ extension DetectionRegistry {
         case .activateModel(let id), .rollBackModel(let id, _):
             writer.put(activeModel, id.flatMap { model($0) }?.mark.revision)
         case .setObserving: writer.write(observing.version)
-        case .setAlertLimit: writer.writeOptional(alertLimitMark?.revision)
+        case .setAlertLimit, .setAlertRanking: writer.writeOptional(alertLimitMark?.revision)
         case .putModel, .shadowModel, .removeModel, .upgrade: writer.write(revision)
         }
         return SHA256Digest(of: writer.bytes).bytes.prefix(8).reduce(0) { $0 << 8 | UInt64($1) }
@@ -172,9 +172,8 @@ extension RegistryChange {
         case .activateModel(let id?): "activate the model \(id)"
         case .rollBackModel(let id?, _): "go back to the model \(id)"
         case .activateModel(nil), .rollBackModel(nil, _): "let the rules decide alone, without a model"
-        case .setAlertLimit(.perThousand(let alerts)): "allow \(alerts) alerts for each 1,000 payments"
-        case .setAlertLimit(.perDay(let alerts)): "allow \(alerts) alerts a day"
-        case .setAlertLimit(nil): "choose alerts by the model's threshold"
+        case .setAlertLimit(let limit, let ranking): limit.summary(with: ranking)
+        case .setAlertRanking(let ranking): ranking.summary
         case .setObserving(let isOn): Observing.summary(turningOn: isOn)
         case .putModel, .shadowModel, .removeModel, .upgrade: nil
         }

@@ -41,7 +41,25 @@ public struct AlertBudgets: Sendable, Equatable {
 extension DetectionRegistry {
     /// Nil without a budget.
     public func alertTerms(at time: Int64, ownTimes: [Int64] = []) -> AlertTerms? {
-        alertLimit.map { AlertTerms($0, at: time, ownTimes: ownTimes, in: version) }
+        alertLimit.map { AlertTerms($0, at: time, ownTimes: ownTimes, in: version, ranking: alertRanking) }
+    }
+}
+
+extension AlertRanking {
+    /// The change to it, in words.
+    package var summary: String { "rank alerts by \(self == .expectedLoss ? "expected loss" : "probability")" }
+}
+
+extension AlertLimit? {
+    /// The change to it, in words.
+    package func summary(with ranking: AlertRanking?) -> String {
+        let limit =
+            switch self {
+            case .perThousand(let alerts): "allow \(alerts) alerts for each 1,000 payments"
+            case .perDay(let alerts): "allow \(alerts) alerts a day"
+            case nil: "choose alerts by the model's threshold"
+            }
+        return ranking.map { "\(limit), and \($0.summary)" } ?? limit
     }
 }
 

@@ -107,8 +107,10 @@ extension LedgerState {
                 body: payment.body, progress: progress(of: payment))
             labels.append(ImportedLabel(new, after: proposed.after))
             control.reports.note(new)
+            control.watches.count(event.with(new.progress), of: new.judged)
         }
         control.reports.note(records, judge.models)
+        control.watches.count(records, draft.events, by: judge.models, at: time)
         control.countHits(of: records)
         timeMicroseconds = time
         return LedgerImport(records: records, labels: labels, models: judge.models)
@@ -132,9 +134,11 @@ extension LedgerState {
                 fold(labelEvents[place])
                 _ = remember(label, .settled(index))
                 control.reports.note(label)
+                control.watches.count(labelEvents[place], of: label.judged)
             }
         }
         control.reports.note(batch.records, batch.models)
+        control.watches.count(batch.records, events, by: batch.models, at: time)
         control.countHits(of: batch.records)
         let ownTimes = batch.records.map { LedgerImport.acceptance(of: $0.occurredAtMicroseconds, at: time) }
         control.budgets.note(

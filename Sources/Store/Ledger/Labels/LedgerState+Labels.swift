@@ -76,7 +76,10 @@ extension LedgerState {
     }
 
     mutating func take(_ label: LedgerLabel, _ event: LabelEvent?, _ undo: inout LedgerUndo) {
-        if let event { take(event, &undo) }
+        if let event {
+            take(event, &undo)
+            control.watches.count(event, of: label.judged)
+        }
         undo.verdicts.append(remember(label, .pending(undo.ordinal)))
         if let number = label.number { undo.takenLabels.append(takenLabels.set(number, label.outcome)) }
         control.reports.note(label)
@@ -97,8 +100,12 @@ extension LedgerState {
     mutating func fold(
         _ labels: [LedgerLabel], _ time: Int64, at index: LogIndex, sealer: Sealer
     ) throws(LedgerError) {
-        let events = try bodyReader(sealer, at: time).events(of: labels.filter { !$0.body.isEmpty })
-        for event in events { fold(event) }
+        let withBodies = labels.filter { !$0.body.isEmpty }
+        let events = try bodyReader(sealer, at: time).events(of: withBodies)
+        for (label, event) in zip(withBodies, events) {
+            fold(event)
+            control.watches.count(event, of: label.judged)
+        }
         for label in labels {
             _ = remember(label, .settled(index))
             if let number = label.number { _ = takenLabels.set(number, label.outcome) }

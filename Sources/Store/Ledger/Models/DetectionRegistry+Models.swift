@@ -1,4 +1,17 @@
 extension DetectionRegistry {
+    /// The training's rollback within the last week, unless a person has changed the active model since.
+    package func takenBack(asOf time: Int64) -> ModelActivation? {
+        activations.reversed().filter { $0.role == .active }.prefix { $0.mark.author == TrainingNote.author }
+            .first { $0.isRollBack && time - $0.mark.timeMicroseconds < 7 * ModelWatch.dayMicroseconds }
+    }
+
+    /// The model that waits for a person by this note, unless it was activated, dismissed or deleted since.
+    package func waitingModel(by note: TrainingNote?) -> ModelID? {
+        guard let note, let id = note.waitingModel, model(id) != nil, id != activeModel else { return nil }
+        let hasLeft = activations.contains { $0.previous == id && $0.mark.timeMicroseconds > note.timeMicroseconds }
+        return id == shadowModel || !hasLeft ? id : nil
+    }
+
     mutating func activate(
         _ id: ModelID?, _ role: ModelRole, isRollBack: Bool, _ mark: ChangeMark
     ) throws(RegistryRefusal) -> UInt64? {

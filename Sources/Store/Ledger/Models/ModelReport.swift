@@ -76,7 +76,7 @@ public struct ModelReport: Sendable, Equatable, ByteCodable {
 
     /// How far the recent scores are distributed otherwise than the first ones: the population stability index,
     /// Σ (q - p) · ln(q / p), with shares of at least 1/10,000. Below 0.1 is called stable, above 0.25 a shift.
-    /// Nil: too few scores. For people; no part of the fold.
+    /// Nil: too few scores. For people; no part of the fold. From version 0.4 on `ScoreHistory` replaces it.
     public var stabilityIndex: Double? {
         guard let (first, recent) = distributions else { return nil }
         return zip(first, recent).reduce(0) { sum, shares in

@@ -4,6 +4,8 @@ public import Basics
 public struct TrainingNote: Change {
     public static let kind = ChangeKind("notes of the training", tag: 17, since: .v0_3)
     public static let maximumDetailBytes = 480
+    /// The author of the changes that the training makes.
+    public static let author = "redoubt"
 
     /// The number of the node that trains.
     public let node: UInt64
@@ -17,6 +19,12 @@ public struct TrainingNote: Change {
         self.hasFailed = hasFailed
         self.detail = detail.bounded(toBytes: Self.maximumDetailBytes)
         self.timeMicroseconds = timeMicroseconds
+    }
+
+    /// The model of a note that begins "the model ID is better and waits for ".
+    public var waitingModel: ModelID? {
+        guard let id = detail.split(separator: " ", maxSplits: 3).dropFirst(2).first else { return nil }
+        return detail.hasPrefix("the model \(id) is better and waits for ") ? ModelID(id) : nil
     }
 
     public func resealed(by resealer: Resealer) -> Self { self }

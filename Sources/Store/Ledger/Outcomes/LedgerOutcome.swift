@@ -9,10 +9,12 @@ public struct LedgerOutcome: Sendable, Equatable {
     public package(set) var ruling: Ruling
     /// The payment's newest body before this report. Sealed, as in `LedgerRecord`.
     public let body: [UInt8]
-    /// The payment's previous report. Like the next two, from version 0.4 on.
+    /// The payment's previous report. Like the next three, from version 0.4 on.
     public package(set) var earlier: OutcomeReport?
     public package(set) var verdict: Verdict?
     public package(set) var amendment: Amendment?
+    /// Those of the payment, if this report changes its course. Only the log has them.
+    package var predictions: [ModelPrediction] = []
 
     public init(_ report: OutcomeReport, userKey: UInt64, ruling: Ruling, body: [UInt8]) {
         precondition(!report.hasDetails, "the log holds details only sealed")
@@ -49,9 +51,9 @@ extension LedgerOutcome: ByteCodable {
     private static let extendedFlag: UInt8 = 128
 
     public func encode(into writer: inout ByteWriter) {
-        let isExtended = earlier != nil || verdict != nil || amendment != nil
+        let isExtended = earlier != nil || verdict != nil || amendment != nil || !predictions.isEmpty
         writer.put(report, userKey, ruling.rawValue | (isExtended ? Self.extendedFlag : 0), body)
-        if isExtended { writer.put(earlier, verdict, amendment) }
+        if isExtended { writer.put(earlier, verdict, amendment, predictions) }
     }
 
     public init(from reader: inout ByteReader) throws(MalformedBytes) {
@@ -67,6 +69,7 @@ extension LedgerOutcome: ByteCodable {
         earlier = try reader.readOptional()
         verdict = try reader.readOptional()
         amendment = try reader.readOptional()
+        predictions = try reader.readArray(atMost: ModelRole.allCases.count)
     }
 }
 

@@ -26,6 +26,7 @@ extension LedgerState {
         let undo = try propose { state, undo throws(LedgerError) in
             for (new, event) in zip(news, events) {
                 undo.profiles.append(state.profiles.fold(event))
+                state.control.watches.count(event, new.predictions)
                 undo.outcomes.append(state.remember(new, .pending(undo.ordinal)))
                 if let change = state.insertReference(of: new, .pending(undo.ordinal)) { undo.keys.append(change) }
             }
@@ -38,6 +39,7 @@ extension LedgerState {
     mutating func fold(_ news: [LedgerOutcome], _ time: Int64, at index: LogIndex, sealer: Sealer) throws(LedgerError) {
         for (new, event) in zip(news, try events(of: news, time, sealer)) {
             profiles.fold(event)
+            control.watches.count(event, new.predictions)
             _ = remember(new, .settled(index))
             _ = insertReference(of: new, .settled(index))
         }
@@ -108,6 +110,8 @@ private struct OutcomeDraft {
         if version >= .v0_4 {
             new.earlier = payment.outcome
             new.verdict = payment.verdict
+            let course = Course(payment.ruling, report.outcome)
+            if before.outcome == nil, course != Course(payment.ruling, nil) { new.predictions = payment.predictions }
         }
         if after.providerReference != before.providerReference || after.fields != before.fields {
             let body = try seal(after, of: id)

@@ -50,6 +50,7 @@ extension LedgerState {
             undo.opened = admission.bodies.opened
             let records = news.flatMap(\.records)
             state.control.reports.note(records, judge.models)
+            state.control.watches.count(records, admission.events, by: judge.models, at: time)
             state.control.countHits(of: records)
             state.control.activity?.note(records, at: time)
             state.timeMicroseconds = time

@@ -43,6 +43,8 @@ public struct RecordScores: Sendable, Equatable {
     public var choice: AlertChoice?
     /// From version 0.3 on. Like the choice, only the log has it.
     public var fired = FiredRules()
+    /// The active model's. From version 0.4 on, and only in the log.
+    public var missingInputs = MissingInputs()
 
     public struct ShadowScore: Sendable, Equatable {
         /// 0...1, calibrated.
@@ -51,8 +53,13 @@ public struct RecordScores: Sendable, Equatable {
         public var decision: Decision
         /// As for the active model.
         public var choice: AlertChoice?
+        public var missingInputs: MissingInputs
 
-        public init(probability: Float, decision: Decision, choice: AlertChoice? = nil) {
+        public init(
+            probability: Float, decision: Decision, choice: AlertChoice? = nil,
+            missingInputs: MissingInputs = MissingInputs()
+        ) {
+            self.missingInputs = missingInputs
             self.probability = probability
             self.decision = decision
             self.choice = choice
@@ -106,11 +113,15 @@ extension RecordScores: ByteCodable {
     private static let hasShadowChoice: UInt8 = 8
     // Since version 0.3.
     private static let hasFired: UInt8 = 16
+    // Since version 0.4.
+    private static let hasMissingInputs: UInt8 = 32
 
     public func encode(into writer: inout ByteWriter) {
-        let flags: UInt8 =
+        var flags: UInt8 =
             (model == nil ? 0 : Self.hasModel) | (shadow == nil ? 0 : Self.hasShadow)
             | (choice == nil ? 0 : Self.hasChoice) | (shadow?.choice == nil ? 0 : Self.hasShadowChoice)
+        let lacksInputs = !missingInputs.isEmpty || shadow?.missingInputs.isEmpty == false
+        if lacksInputs { flags |= Self.hasMissingInputs }
         let isQuiet = fired.isEmpty
         writer.write(isQuiet ? flags : flags | Self.hasFired)
         if let model {
@@ -126,12 +137,15 @@ extension RecordScores: ByteCodable {
         choice?.encode(into: &writer)
         shadow?.choice?.encode(into: &writer)
         if !isQuiet { fired.encode(into: &writer) }
+        guard lacksInputs else { return }
+        missingInputs.encode(into: &writer)
+        shadow?.missingInputs.encode(into: &writer)
     }
 
     public init(from reader: inout ByteReader) throws(MalformedBytes) {
         let start = reader.offset
         let flags = try reader.read(UInt8.self)
-        guard flags < 32, flags & (Self.hasShadow | Self.hasShadowChoice) != Self.hasShadowChoice else {
+        guard flags < 64, flags & (Self.hasShadow | Self.hasShadowChoice) != Self.hasShadowChoice else {
             throw MalformedBytes(offset: start, reason: "unknown flags of scores")
         }
         if flags & Self.hasModel != 0 {
@@ -146,6 +160,9 @@ extension RecordScores: ByteCodable {
         if flags & Self.hasChoice != 0 { choice = try AlertChoice(from: &reader) }
         if flags & Self.hasShadowChoice != 0 { shadow?.choice = try AlertChoice(from: &reader) }
         if flags & Self.hasFired != 0 { fired = try FiredRules(from: &reader) }
+        guard flags & Self.hasMissingInputs != 0 else { return }
+        missingInputs = try MissingInputs(from: &reader)
+        shadow?.missingInputs = try MissingInputs(from: &reader)
     }
 }
 
@@ -153,7 +170,7 @@ extension Decision: ByteCodable {}
 
 extension ByteReader {
     /// A number from 0 to 1.
-    fileprivate mutating func readScore() throws(MalformedBytes) -> Float {
+    mutating func readScore() throws(MalformedBytes) -> Float {
         let score = try readFloat()
         guard 0...1 ~= score else { throw MalformedBytes(offset: offset - 4, reason: "a score outside 0 to 1") }
         return score

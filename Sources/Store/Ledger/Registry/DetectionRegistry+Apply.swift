@@ -52,10 +52,8 @@ extension DetectionRegistry {
             guard let position = models.firstIndex(where: { $0.id == id }) else { return nil }
             models.remove(at: position)
             return mark.revision
-        case .setAlertLimit(let limit):
-            guard alertLimit != limit else { return nil }
-            (alertLimit, alertLimitMark) = (limit, mark)
-            return mark.revision
+        case .setAlertLimit(let limit, let ranking): return setBudget(limit, ranking ?? alertRanking, mark)
+        case .setAlertRanking(let ranking): return setBudget(alertLimit, ranking, mark)
         case .putRates(let new):
             guard ownRates != new else { return nil }
             ownRates = new
@@ -66,10 +64,20 @@ extension DetectionRegistry {
             observing = Observing(isOn: isOn, mark: mark)
             return mark.revision
         case .upgrade(let new, let isNew):
+            let isFounding = version == .v0_1 && mark.author == VersionChange.founder
+            if new >= .v0_4, isNew || isFounding { alertRanking = .standard }
             version = new
             if isNew, alertLimitMark == nil { alertLimit = .standard }
             return mark.revision
         }
+    }
+
+    private mutating func setBudget(_ limit: AlertLimit?, _ ranking: AlertRanking, _ mark: ChangeMark) -> UInt64? {
+        guard alertLimit != limit || alertRanking != ranking else { return nil }
+        alertLimit = limit
+        alertRanking = ranking
+        alertLimitMark = mark
+        return mark.revision
     }
 
     private func unchangedVersion(_ change: RegistryChange) -> UInt64 {
@@ -83,7 +91,7 @@ extension DetectionRegistry {
             activations.last { $0.role == .active }?.mark.revision ?? 0
         case .shadowModel: activations.last { $0.role == .shadow }?.mark.revision ?? 0
         case .deleteList, .removeModel, .upgrade: 0
-        case .setAlertLimit: alertLimitMark?.revision ?? 0
+        case .setAlertLimit, .setAlertRanking: alertLimitMark?.revision ?? 0
         case .setObserving: observing.version
         }
     }
@@ -103,7 +111,7 @@ extension DetectionRegistry {
             return precondition.holds(for: stored(id))
         case .activateModel(nil), .rollBackModel: return precondition.holds(for: stored(activeModel))
         case .shadowModel(nil): return precondition.holds(for: stored(shadowModel))
-        case .setAlertLimit: return precondition.holds(for: alertLimitMark?.revision ?? 0)
+        case .setAlertLimit, .setAlertRanking: return precondition.holds(for: alertLimitMark?.revision ?? 0)
         case .putRates: return precondition.holds(for: ratesMark?.revision ?? 0)
         case .setObserving: return precondition.holds(for: observing.version)
         case .upgrade: return true

@@ -39,7 +39,8 @@ public struct DetectionRegistry: Sendable, Equatable {
     public internal(set) var activations: [ModelActivation] = []
     /// How many alerts the engine may choose; nil: the active model's threshold does.
     public internal(set) var alertLimit: AlertLimit?
-    /// Who set it last; nil: nobody has.
+    public internal(set) var alertRanking = AlertRanking.probability
+    /// Who set the limit or the ranking last; nil: nobody has.
     public internal(set) var alertLimitMark: ChangeMark?
     /// The last change of the rates; nil if there was none.
     public internal(set) var ratesMark: ChangeMark?
@@ -143,7 +144,7 @@ public struct DetectionRegistry: Sendable, Equatable {
         (one.revision, one.rules, one.lists, one.models) == (other.revision, other.rules, other.lists, other.models)
             && (one.activeModel, one.shadowModel, one.activations, one.alertLimit, one.alertLimitMark)
                 == (other.activeModel, other.shadowModel, other.activations, other.alertLimit, other.alertLimitMark)
-            && one.observing == other.observing
+            && one.observing == other.observing && one.alertRanking == other.alertRanking
             && (one.rates, one.ratesMark) == (other.rates, other.ratesMark)
     }
 

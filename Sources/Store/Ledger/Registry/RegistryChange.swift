@@ -24,8 +24,9 @@ public enum RegistryChange: Sendable, Equatable {
     /// Nil: none is in shadow any more.
     case shadowModel(ModelID?)
     case removeModel(ModelID)
-    /// Nil: thresholds choose the alerts.
-    case setAlertLimit(AlertLimit?)
+    /// Without a limit thresholds choose the alerts. Without a ranking the present one stays.
+    case setAlertLimit(AlertLimit?, ranking: AlertRanking? = nil)
+    case setAlertRanking(AlertRanking)
     case setObserving(Bool)
     /// The cluster keeps to this version from now on: part of a `VersionChange`.
     /// - Parameter isNew: the cluster leaves 0.1 without payments, and begins with an alert budget.
@@ -106,6 +107,7 @@ extension RegistryChange: Change {
         let outcome = state.registry.apply(self, author: entry.author, timeMicroseconds: entry.timeMicroseconds)
         // What belonged to models or a budget that are gone.
         state.reports.keep(state.registry)
+        state.watches.keep(state.registry, state.reports, at: entry.timeMicroseconds)
         if state.registry.alertLimit == nil { state.budgets = AlertBudgets() }
         return outcome
     }
@@ -130,6 +132,11 @@ extension RegistryChange: Change {
             return .upgradeUnfinished(what: "what version 0.3 adds to the rules")
         }
         if version < .v0_4, case .setObserving = self { return .upgradeUnfinished(what: "observing") }
+        switch self {
+        case .setAlertRanking, .setAlertLimit(_, .some):
+            if version < .v0_4 { return .upgradeUnfinished(what: "a ranking of the alert budget") }
+        default: break
+        }
         guard version < .v0_2 else { return nil }
         switch self {
         case .setAlertLimit: return .upgradeUnfinished(what: "an alert budget")
@@ -160,6 +167,8 @@ extension RegistryChange: ByteCodable {
         case addToListWithDetails = 14
         case setObserving = 20
         case putRates = 15
+        case setAlertRanking = 21
+        case setAlertLimitAndRanking = 22
     }
 
     public static let minimumByteCount = 2
@@ -184,7 +193,9 @@ extension RegistryChange: ByteCodable {
         case .rollBackModel(let id, let from): writer.put(Tag.rollBackModel, id, from)
         case .shadowModel(let id): writer.put(Tag.shadowModel, id)
         case .removeModel(let id): writer.put(Tag.removeModel, id.rawValue)
-        case .setAlertLimit(let limit): writer.put(Tag.setAlertLimit, limit)
+        case .setAlertLimit(let limit, nil): writer.put(Tag.setAlertLimit, limit)
+        case .setAlertLimit(let limit, let ranking?): writer.put(Tag.setAlertLimitAndRanking, limit, ranking)
+        case .setAlertRanking(let ranking): writer.put(Tag.setAlertRanking, ranking)
         case .setObserving(let isOn): writer.put(Tag.setObserving, isOn)
         case .upgrade(let version, let isNew): writer.put(Tag.upgrade, version, isNew)
         }
@@ -227,6 +238,10 @@ extension RegistryChange: ByteCodable {
         case .shadowModel: self = .shadowModel(try reader.readOptional())
         case .removeModel: self = .removeModel(try ModelID(from: &reader))
         case .setAlertLimit: self = .setAlertLimit(try reader.readOptional())
+        case .setAlertLimitAndRanking:
+            let limit = try reader.readOptional(AlertLimit.self)
+            self = .setAlertLimit(limit, ranking: try AlertRanking(from: &reader))
+        case .setAlertRanking: self = .setAlertRanking(try reader.next())
         case .setObserving: self = .setObserving(try reader.next())
         case .upgrade:
             let version = try ClusterVersion(from: &reader)
@@ -244,7 +259,7 @@ extension RegistryChange: ByteCodable {
         case .removeFromList(_, let keys): 128 + keys.count * 8
         case .putModel(_, let artifact): artifact.count + 64
         case .deleteList, .activateModel, .rollBackModel, .shadowModel, .removeModel, .setAlertLimit, .setObserving,
-            .upgrade:
+            .setAlertRanking, .upgrade:
             128
         }
     }

@@ -23,6 +23,7 @@ public struct ControlState: Sendable, Equatable {
     /// What payments are judged by.
     public internal(set) var registry = DetectionRegistry()
     var reports = ModelReports()
+    package internal(set) var watches = ModelWatches()
     var ruleHits = RuleHits()
     /// Nil before the first step.
     public internal(set) var training: TrainingNote?
@@ -72,6 +73,8 @@ public struct ControlState: Sendable, Equatable {
             Part(.v0_4, \.registry.observing),
             Part(.v0_4, \.placeholders),
             Part(.v0_4, \.registry.ownRates), Part(.v0_4, \.registry.ratesMark),
+            Part(.v0_4, \.registry.alertRanking), Part(.v0_4, \.budgets.active.ranking),
+            Part(.v0_4, \.budgets.shadow.ranking), Part(.v0_4, \.watches.all),
         ]
     }
 

@@ -45,6 +45,7 @@ public struct KnownPayment: Sendable, Equatable {
     public var body: [UInt8]
     package var fingerprint: UInt64 = 0
     public let judged: JudgedPayment
+    package var predictions: [ModelPrediction] = []
     /// Of its newest label.
     public internal(set) var verdict: Verdict?
     package var sources = LabelSources()

@@ -217,6 +217,7 @@ public struct LedgerState: Sendable {
             if let key = group.key { _ = insert(key, time, .settled(index)) }
         }
         control.reports.note(records, models)
+        control.watches.count(records, events, by: models, at: time)
         control.countHits(of: records)
         control.activity?.note(records, at: time)
         control.budgets.note(records, events, by: models, control.registry.alertTerms(at: time))

@@ -258,11 +258,13 @@ extension LedgerStore {
                 """
                 SELECT applied_index, NULL::uuid, NULL::int8, NULL::bytea, NULL::int4, NULL::int8, NULL::int8,
                     NULL::decision, NULL::verdict, NULL::text, NULL::text, NULL::int4, NULL::uuid, NULL::timestamptz,
-                    NULL::text, NULL::text, NULL::verdict, NULL::text, NULL::timestamptz, NULL::text, NULL::int8
+                    NULL::text, NULL::text, NULL::verdict, NULL::text, NULL::timestamptz, NULL::text, NULL::int8,
+                    NULL::real, NULL::real
                     FROM ledger
                 UNION ALL SELECT NULL, t.id, t.user_key, \(LaterFacts.body()), \(Self.ruling), t.model_id, t.shadow_model_id,
                     t.shadow_decision, n.verdict, a.state::text, a.assignee, a.revision, a.last_review, n.labelled_at,
-                    o.outcome, o.code, r.verdict, r.source, r.labelled_at, n.source, t.fingerprint
+                    o.outcome, o.code, r.verdict, r.source, r.labelled_at, n.source, t.fingerprint,
+                    t.probability, t.shadow_probability
                     FROM transactions t \(Self.attachments) \(Self.newestReport)
                     LEFT JOIN alerts a ON a.id = t.id WHERE t.id = ANY($1)
                 """, [.uuidArray(ids.map(\.rawValue))])
@@ -283,6 +285,10 @@ extension LedgerStore {
                     verdict: try result.optional(row, 8, result.verdict),
                     alert: result.isNull(row, 9) ? nil : try AlertStanding(result, row, 9))
                 payment.fingerprint = try result.bits(row, 20)
+                for case (let model?, let column) in [(judged.model, 21), (shadow, 22)] {
+                    guard let probability = try result.optional(row, column, result.float4) else { continue }
+                    payment.predictions.append(ModelPrediction(model: model, probability: probability))
+                }
                 payment.ruling = try result.ruling(row, 4)
                 payment.outcome = try result.outcome(row, 14, of: id)
                 if !result.isNull(row, 17) {

@@ -1,0 +1,108 @@
+package import Basics
+
+/// The frauds that a model predicted beside those that were reported, by the week in which the payments occurred.
+///
+/// Only payments that went through count, because the others get no chargeback. Chargebacks take 20 to 120 days, and
+/// some never come. So more reports than predicted are evidence at once, but fewer only for weeks that are older than
+/// that, and only if they are far fewer.
+package struct FraudForecast: Sendable, Equatable {
+    package enum Finding: Sendable {
+        case tooFew, asPredicted, moreReported, fewerReported
+    }
+
+    package struct Week: Sendable, Equatable {
+        /// Its Monday, in days since 1970.
+        package let firstDay: Int32
+        package fileprivate(set) var payments: Int64 = 0
+        package fileprivate(set) var reported: Int64 = 0
+        /// Whole units, so that a payment is taken out exactly as it was put in.
+        fileprivate var units: Int64 = 0
+
+        /// The sum of the probabilities.
+        package var predicted: Double { Double(units) / FraudForecast.unitsPerFraud }
+
+        /// The share of its chargebacks that should have come, if their delays are spread evenly.
+        package func shareDue(at time: Int64) -> Double {
+            let age = Double(time / ModelWatch.dayMicroseconds) - (Double(firstDay) + 3)
+            return min(max((age - 20) / 100, 0), 1)
+        }
+    }
+
+    private static let weeksKept = 30
+    private static let unitsPerFraud = 0x1p24
+    private static let leastFrauds = 10.0
+
+    /// The newest that have payments, oldest first.
+    package private(set) var weeks: [Week] = []
+    /// Payments that occurred earlier don't count.
+    private let startMicroseconds: Int64
+
+    package init(startMicroseconds: Int64 = 0) { self.startMicroseconds = startMicroseconds }
+
+    /// - Parameter count: 1, or -1 for a payment that turns out not to have gone through.
+    package mutating func addPayment(_ probability: Float, occurredAt time: Int64, count: Int64 = 1) {
+        guard let index = indexOfWeek(at: time) else { return }
+        weeks[index].payments &+= count
+        weeks[index].units &+= count * Int64((Double(probability) * Self.unitsPerFraud).rounded())
+    }
+
+    /// - Parameter count: 1, or -1 for a fraud that counts no more.
+    package mutating func addFraud(occurredAt time: Int64, count: Int64 = 1) {
+        if let index = indexOfWeek(at: time) { weeks[index].reported &+= count }
+    }
+
+    /// Adds the week if it is new. Nil if it is too old.
+    private mutating func indexOfWeek(at time: Int64) -> Int? {
+        guard time >= startMicroseconds else { return nil }
+        // 1970-01-01 was a Thursday.
+        let monday = Int32((time / ModelWatch.dayMicroseconds + 3) / 7 * 7 - 3)
+        let before = weeks.lastIndex { $0.firstDay <= monday }
+        if let before, weeks[before].firstDay == monday { return before }
+        let index = before.map { $0 + 1 } ?? 0
+        weeks.insert(Week(firstDay: monday), at: index)
+        guard weeks.count > Self.weeksKept else { return index }
+        weeks.removeFirst()
+        return before
+    }
+
+    /// The predicted frauds whose chargebacks should have come.
+    package func due(at time: Int64) -> Double { weeks.reduce(0) { $0 + $1.predicted * $1.shareDue(at: time) } }
+
+    package func finding(at time: Int64) -> Finding {
+        // Each run of weeks up to the newest, so that good months don't hide a new kind of fraud.
+        for start in weeks.indices {
+            let (predicted, reported) = Self.sums(weeks[start...])
+            let tolerated = 2 * predicted
+            if reported >= Self.leastFrauds, reported > tolerated + 3 * tolerated.squareRoot() { return .moreReported }
+        }
+        let settled = Self.sums(weeks.filter { $0.shareDue(at: time) == 1 })
+        let least = settled.predicted / 3
+        if settled.reported < least - 3 * least.squareRoot() { return .fewerReported }
+        let due = due(at: time)
+        return due >= Self.leastFrauds && Self.sums(weeks).reported >= due / 3 ? .asPredicted : .tooFew
+    }
+
+    private static func sums(_ weeks: some Collection<Week>) -> (predicted: Double, reported: Double) {
+        (weeks.reduce(0) { $0 + $1.predicted }, weeks.reduce(0) { $0 + Double($1.reported) })
+    }
+}
+
+extension FraudForecast: ByteCodable {
+    package func encode(into writer: inout ByteWriter) { writer.put(startMicroseconds, weeks) }
+
+    package init(from reader: inout ByteReader) throws(MalformedBytes) {
+        startMicroseconds = try reader.read()
+        weeks = try reader.readArray(atMost: Self.weeksKept)
+    }
+}
+
+extension FraudForecast.Week: ByteCodable {
+    package func encode(into writer: inout ByteWriter) { writer.put(firstDay, payments, reported, units) }
+
+    package init(from reader: inout ByteReader) throws(MalformedBytes) {
+        firstDay = try reader.read()
+        payments = try reader.read()
+        reported = try reader.read()
+        units = try reader.read()
+    }
+}

@@ -1,0 +1,118 @@
+package import Basics
+import Detection
+
+/// What shows whether a model is well. It reads only probabilities and missing inputs, so it serves any kind of model.
+package struct ModelWatch: Sendable, Equatable {
+    package static let dayMicroseconds: Int64 = 86_400_000_000
+
+    let model: ModelID
+    /// Since the model was last put to use.
+    package fileprivate(set) var scores = ScoreHistory()
+    package fileprivate(set) var frauds = FraudForecast()
+}
+
+/// A model's probability for a payment. An outcome that changes the payment's course carries it.
+package struct ModelPrediction: Sendable, Equatable {
+    let model: ModelID
+    let probability: Float
+
+    package init(model: ModelID, probability: Float) {
+        self.model = model
+        self.probability = probability
+    }
+}
+
+/// A watch for each stored model, from version 0.4 on. Part of the replicated fold.
+package struct ModelWatches: Sendable, Equatable {
+    var all: [ModelWatch] = []
+
+    package subscript(model: ModelID) -> ModelWatch? { index(of: model).map { all[$0] } }
+
+    private func index(of model: ModelID?) -> Int? { all.firstIndex { $0.model == model } }
+
+    /// Follows a change of the registry.
+    mutating func keep(_ registry: DetectionRegistry, _ reports: ModelReports, at time: Int64) {
+        guard registry.version >= .v0_4 else { return }
+        all = registry.models.map { model in
+            guard var watch = self[model.id] else {
+                // Payments that it scored before an upgrade, or before it was deleted, have no prediction here. Their
+                // labels must not count either.
+                let hasScored =
+                    reports[model.id]?.scored ?? 0 > 0
+                    || model.mark.revision == registry.revision
+                        && registry.activations.contains { $0.model == model.id }
+                return ModelWatch(model: model.id, frauds: FraudForecast(startMicroseconds: hasScored ? time + 1 : 0))
+            }
+            if model.id != registry.activeModel, model.id != registry.shadowModel { watch.scores = ScoreHistory() }
+            return watch
+        }
+    }
+
+    mutating func count(_ records: [LedgerRecord], _ events: [PaymentEvent], by models: JudgingModels, at time: Int64) {
+        let active = index(of: models.active)
+        let shadow = index(of: models.shadow)
+        for position in records.indices {
+            let ruling = records[position].ruling
+            if let active, let probability = records[position].scores.model?.probability {
+                all[active].add(probability, events[position], ruling, records[position].scores.missingInputs, time)
+            }
+            if let shadow, let score = records[position].scores.shadow {
+                all[shadow].add(score.probability, events[position], ruling, score.missingInputs, time)
+            }
+        }
+    }
+
+    mutating func count(_ label: LabelEvent, of judged: JudgedPayment) {
+        let isFraud = label.verdict == .fraud
+        guard isFraud != (label.previous == .fraud), label.payment.kind == .payment,
+            Course(label.ruling, label.payment.outcome) == .wentThrough
+        else { return }
+        for case let index? in [index(of: judged.model), index(of: judged.shadowModel)] {
+            all[index].frauds.addFraud(occurredAt: label.payment.occurredAtMicroseconds, count: isFraud ? 1 : -1)
+        }
+    }
+
+    mutating func count(_ outcome: OutcomeEvent, _ predictions: [ModelPrediction]) {
+        let wentThrough = outcome.after.course == .wentThrough
+        guard wentThrough != (outcome.before.course == .wentThrough) else { return }
+        let count: Int64 = wentThrough ? 1 : -1
+        let time = outcome.after.event.occurredAtMicroseconds
+        for prediction in predictions {
+            guard let index = index(of: prediction.model) else { continue }
+            all[index].frauds.addPayment(prediction.probability, occurredAt: time, count: count)
+            if outcome.after.verdict == .fraud { all[index].frauds.addFraud(occurredAt: time, count: count) }
+        }
+    }
+}
+
+extension ModelWatch {
+    fileprivate mutating func add(
+        _ probability: Float, _ event: borrowing PaymentEvent, _ ruling: Ruling, _ missing: MissingInputs, _ time: Int64
+    ) {
+        scores.add(probability, of: event, lacking: missing, at: time)
+        guard Course(ruling, event.outcome) == .wentThrough else { return }
+        frauds.addPayment(probability, occurredAt: event.occurredAtMicroseconds)
+    }
+}
+
+extension ModelWatch: ByteCodable {
+    package func encode(into writer: inout ByteWriter) { writer.put(model, scores, frauds) }
+
+    package init(from reader: inout ByteReader) throws(MalformedBytes) {
+        model = try reader.next()
+        scores = try reader.next()
+        frauds = try reader.next()
+    }
+}
+
+extension ModelPrediction: ByteCodable {
+    package func encode(into writer: inout ByteWriter) {
+        model.encode(into: &writer)
+        writer.write(probability)
+    }
+
+    package init(from reader: inout ByteReader) throws(MalformedBytes) {
+        model = try reader.next()
+        probability = try reader.readScore()
+    }
+}

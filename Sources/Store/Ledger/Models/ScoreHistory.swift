@@ -1,0 +1,146 @@
+package import Basics
+package import Detection
+
+/// Notices when a model's scores shift, or an input goes missing.
+///
+/// Nights differ from days, Sundays from Mondays, and a new cluster's scores move while its profiles fill. So payments
+/// are counted in periods of whole days, by their own time, and the latest complete period is unusual only if it is
+/// unlike each of the earlier ones that it is compared with. These lie further back as the history grows, which shows
+/// a slow drift too. An unusual period is never compared with, so an alarm lasts as long as its cause, until after four
+/// weeks the history begins again.
+package struct ScoreHistory: Sendable, Equatable {
+    package enum Finding: Sendable {
+        case tooFew, usual, unusual
+    }
+
+    private static let periodsKept = 35
+    private static let periodsCompared = 14
+    private static let longestLagDays: UInt32 = 21
+    private static let alarmDays: UInt32 = 28
+    /// Before that the history does not know the business's week, and only gross changes count.
+    private static let youngDays: UInt32 = 14
+
+    /// Oldest first, without `latest`.
+    private var usual: [ScorePeriod] = []
+    /// The latest complete period.
+    package private(set) var latest: ScorePeriod?
+    private var open = ScorePeriod(day: 0)
+    /// The newest payment's day since 1970, and the number of days with payments before it.
+    private var date: Int64 = 0
+    private var day: UInt32 = 0
+    private var payments: UInt64 = 0
+
+    package init() {}
+
+    // MARK: Counting
+
+    /// - Parameter time: that of the payment's log entry.
+    package mutating func add(
+        _ probability: Float, of event: borrowing PaymentEvent, lacking own: MissingInputs, at time: Int64
+    ) {
+        let ownDate = max(min(event.occurredAtMicroseconds, time), 0) / ModelWatch.dayMicroseconds
+        // An import of old payments says nothing about the present.
+        guard ownDate >= date - 7 else { return }
+        let isNewDay = ownDate > date && payments > 0
+        if isNewDay { day += 1 }
+        if isComplete(atNewDay: isNewDay) { closePeriod() }
+        date = max(date, ownDate)
+        payments += 1
+        open.add(probability, of: event, lacking: own)
+    }
+
+    /// A small business needs several days for a period. In the first days of a large one, periods are shorter than a day.
+    private func isComplete(atNewDay: Bool) -> Bool {
+        if atNewDay { return open.payments >= (day >= open.day + 7 ? 50 : 300) }
+        return day < 4 && open.payments >= max(1_000, payments / 5)
+    }
+
+    private mutating func closePeriod() {
+        if let latest {
+            let lacksInput = (0..<latest.inputCount).contains { presence(of: $0) == .unusual }
+            if drift.finding != .unusual, !lacksInput {
+                usual = usual.suffix(Self.periodsKept - 1) + [latest]
+            } else if let last = usual.last, latest.day >= last.day + Self.alarmDays {
+                self = ScoreHistory()
+                return
+            }
+        }
+        latest = open
+        open = ScorePeriod(day: day)
+    }
+
+    // MARK: Findings
+
+    private var isYoung: Bool { (usual.last?.day ?? 0) < Self.youngDays }
+
+    /// The periods that `latest` is compared with.
+    package var earlier: [ScorePeriod] {
+        guard let latest else { return [] }
+        let end = latest.day - min(latest.day / 4, Self.longestLagDays)
+        return usual.filter { $0.day <= end }.suffix(Self.periodsCompared)
+    }
+
+    /// `index` is the stability index against the most similar earlier period; nil if there are too few payments.
+    package var drift: (finding: Finding, index: Double?) {
+        guard let latest, let nearest = earlier.map(latest.stability(against:)).min(by: { $0.index < $1.index }) else {
+            return (.tooFew, nil)
+        }
+        if nearest.index <= 0.25 { return (.usual, nearest.index) }
+        let isCertain = nearest.index > max(5 * nearest.error, isYoung ? 2 : 0)
+        return isCertain ? (.unusual, nearest.index) : (.tooFew, nil)
+    }
+
+    /// Whether clearly fewer payments have this input than before.
+    package func presence(of input: Int) -> Finding {
+        guard let latest, !usual.isEmpty else { return .tooFew }
+        let periods = reference(for: input)
+        let now = latest.share(having: input)
+        guard now < (isYoung ? 0.5 : 0.75) * Self.lowestShare(having: input, in: periods) else { return .usual }
+        let count = Double(periods.reduce(0) { $0 + $1.payments })
+        let before = shareBefore(having: input) ?? 0
+        let variance = before * (1 - before) * (1 / count + 1 / Double(latest.payments))
+        return before - now > 4 * variance.squareRoot() ? .unusual : .tooFew
+    }
+
+    /// Whether none of at least 1,000 payments had this input.
+    package func neverHad(_ input: Int) -> Bool {
+        guard let latest else { return false }
+        let all = usual + [latest]
+        return all.reduce(0) { $0 + $1.payments } >= 1_000 && all.allSatisfy { $0.share(having: input) == 0 }
+    }
+
+    /// Nil without an earlier period.
+    package func shareBefore(having input: Int) -> Double? {
+        let periods = reference(for: input)
+        let count = Double(periods.reduce(0) { $0 + $1.payments })
+        return count > 0 ? periods.reduce(0) { $0 + $1.share(having: input) * Double($1.payments) } / count : nil
+    }
+
+    /// The earlier periods, or the last seven for an input that the business has only lately begun to send.
+    private func reference(for input: Int) -> [ScorePeriod] {
+        let earlier = earlier
+        let last = Array(usual.suffix(7))
+        return Self.lowestShare(having: input, in: last) > Self.lowestShare(having: input, in: earlier) ? last : earlier
+    }
+
+    private static func lowestShare(having input: Int, in periods: [ScorePeriod]) -> Double {
+        periods.lazy.map { $0.share(having: input) }.min() ?? 0
+    }
+}
+
+extension ScoreHistory: ByteCodable {
+    package func encode(into writer: inout ByteWriter) { writer.put(usual, latest, open, date, day, payments) }
+
+    package init(from reader: inout ByteReader) throws(MalformedBytes) {
+        usual = try reader.readArray(atMost: Self.periodsKept)
+        latest = try reader.readOptional()
+        open = try reader.next()
+        date = try reader.read()
+        day = try reader.read()
+        payments = try reader.read()
+        let days = usual.map(\.day) + [latest?.day ?? 0, open.day, day]
+        guard date >= 0, payments < 1 << 62, days.allSatisfy({ $0 < 1 << 30 }) else {
+            throw MalformedBytes(offset: reader.offset, reason: "an impossible history of scores")
+        }
+    }
+}
