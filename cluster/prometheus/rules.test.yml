@@ -166,6 +166,39 @@ tests:
         eval_time: 90m
         exp_samples: [{ labels: '{alertname="RedoubtModelDrift",model="0011223344556677"}', value: 1 }]
 
+  - name: models that are unwell, and others with too few payments to tell or without labels
+    interval: 1m
+    input_series:
+      - { series: 'redoubt_model_input_lost{node="1",model="a",input="ip"}', values: "1x100" }
+      - { series: 'redoubt_model_input_lost{node="2",model="a",input="ip"}', values: "1x100" }
+      - { series: 'redoubt_model_input_lost{node="1",model="a",input="country"}', values: "0x100" }
+      - { series: 'redoubt_model_health{node="1",model="a",check="frauds",status="more_reported"}', values: "1x100" }
+      - { series: 'redoubt_model_health{node="1",model="b",check="frauds",status="too_few"}', values: "1x100" }
+      - { series: 'redoubt_model_health{node="1",model="c",check="frauds",status="fewer_reported"}', values: "1x100" }
+      - { series: 'redoubt_model_frauds{node="1",model="c",kind="reported"}', values: "3x100" }
+      - { series: 'redoubt_model_health{node="1",model="d",check="frauds",status="fewer_reported"}', values: "1x100" }
+      - { series: 'redoubt_model_frauds{node="1",model="d",kind="reported"}', values: "0x100" }
+    promql_expr_test:
+      - expr: count by (alertname, model, input) (ALERTS{alertname=~"RedoubtModel.*",alertstate="firing"})
+        eval_time: 90m
+        exp_samples:
+          - { labels: '{alertname="RedoubtModelInputMissing",model="a",input="ip"}', value: 1 }
+          - { labels: '{alertname="RedoubtModelMissesFraud",model="a"}', value: 1 }
+          - { labels: '{alertname="RedoubtModelFraudsUnreported",model="c"}', value: 1 }
+
+  - name: a model waits, is activated, and is taken back
+    interval: 1m
+    input_series:
+      - { series: 'redoubt_model_waiting{node="1"}', values: "1x70 0x30" }
+      - { series: 'redoubt_model_taken_back{node="1"}', values: "0x80 1x20" }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertname=~"RedoubtModel.*",alertstate="firing"})
+        eval_time: 65m
+        exp_samples: [{ labels: '{alertname="RedoubtModelWaits"}', value: 1 }]
+      - expr: count by (alertname) (ALERTS{alertname=~"RedoubtModel.*",alertstate="firing"})
+        eval_time: 90m
+        exp_samples: [{ labels: '{alertname="RedoubtModelTakenBack"}', value: 1 }]
+
   - name: a webhook that nobody answers
     interval: 10s
     input_series:

@@ -223,13 +223,51 @@ groups:
   - name: redoubt-detection
     rules:
       - alert: RedoubtModelDrift
-        # The customary bound: above it scores are not distributed any more as they were when the model was trained.
+        # The customary bound. A model with too few payments to tell has no such series.
         expr: max by (model) (redoubt_model_score_psi) > 0.25
         for: 1h
         labels: { severity: warning }
         annotations:
           summary: The scores of model {{ $labels.model }} have drifted (PSI {{ $value | humanize }}).
-          description: Payments have changed since it was trained. `redoubt model compare`, then `redoubt train`.
+          description: They are unlike those of the days before. `redoubt model list` shows whether an input is missing.
+      - alert: RedoubtModelInputMissing
+        expr: max by (model, input) (redoubt_model_input_lost) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: Payments lack {{ $labels.input }}, which model {{ $labels.model }} reads.
+          description: Check what your application sends. `redoubt model list` shows the share now and before.
+      - alert: RedoubtModelMissesFraud
+        expr: max by (model) (redoubt_model_health{check="frauds",status="more_reported"}) > 0
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: Over twice as many frauds are reported as model {{ $labels.model }} predicted.
+          description: Look for a new kind of fraud among the reported payments.
+      - alert: RedoubtModelFraudsUnreported
+        # Not every business sends labels.
+        expr: >-
+          max by (model) (redoubt_model_health{check="frauds",status="fewer_reported"}) > 0
+          and max by (model) (redoubt_model_frauds{kind="reported"}) > 0
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: Under a third of the frauds that model {{ $labels.model }} predicted were reported within 120 days.
+          description: Either chargebacks don't reach the cluster, or the model's probabilities are too high.
+      - alert: RedoubtModelTakenBack
+        expr: max(redoubt_model_taken_back) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: The cluster has taken back a model that turned out worse.
+          description: The model before it decides again. `redoubt model list` names both.
+      - alert: RedoubtModelWaits
+        expr: max(redoubt_model_waiting) > 0
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: A better model waits for a person.
+          description: "`redoubt model list` says what it waits for."
 
   - name: redoubt-deliveries
     rules:

@@ -155,6 +155,7 @@ const kinds = {
       'Evicted',
     ],
     ['Frauds', 'Hits', 'Lag', 'Notes', 'Offset', 'Payments', 'Precision', 'Recall', 'Score', 'Term'],
+    ['Due', 'Now', 'Predicted', 'Reported'],
   ].flat(),
   text: ['Comment', 'Description', 'Detail', 'Reason', 'Rules', 'Through'],
 }

@@ -11,6 +11,7 @@ const units = {
   alerts_per_day: 'alerts a day',
   thresholds: 'no budget',
 }
+const rankings = { expected_loss: 'expected loss', probability: 'probability' }
 const figures = {
   payments: 'Payments',
   chosen: 'Chosen by the budget',
@@ -42,8 +43,11 @@ function observingPanel(signal) {
 
 function content(now) {
   const unit = Object.keys(units).find(key => now[key]) ?? 'thresholds'
-  const save = async ({ unit, size }) => {
-    if (!(await change('PUT', '/alerts/budget', { [unit]: unit === 'thresholds' || Number(size) }))) return
+  const save = async ({ unit, size, ranking }) => {
+    const body = { [unit]: unit === 'thresholds' || Number(size) }
+    // During an upgrade the cluster takes a number, but no ranking.
+    if (ranking !== now.ranking) body.ranking = ranking
+    if (!(await change('PUT', '/alerts/budget', body))) return
     notify('The budget is set on every node.')
     if (setting.isConnected) go({})
   }
@@ -52,6 +56,7 @@ function content(now) {
     save,
     field('Number', 'size', { type: 'number', step: 'any', required: true, value: now[unit] }),
     choice('Unit', 'unit', units, unit),
+    now.ranking && choice('Rank by', 'ranking', rankings, now.ranking),
   )
   setting.onchange = () => {
     setting.elements.size.disabled = setting.elements.unit.value === 'thresholds'
@@ -61,6 +66,7 @@ function content(now) {
     h('p', { class: 'lead' }, now[unit] ? `${now[unit]} ${units[unit]}` : "No budget: the model's threshold decides."),
     now.changed_at && hint('Set by ', name(now.changed_by), ', ', time(now.changed_at)),
     setting,
+    hint('Expected loss is probability times amount: it finds more of the money. Probability finds more frauds.'),
     now.last_day && [
       h('h3', null, 'The last 24 hours'),
       facts(...Object.keys(figures).map(key => [figures[key], key in now.last_day && number(now.last_day[key])])),

@@ -2,6 +2,7 @@
 
 import { get, path } from '../lib/api.js'
 import { count, date, facts, h, loaded, name, number, percent, sheet, table, time } from '../lib/dom.js'
+import { healthFacts, healthTables, trainingNews } from '../lib/health.js'
 import { ask, change } from '../lib/messages.js'
 import { isSupervisor } from '../lib/session.js'
 
@@ -32,24 +33,27 @@ function training({ training: step, next_training: next }) {
   ]
 }
 
+const inUse = ({ models }) => ['active', 'shadow'].flatMap(state => models.filter(model => model.state === state))
+
 /** What the active model and the one in shadow have shown. */
-export function results({ models }) {
-  const used = ['active', 'shadow'].flatMap(state => models.filter(model => model.state === state))
+export function results(all) {
+  const used = inUse(all)
   if (!used.some(model => model.state === 'active')) used.unshift(null)
-  return used.map(model =>
+  const parts = used.map(model =>
     model
       ? [
           h('h3', null, model.state === 'active' ? 'Active: ' : 'In shadow: ', title(model)),
           facts(
             ['Precision', share(model, 'false_positives')],
             ['Recall', share(model, 'false_negatives')],
-            ['Drift', known(model.report?.psi, drift)],
+            ...(model.health ? healthFacts(model.health) : [['Drift', known(model.report?.psi, drift)]]),
             ['Payments scored', known(model.report?.scored, number)],
             ['Trained', trained(model), !ships(model) && `, on ${count(model.frauds, 'fraud')}`],
           ),
         ]
       : h('p', null, 'No model is active: the rules decide alone.'),
   )
+  return [trainingNews(all), parts]
 }
 
 export function show(main, { signal }) {
@@ -85,6 +89,7 @@ const content = all =>
           ? list(all.models)
           : h('p', null, 'None yet. ', h('code', null, 'redoubt train'), ' makes one.'),
       ),
+      inUse(all).map(model => model.health && sheet(`Health of the ${model.state} model`, healthTables(model))),
     ),
     h('div', null, sheet('Next training', training(all)), sheet('History', history(all))),
   )

@@ -21,6 +21,8 @@ public struct AlertBudgetAnswer: Codable, Equatable, Sendable {
     /// At most one of them. Without either the active model's threshold chooses.
     @Nullable public var alertsPerThousand: Double?
     @Nullable public var alertsPerDay: Double?
+    /// "expected_loss" or "probability". Nodes before version 0.4 don't send it.
+    public var ranking: String?
     /// Nil: nobody has set it since the cluster began.
     public var changedBy, changedAt: String?
     /// Nil without a budget.

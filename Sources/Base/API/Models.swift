@@ -41,6 +41,8 @@ public struct ModelSummary: Codable, Equatable, Sendable {
     public var logIndex: UInt64?
     /// Nil for a model that has never scored.
     public var report: Report?
+    /// Nil until the cluster has version 0.4.
+    public var health: ModelHealth?
 
     public init(
         id: String, name: String, state: State, bytes: Int, createdAt: String, trainedFrom: String?, trainedTo: String?,
@@ -84,6 +86,10 @@ public struct ModelCollection: Codable, Equatable, Sendable {
     public var training: Training?
     /// What the next training waits for, before the first step or if the node's training is off.
     public var nextTraining: String?
+    /// A model that the training has found better, and that waits for a person to activate it.
+    public var waiting: String?
+    /// The cluster's own rollback of a model that turned out worse: for a week, or until a person changes the active model.
+    public var takenBack: Activation?
 
     /// The start of a model as the active or the shadow model.
     public struct Activation: Codable, Equatable, Sendable {

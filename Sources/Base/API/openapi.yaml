@@ -2468,7 +2468,7 @@ paths:
       operationId: putAlertBudget
       summary: Sets how many alerts the engine may choose. Role supervisor.
       description: >-
-        The engine sends the payments with the highest scores to review, and not more than this. Payments that a rule
+        The engine sends the payments that rank highest to review, and not more than this. Payments that a rule
         decides by itself, and blocked ones, come on top.
       parameters:
         - $ref: "#/components/parameters/IfMatch"
@@ -2480,11 +2480,12 @@ paths:
           application/json:
             schema:
               type: object
-              description: One of the fields.
+              description: One of the first three fields, or `ranking`, or both. What is left out stays as it is.
               properties:
                 alerts_per_thousand: { type: number, minimum: 0, maximum: 1000, description: Of 1,000 payments. }
                 alerts_per_day: { type: number, minimum: 0, maximum: 1000000 }
                 thresholds: { type: boolean, description: "True: the active model's threshold chooses the alerts." }
+                ranking: { enum: [expected_loss, probability], description: Needs a cluster of version 0.4. }
       responses:
         "200": { $ref: "#/components/responses/Changed" }
         "202": { $ref: "#/components/responses/Pending" }
@@ -4809,6 +4810,9 @@ components:
       properties:
         alerts_per_thousand: { type: [number, "null"] }
         alerts_per_day: { type: [number, "null"] }
+        ranking:
+          enum: [expected_loss, probability]
+          description: Which payments come first. The expected loss is the probability times the amount.
         version: { type: integer, description: Its ETag. }
         changed_by: { type: string }
         changed_at: { type: string, format: date-time }
@@ -5199,7 +5203,61 @@ components:
             true_negatives: { type: integer }
             precision: { type: number }
             recall: { type: number }
-            psi: { type: number, description: "Drift of its scores, the population stability index; above 0.25 a shift." }
+            psi: { type: number, description: "Drift of its scores, the population stability index; above 0.25 a shift. Absent with too few payments." }
+        health: { $ref: "#/components/schemas/ModelHealth" }
+    ModelHealth:
+      description: Whether a model is well. From cluster version 0.4 on. `too_few` means too few to tell.
+      type: object
+      required: [drift, inputs, frauds]
+      properties:
+        drift:
+          description: The scores of the latest complete period, usually a day, against those of earlier ones.
+          type: object
+          required: [status, payments, quantiles]
+          properties:
+            status: { enum: [ok, too_few, shifted] }
+            payments: { type: integer, description: In that period. }
+            quantiles:
+              type: array
+              items:
+                type: object
+                required: [quantile, before, now]
+                properties:
+                  quantile: { type: number }
+                  before: { type: number }
+                  now: { type: number }
+        inputs:
+          type: array
+          items:
+            type: object
+            required: [name, status]
+            properties:
+              name: { type: string, description: "`user_id`, `device_id`, `ip`, `country`, or an own input of the model." }
+              status: { enum: [ok, too_few, missing] }
+              missing_before: { type: number, description: The share of payments without it in earlier periods. }
+              missing_now: { type: number, description: That share in the latest complete period. }
+        frauds:
+          description: Among the payments that went through. The numbers are the sums over the weeks.
+          type: object
+          required: [status, payments, predicted, due, reported, weeks]
+          properties:
+            status: { enum: [ok, too_few, more_reported, fewer_reported] }
+            payments: { type: integer }
+            predicted: { type: number, description: The sum of the probabilities. }
+            due: { type: number, description: The part of that whose chargebacks should have come by now. }
+            reported: { type: integer }
+            weeks:
+              description: The last 30 with payments, by `occurred_at`, oldest first.
+              type: array
+              items:
+                type: object
+                required: [start, payments, predicted, due, reported]
+                properties:
+                  start: { type: string, format: date, description: Its Monday. }
+                  payments: { type: integer }
+                  predicted: { type: number }
+                  due: { type: number }
+                  reported: { type: integer }
     Models:
       type: object
       required: [models, history]
@@ -5222,19 +5280,26 @@ components:
             time: { type: string, format: date-time }
             failed: { type: boolean }
             detail: { type: string, description: "What it did, why it waits, or why it failed." }
-        history:
-          type: array
-          items:
-            type: object
-            required: [role, rollback, author, time]
-            properties:
-              model: { $ref: "#/components/schemas/ModelID" }
-              role: { enum: [active, shadow] }
-              previous: { $ref: "#/components/schemas/ModelID" }
-              rollback: { type: boolean }
-              author: { type: string }
-              time: { type: string, format: date-time }
-              log_index: { type: integer }
+        waiting:
+          description: A model that the cluster's training has found better, and that waits for a person.
+          $ref: "#/components/schemas/ModelID"
+        taken_back:
+          description: >-
+            The cluster's own rollback of the model in `previous`, which turned out worse. Present for a week, or until a
+            person changes the active model.
+          $ref: "#/components/schemas/ModelActivation"
+        history: { type: array, items: { $ref: "#/components/schemas/ModelActivation" } }
+    ModelActivation:
+      type: object
+      required: [role, rollback, author, time]
+      properties:
+        model: { $ref: "#/components/schemas/ModelID" }
+        role: { enum: [active, shadow] }
+        previous: { $ref: "#/components/schemas/ModelID" }
+        rollback: { type: boolean }
+        author: { type: string }
+        time: { type: string, format: date-time }
+        log_index: { type: integer }
     Position:
       description: A position in the log, "index.ordinal".
       type: string

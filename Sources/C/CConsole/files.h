@@ -15,6 +15,7 @@
 #embed FILE(../../../console/lib/dom.js)
 #embed FILE(../../../console/lib/editor.js)
 #embed FILE(../../../console/lib/forms.js)
+#embed FILE(../../../console/lib/health.js)
 #embed FILE(../../../console/lib/keys.js)
 #embed FILE(../../../console/lib/links.js)
 #embed FILE(../../../console/lib/messages.js)

@@ -33,12 +33,23 @@ struct AlertBudgetRouteTests {
         }
     }
 
+    @Test func `Its ranking is set alone, or with the limit`() async throws {
+        try await TestGateway.run { gateway in
+            for body in [#"{"ranking": "expected_loss"}"#, #"{"ranking": "probability", "alerts_per_day": 4}"#] {
+                _ = try await gateway.request("PUT", "/alerts/budget", headers: json, body: Array(body.utf8))
+            }
+            let both = DetectionChange.setAlertLimit(.perDay(4), ranking: .probability)
+            #expect(gateway.backend.calls == [.change(.setAlertRanking(.expectedLoss)), .change(both)])
+        }
+    }
+
     @Test(
         "What is no budget is refused with the field's name",
         arguments: [
             (#"{}"#, "alerts_per_thousand"), (#"{"alerts_per_thousand": 1001}"#, "alerts_per_thousand"),
             (#"{"alerts_per_day": "5"}"#, "alerts_per_day"), (#"{"alerts_per_day": -1}"#, "alerts_per_day"),
             (#"{"alerts_per_day": 5, "thresholds": true}"#, "alerts_per_thousand"), (#"{"alerts": 5}"#, "alerts"),
+            (#"{"ranking": "amount"}"#, "ranking"),
         ])
     func refuse(body: String, field: String) async throws {
         try await TestGateway.run { gateway in

@@ -36,11 +36,14 @@ class SupervisionTests(LookTest):
     def test_the_budget_is_set_and_the_audit_log_says_by_whom(self) -> None:
         before = {k: v for k, v in self.office.ask("GET", "/alerts/budget").items() if k.startswith("alerts_") and v}
         self.addCleanup(self.office.ask, "PUT", "/alerts/budget", json.dumps(before or {"thresholds": True}))
+        self.addCleanup(self.office.ask, "PUT", "/alerts/budget", json.dumps({"ranking": "expected_loss"}))
         self.page.click("link", "^supervision$")
         self.page.choose("^unit", "alerts_per_day")
+        self.page.choose("^rank by", "probability")
         self.page.click("spinbutton", "^number")
         self.enter("120")
         self.page.see("120 alerts a day", "Set by sue")
+        self.assertEqual(self.office.ask("GET", "/alerts/budget")["ranking"], "probability")
         self.page.click("link", "^audit log$")
         self.page.choose("^kind", "change")
         self.page.click("textbox", "^person")

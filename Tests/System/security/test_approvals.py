@@ -99,7 +99,7 @@ class AccessTest(ClusterTest):
         nodes.redoubt("approvals", "on")
         changes = [
             ("PUT", "/rules", {"rules": "# other\n" + rules["rules"]}),
-            ("PUT", "/alerts/budget", {"alerts_per_day": 7}),
+            ("PUT", "/alerts/budget", {"alerts_per_day": 7, "ranking": "probability"}),
             ("PUT", "/lists/blocked", {"kind": "user", "entries": ["new"]}),
             ("DELETE", "/lists/blocked", None),
             ("PUT", "/lists/blocked/entries/new", None),

@@ -7,7 +7,7 @@ struct BudgetCommand: AsyncParsableCommand {
         commandName: "budget",
         abstract: "Show or set how many alerts the team can work.",
         discussion: """
-            The budget is a ceiling for doubtful payments: those with the highest scores go to review, and the others \
+            The budget is a ceiling for doubtful payments: those that rank highest go to review, and the others \
             are approved with the reason no_budget. Clear cases, rules that decide by themselves and blocked payments \
             come on top.
             """, subcommands: [BudgetShowCommand.self, BudgetSetCommand.self], defaultSubcommand: BudgetShowCommand.self
@@ -30,6 +30,7 @@ struct BudgetSetCommand: AdministrationCommand {
         discussion: """
               redoubt budget set --per-thousand 5
               redoubt budget set --per-day 50
+              redoubt budget set --ranking expected_loss
 
             Exit code: 0 when it is in effect, 1 when it was refused, 2 when the outcome is not known.
             """)
@@ -45,16 +46,24 @@ struct BudgetSetCommand: AdministrationCommand {
     @Flag(name: .long, help: "No budget: the active model's threshold chooses the alerts.")
     var thresholds = false
 
+    @Option(name: .long, help: "Which payments come first: expected_loss (probability times amount) or probability.")
+    var ranking: String?
+
     func validate() throws {
-        guard [perThousand != nil, perDay != nil, thresholds].count(where: \.self) == 1 else {
-            throw ValidationError("Give one of --per-thousand, --per-day and --thresholds.")
+        let limits = [perThousand != nil, perDay != nil, thresholds].count(where: \.self)
+        guard limits == 1 || limits == 0 && ranking != nil else {
+            throw ValidationError("Give one of --per-thousand, --per-day and --thresholds, or --ranking, or both.")
+        }
+        if let ranking, AlertRanking(name: ranking) == nil {
+            throw ValidationError("--ranking must be expected_loss or probability.")
         }
         try check("--per-thousand", perThousand.map(Float.init), in: AlertLimit.perThousandRange)
         try check("--per-day", perDay.map(Float.init), in: AlertLimit.perDayRange)
     }
 
     func answer(from cluster: ClusterClient) async throws -> ChangeResult {
-        let request = try AdministrationRequest.setAlertBudget(perThousand: perThousand, perDay: perDay)
+        let request = try AdministrationRequest.setAlertBudget(
+            perThousand: perThousand, perDay: perDay, thresholds: thresholds, ranking: ranking)
         let change: ChangeReceipt = try await cluster.send(request)
         return ChangeResult(change, "In effect from log entry \(change.logIndex) on.")
     }
@@ -72,6 +81,13 @@ extension AlertBudgetAnswer: CommandResult {
         }
         if let changedBy, let changedAt { lines[0] += ", set by \(changedBy) at \(changedAt)" }
         if let lastDay {
+            switch ranking.flatMap({ AlertRanking(name: $0) }) {
+            case .expectedLoss: lines.append("ranked by expected loss: probability times amount")
+            case .probability:
+                lines.append(
+                    "ranked by probability; `redoubt budget set --ranking expected_loss` weighs the amount too")
+            case nil: break
+            }
             lines.append(
                 "last 24 hours: \(lastDay.payments) payments; \(lastDay.chosen) alerts within the budget, "
                     + "\(lastDay.ruled) by rules that decide, \(lastDay.blocked) blocked")

@@ -242,7 +242,8 @@ extension ModelCollection: CommandResult {
                     report?.recall?.rounded(places: 4), report?.psi?.rounded(places: 4), model.pushedAt,
                 ]
             })
-        return table + (active == nil ? "\nNo model is active: rules decide alone." : "") + step
+        let lines = [table] + (active == nil ? ["No model is active: rules decide alone."] : []) + healthLines
+        return lines.joined(separator: "\n") + step
     }
 }
 

@@ -173,15 +173,15 @@ extension AdministrationRequest {
 extension AdministrationRequest {
     static let alertBudget = get("/alerts/budget")
 
-    /// Without numbers the active model's threshold chooses the alerts.
-    package static func setAlertBudget(perThousand: Double?, perDay: Double?) throws -> Self {
+    static func setAlertBudget(perThousand: Double?, perDay: Double?, thresholds: Bool, ranking: String?) throws -> Self
+    {
         struct Content: Encodable {
             let alertsPerThousand, alertsPerDay: Double?
             let thresholds: Bool?
+            let ranking: String?
         }
         let content = Content(
-            alertsPerThousand: perThousand, alertsPerDay: perDay,
-            thresholds: perThousand == nil && perDay == nil ? true : nil)
+            alertsPerThousand: perThousand, alertsPerDay: perDay, thresholds: thresholds ? true : nil, ranking: ranking)
         return Self(method: "PUT", path: "/alerts/budget", body: try json(content))
     }
 }

@@ -29,13 +29,13 @@ final class DetectionMetrics: Sendable {
             ),
             ("redoubt_model_precision", "Of the labelled payments that a model held back, the share that was fraud."),
             ("redoubt_model_recall", "Of the labelled frauds that a model scored, the share that it held back."),
-            ("redoubt_model_score_psi", "Drift of a model's scores: their population stability index."),
             ("redoubt_alerts_last_day", "Payments of the last 24 hours that were not approved, by who chose them."),
             ("redoubt_held_back_last_day", "Doubtful payments of the last 24 hours, approved for lack of budget."),
             ("redoubt_observing", "1 while the cluster only observes, and every answer approves."),
             ("redoubt_lists", "Lists that rules look up."),
             ("redoubt_list_entries", "Entries of all lists together."),
         ] { registry.describe(name, help) }
+        for (name, help) in ModelHealthMetrics.descriptions { registry.describe(name, help) }
         countInvalidLabels(0)
     }
 
@@ -90,7 +90,9 @@ final class DetectionMetrics: Sendable {
             }
             set("redoubt_held_back_last_day", UInt64(budget.lastDay?.heldBack ?? 0))
         }
-        if let models = try? await backend.models.models(consistency: .local).models {
+        if let collection = try? await backend.models.models(consistency: .local) {
+            ModelHealthMetrics(collection).write(to: registry)
+            let models = collection.models
             set("redoubt_models", UInt64(models.count))
             setStates(models)
             for model in models { setReport(of: model) }
@@ -121,7 +123,6 @@ final class DetectionMetrics: Sendable {
         ] { set("redoubt_model_labelled", count ?? 0, [("model", model.id), ("outcome", outcome)]) }
         for (name, value) in [
             ("redoubt_model_precision", report?.precision), ("redoubt_model_recall", report?.recall),
-            ("redoubt_model_score_psi", report?.psi),
         ] {
             if let value { registry.gauge(name, [("model", model.id)]).set(value) }
         }

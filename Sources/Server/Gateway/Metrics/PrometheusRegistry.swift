@@ -57,6 +57,17 @@ public final class PrometheusRegistry: MetricsFactory, Sendable {
         return PrometheusGauge()
     }
 
+    /// Replaces all series of a gauge, for labels that come and go. The caller bounds their number.
+    func replaceGauges(_ name: String, with values: [(labels: [(String, String)], value: Double)]) {
+        var series: [String: Series] = [:]
+        for (labels, value) in values {
+            let gauge = PrometheusGauge()
+            gauge.set(value)
+            series[PrometheusText.labels(labels)] = .gauge(gauge)
+        }
+        families.withLock { $0[name, default: Family()].series = series }
+    }
+
     public func histogram(
         _ name: String, _ labels: [(String, String)] = [], bounds: [Double] = PrometheusHistogram.durationBounds
     ) -> PrometheusHistogram {

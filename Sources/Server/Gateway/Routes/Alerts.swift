@@ -208,12 +208,16 @@ extension Responder {
         let perDay = fields.optionalDecimal("alerts_per_day", in: AlertLimit.perDayRange)
         let usesThresholds = fields.optionalBoolean("thresholds") ?? false
         let given = [perThousand != nil, perDay != nil, usesThresholds].count(where: \.self)
-        if fields.allFaults.isEmpty, given != 1 {
+        let name = fields.optionalString("ranking")
+        let ranking = name.flatMap { AlertRanking(name: $0) }
+        if name != nil, ranking == nil { fields.note("ranking", "must be expected_loss or probability") }
+        if fields.allFaults.isEmpty, given > 1 || given == 0 && ranking == nil {
             fields.note("alerts_per_thousand", "or alerts_per_day must be given, or thresholds: true; one of them")
         }
         try fields.finish()
+        if given == 0, let ranking { return try await changeVersion(.setAlertRanking(ranking), request) }
         let limit = perThousand.map { AlertLimit.perThousand($0) } ?? perDay.map { .perDay($0) }
-        return try await changeVersion(.setAlertLimit(limit), request)
+        return try await changeVersion(.setAlertLimit(limit, ranking: ranking), request)
     }
 
     /// A live stream. It ends when the token expires or is no longer accepted.

@@ -316,6 +316,7 @@ public final class AlertService: LedgerService {
                 alertsPerThousand: nil, alertsPerDay: nil, changedBy: registry.alertLimitMark?.author,
                 changedAt: registry.alertLimitMark.map { RFC3339.text($0.timeMicroseconds) }, lastDay: nil,
                 version: registry.alertLimitMark?.revision ?? 0)
+            answer.ranking = registry.alertRanking.name
             switch registry.alertLimit {
             case .perThousand(let alerts): answer.alertsPerThousand = Double(alerts)
             case .perDay(let alerts): answer.alertsPerDay = Double(alerts)

@@ -13,39 +13,18 @@ public struct ModelService: LedgerService {
     public func models(
         consistency: ReadConsistency = .linearizable
     ) async throws(BackendError) -> ModelCollection {
-        let (registry, changes, reports, training) = try await coordinator.read(consistency) { state, _ in
-            let reports = state.registry.models.map { state.control.report(of: $0.id) ?? ModelReport() }
-            return (state.registry, state.changes, reports, state.training)
+        let (control, changes, time) = try await coordinator.read(consistency) { state, _ in
+            (state.control, state.changes, state.timeMicroseconds)
         }
+        let registry = control.registry
+        let training = control.training
         var models: [ModelSummary] = []
-        for (model, report) in zip(registry.models, reports) {
-            let header: ModelHeader
-            do {
-                header = try DetectionModel(decoding: model.artifact).header
-            } catch {
-                throw .internal("a stored model can't be read: \(error)")
-            }
-            models.append(
-                ModelSummary(
-                    id: model.id.description, name: header.name,
-                    state: model.id == registry.activeModel
-                        ? .active : model.id == registry.shadowModel ? .shadow : .stored,
-                    bytes: model.artifact.count, createdAt: RFC3339.text(header.createdAtMicroseconds),
-                    trainedFrom: RFC3339.text(header.trainedFromMicroseconds),
-                    trainedTo: RFC3339.text(header.trainedToMicroseconds), rows: header.rows, frauds: header.frauds,
-                    seeds: header.seeds, metrics: header.metrics.filter { $0.value.isFinite },
-                    pushedBy: model.mark.author, pushedAt: RFC3339.text(model.mark.timeMicroseconds),
-                    logIndex: changes.index(of: model.mark.revision)?.rawValue, report: ModelSummary.Report(report)))
-        }
+        for model in registry.models { models.append(try ModelSummary(model, control, changes, at: time)) }
         var collection = ModelCollection(
             models: models, previous: (registry.modelToRollBackTo ?? nil)?.description,
-            history: registry.activations.reversed().map { activation in
-                ModelCollection.Activation(
-                    model: activation.model?.description, role: activation.role.name,
-                    previous: activation.previous?.description, rollback: activation.isRollBack,
-                    author: activation.mark.author, time: RFC3339.text(activation.mark.timeMicroseconds),
-                    logIndex: changes.index(of: activation.mark.revision)?.rawValue)
-            })
+            history: registry.activations.reversed().map { ModelCollection.Activation($0, changes) })
+        collection.waiting = registry.waitingModel(by: training)?.description
+        collection.takenBack = registry.takenBack(asOf: time).map { ModelCollection.Activation($0, changes) }
         collection.training = training.map {
             .init(node: $0.node, time: RFC3339.text($0.timeMicroseconds), failed: $0.hasFailed, detail: $0.detail)
         }
@@ -97,6 +76,44 @@ public struct ModelService: LedgerService {
         }
         guard let id = ModelID(header.id) else { throw .internal("a model has the id \(header.id)") }
         return id
+    }
+}
+
+extension ModelCollection.Activation {
+    fileprivate init(_ activation: DetectionRegistry.ModelActivation, _ changes: SettledChanges) {
+        self.init(
+            model: activation.model?.description, role: activation.role.name,
+            previous: activation.previous?.description, rollback: activation.isRollBack,
+            author: activation.mark.author, time: RFC3339.text(activation.mark.timeMicroseconds),
+            logIndex: changes.index(of: activation.mark.revision)?.rawValue)
+    }
+}
+
+extension ModelSummary {
+    fileprivate init(
+        _ stored: DetectionRegistry.StoredModel, _ control: ControlState, _ changes: SettledChanges, at time: Int64
+    ) throws(BackendError) {
+        let model: DetectionModel
+        do {
+            model = try DetectionModel(decoding: stored.artifact)
+        } catch {
+            throw .internal("a stored model can't be read: \(error)")
+        }
+        let header = model.header
+        let registry = control.registry
+        self.init(
+            id: stored.id.description, name: header.name,
+            state: stored.id == registry.activeModel ? .active : stored.id == registry.shadowModel ? .shadow : .stored,
+            bytes: stored.artifact.count, createdAt: RFC3339.text(header.createdAtMicroseconds),
+            trainedFrom: RFC3339.text(header.trainedFromMicroseconds),
+            trainedTo: RFC3339.text(header.trainedToMicroseconds), rows: header.rows, frauds: header.frauds,
+            seeds: header.seeds, metrics: header.metrics.filter { $0.value.isFinite },
+            pushedBy: stored.mark.author, pushedAt: RFC3339.text(stored.mark.timeMicroseconds),
+            logIndex: changes.index(of: stored.mark.revision)?.rawValue,
+            report: control.report(of: stored.id).flatMap { Report($0) })
+        guard let watch = control.watches[stored.id] else { return }
+        report?.psi = watch.scores.drift.index
+        health = ModelHealth(watch, ownInputs: model.ownInputs.map(\.name), at: time)
     }
 }
 

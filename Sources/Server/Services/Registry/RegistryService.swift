@@ -31,7 +31,8 @@ public enum DetectionChange: Sendable, Equatable, CustomStringConvertible {
     case rollBackModel
     case removeModel(ModelID)
     /// How many alerts the engine may choose; nil: the active model's threshold does.
-    case setAlertLimit(AlertLimit?)
+    case setAlertLimit(AlertLimit?, ranking: AlertRanking? = nil)
+    case setAlertRanking(AlertRanking)
     case setObserving(Bool)
 
     fileprivate var isOfRules: Bool {
@@ -56,9 +57,8 @@ public enum DetectionChange: Sendable, Equatable, CustomStringConvertible {
         case .shadowModel(nil): "run no model in the shadow"
         case .rollBackModel: "go back to the model before"
         case .removeModel(let id): "remove the model \(id)"
-        case .setAlertLimit(.perThousand(let alerts)): "allow \(alerts) alerts for each 1,000 payments"
-        case .setAlertLimit(.perDay(let alerts)): "allow \(alerts) alerts a day"
-        case .setAlertLimit(nil): "choose alerts by the model's threshold"
+        case .setAlertLimit(let limit, let ranking): limit.summary(with: ranking)
+        case .setAlertRanking(let ranking): ranking.summary
         case .setObserving(let isOn): Observing.summary(turningOn: isOn)
         }
     }
@@ -182,7 +182,8 @@ public struct RegistryService: LedgerService {
             }
             return (.rollBackModel(to: target, from: registry.activeModel), target)
         case .removeModel(let id): return (.removeModel(id), id)
-        case .setAlertLimit(let limit): return (.setAlertLimit(limit), nil)
+        case .setAlertLimit(let limit, let ranking): return (.setAlertLimit(limit, ranking: ranking), nil)
+        case .setAlertRanking(let ranking): return (.setAlertRanking(ranking), nil)
         case .setObserving(let isOn): return (.setObserving(isOn), nil)
         }
     }
