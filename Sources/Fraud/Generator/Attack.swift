@@ -66,6 +66,22 @@ extension Stage {
         return frauds(.largeAmount)
     }
 
+    /// A fast test of 60 cards from one device and IP address, and five takeovers from abroad. Their shape is fixed.
+    mutating func playBlatantAttacks(on midnight: Int64) -> [GeneratedPayment] {
+        let hideout = Hideout(device: newNumber(), address: newAddress())
+        let shop = merchant()
+        for time in times(60...60, every: 0.1...0.1, from: midnight + hours(3)) {
+            pay(move(newcomer(), to: hideout), 0.03, to: shop, at: time)
+        }
+        let test = frauds(.blatantCardTest)
+        for hour in 10..<15 {
+            var thief = move(regular(), to: Hideout())
+            moveAbroad(&thief)
+            for time in times(4...4, every: 2...2, from: midnight + hours(Double(hour))) { pay(thief, 12, at: time) }
+        }
+        return test + frauds(.blatantTakeover)
+    }
+
     /// What an attacker's payments have in common. The rest changes each time.
     private struct Hideout {
         var device, address, network: Int?

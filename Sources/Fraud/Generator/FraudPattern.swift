@@ -37,6 +37,12 @@ public enum FraudPattern: String, Sendable, CaseIterable {
     case quietTakeover = "quiet_takeover"
     case quickRepeats = "quick_repeats"
     case newPayee = "new_payee"
+
+    // `GeneratedYear` describes these.
+    case ownScheme = "own_scheme"
+    case newScheme = "new_scheme"
+    case blatantCardTest = "blatant_card_test"
+    case blatantTakeover = "blatant_takeover"
 }
 
 /// An episode is a handful of payments with one user's card, in the order of its pattern.

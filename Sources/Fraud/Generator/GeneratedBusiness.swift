@@ -32,7 +32,7 @@ public struct GeneratedBusiness {
     public var devices: Devices
     public var hasAddresses: Bool
     public var hasCountries: Bool
-    private var stage: Stage
+    var stage: Stage
     private var random: SeededRandom
     private let perDay, newShare, logEuros, betweenPeople, withinPerson: Double
     private let strayShare, newPayeeShare, newDeviceShare, abroadShare, repeatShare, outlierShare: Double
@@ -43,7 +43,7 @@ public struct GeneratedBusiness {
     /// Merchants in the hands of thieves, and the time until which.
     private var takenOver: [Int: Int64] = [:]
 
-    public init(_ kind: Kind, seed: UInt64) {
+    public init(_ kind: Kind, seed: UInt64, visitsPerDay: Double? = nil) {
         var random = SeededRandom(seed: seed, stream: 0xB0)
         let isBank = kind == .issuer || kind == .transfers
         self.kind = kind
@@ -52,7 +52,8 @@ public struct GeneratedBusiness {
         stage = Stage(seed: seed, firstNumber: 1 << 24 + Int(random.next() >> 32) << 24)
         stage.carrierShare = random.element(of: [0, 0.1, 0.3, 0.6])
         stage.roamingShare = random.uniform(0.05...0.6)
-        (perDay, newShare) = (random.wide(100...900), random.wide(isBank ? 0.002...0.03 : 0.1...0.9))
+        perDay = visitsPerDay ?? random.wide(100...900)
+        newShare = random.wide(isBank ? 0.002...0.03 : 0.1...0.9)
         (logEuros, betweenPeople) = (random.normal(3.7, 0.8), random.uniform(0.3...0.9))
         withinPerson = random.wide(kind == .transfers ? 0.6...1.4 : 0.35...1.1)
         (strayShare, newPayeeShare) = (random.wide(0.05...1), kind == .transfers ? random.wide(0.02...0.3) : 0)
@@ -70,15 +71,18 @@ public struct GeneratedBusiness {
     public consuming func payments(days: Int) -> [GeneratedPayment] {
         let start = GeneratorOptions(seed: 0).startMicroseconds + hours(Double(random.next(below: 24)))
         var all: [GeneratedPayment] = []
-        for midnight in (0..<Int64(days)).map({ start + $0 * hours(24) }) {
-            var day = (0..<random.poisson(perDay)).flatMap { _ in visit(on: midnight) }
-            spoil(&day, on: midnight)
-            stage.watch(&day)
-            all += day + scenes(on: midnight)
-        }
+        for number in 0..<Int64(days) { all += day(from: start + number * hours(24)) }
         let end = start + hours(24 * Double(days))
         return withDeclines(all).filter { $0.occurredAtMicroseconds < end }.map { reported($0) }
             .sorted { $0.occurredAtMicroseconds < $1.occurredAtMicroseconds }
+    }
+
+    /// The orders that begin on this day, in any order and before any decline.
+    mutating func day(from midnight: Int64) -> [GeneratedPayment] {
+        var day = (0..<random.poisson(perDay)).flatMap { _ in visit(on: midnight) }
+        spoil(&day, on: midnight)
+        stage.watch(&day)
+        return day + scenes(on: midnight)
     }
 
     // MARK: Customers

@@ -27,6 +27,8 @@ public struct GeneratedPayment: Sendable, Equatable {
     /// For a genuine payment that resembles an attack.
     public internal(set) var lookAlike: LookAlike?
     var isDeclined = false
+    /// Only in a `GeneratedYear`.
+    public internal(set) var order: GeneratedOrder?
     /// What the business decided. It blocks some attacks by means of its own.
     public internal(set) var ruling = Ruling.approve
 

@@ -39,7 +39,7 @@ struct PaymentGeneratorTests {
         let all = payments(seed: 9, days: 40, users: 1500)
         let share = Double(all.count(where: \.isFraud)) / Double(all.count)
         #expect(0.004...0.025 ~= share, "share \(share)")
-        let lasting: [FraudPattern] = [.stolenCard, .merchantTakeover, .largeAmount] + Attack.allCases.map(\.pattern)
+        let lasting = FraudPattern.allCases.drop { $0 != .stolenCard }
         for pattern in FraudPattern.allCases {
             #expect(all.contains { $0.pattern == pattern } != lasting.contains(pattern), "\(pattern)")
         }
@@ -56,7 +56,7 @@ struct PaymentGeneratorTests {
         let users = streams.map { Set($0.1.map(\.event.userKey)) }
         #expect(users.reduce(0) { $0 + $1.count } == users.reduce(into: Set()) { $0.formUnion($1) }.count)
         let patterns = Set(streams.flatMap(\.1).compactMap(\.pattern))
-        #expect(patterns == Set(FraudPattern.allCases).subtracting(Attack.allCases.map(\.pattern)))
+        #expect(patterns == Set(FraudPattern.allCases.prefix { $0 != .cardTesting }))
         #expect(GeneratedStream.drawn(seed: 3, count: 8) == streams.map(\.0))
     }
 
