@@ -361,7 +361,7 @@ let package = Package(
         .tests("Consensus/Identity", ["Raft", "Basics"]),
         .tests("Consensus/Replica", ["Raft", "Identity", "PeerTransport"]),
         .tests("Fraud/Detection", ["Basics"]),
-        .tests("Fraud/Training", ["PaymentTables", "Tables", "Detection", "Generator", "Security", "Basics"]),
+        .tests("Fraud/Training", ["API", "PaymentTables", "Tables", "Detection", "Generator", "Security", "Basics"]),
         .tests("Fraud/Generator", ["Detection"]),
         .tests("Base/Postgres", ["PostgresFixture", logging]),
         .tests("Base/Kafka", ["CRdkafka", "SocketFixture", logging]),

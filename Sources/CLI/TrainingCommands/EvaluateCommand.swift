@@ -27,10 +27,11 @@ struct EvaluateCommand: AsyncParsableCommand {
               redoubt evaluate --generated 7 --json
               redoubt evaluate --forest table.csv.gz
 
-            --life shows the first weeks of a new cluster instead: it begins with the model that ships and an alert \
-            budget, analysts decide each alert after a day, and the cluster trains on its own payments.
+            --life simulates a new cluster instead: it begins with the model that ships and an alert budget, analysts \
+            decide the reviews, blocked payments get no label, and the cluster trains on its own payments.
 
               redoubt evaluate --life DIR --days 70
+              redoubt evaluate --life 7 --business shop --curves year.svg
             """)
 
     @Option(name: .long, help: ArgumentHelp("A file of labelled payments, or a folder of them.", valueName: "dir"))
@@ -97,6 +98,9 @@ struct EvaluateCommand: AsyncParsableCommand {
         }
         if suggest != nil, history || seeds != nil || (scores ?? curves) != nil {
             throw ValidationError("--history, --seeds, --scores and --curves don't go with --suggest.")
+        }
+        if lifeOptions.business != nil, life.flatMap({ UInt64($0) }) == nil {
+            throw ValidationError("--business needs --life with a seed, such as --life 7.")
         }
         try check("--seeds", seeds, in: 1...100)
         try check("--delay", delay, in: 0...365)

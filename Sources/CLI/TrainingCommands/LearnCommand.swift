@@ -15,7 +15,7 @@ struct LearnCommand: AsyncParsableCommand {
         commandName: "learn",
         abstract: "Train on a node's payments, or compare the model in the shadow. Nodes run this by themselves.",
         discussion: """
-            Prints what to do next as JSON, and changes nothing in the cluster. docs/analyse/detection.md describes when a \
+            Prints what to do next as JSON, and changes nothing in the cluster. docs/analyse/learning.md describes when a \
             cluster trains and when a new model takes over.
             """, shouldDisplay: false)
 
@@ -26,8 +26,8 @@ struct LearnCommand: AsyncParsableCommand {
     var output: String
 
     @Option(
-        name: .long, help: ArgumentHelp("Learn from the payments among so many latest events.", valueName: "number"))
-    var payments = 500_000
+        name: .long, help: ArgumentHelp("Learn from at most so many payments.", valueName: "number"))
+    var payments = LearningStep.payments
 
     @Option(
         name: .long,
@@ -43,61 +43,40 @@ struct LearnCommand: AsyncParsableCommand {
     }
 
     private func step(_ source: inout StoredHistory) throws -> LearningStep {
-        let (active, shadow, rejected) = try source.models()
-        func answer(_ action: LearningStep.Action, _ detail: String) -> LearningStep {
-            LearningStep(
-                action: action, detail: detail, active: active?.header.id, shadow: shadow?.header.id)
-        }
+        let registry = source.registry
+        let models = try Learner.Models(registry)
+        var answer = LearningStep(
+            action: .wait, detail: "", active: models.active?.header.id, shadow: models.shadow?.header.id)
         var options = Learner.Options()
-        (options.trainer.usesAllProcessors, options.trainer.prior) = (false, .shipped)
-        if case .perThousand(let alerts) = source.registry.alertLimit { options.alertShare = Double(alerts) / 1_000 }
-        let learner = Learner(options)
+        options.trainer.usesAllProcessors = false
+        options.presumedDays = source.trainingOptions.presumedAfterDays
+        let learner = Learner(options, limit: registry.alertLimit)
         // These need no look at the payments, which takes long.
-        guard source.registry.version >= .v0_4 else {
-            return answer(.wait, "training waits for `redoubt cluster upgrade finish`")
+        let upgrade = registry.version < .v0_4 ? "training waits for `redoubt cluster upgrade finish`" : nil
+        let shortage = models.shadow == nil ? learner.shortage(ofFrauds: source.fraudCount) : nil
+        if let reason = upgrade ?? models.obstacle ?? shortage {
+            answer.detail = reason
+            return answer
         }
-        if let shadow, !Learner.made(shadow) {
-            return answer(.wait, "somebody has put the model \(shadow.header.id) into the shadow")
-        }
-        if shadow == nil, let shortage = learner.shortage(ofFrauds: try source.fraudLabels(upTo: options.firstFrauds)) {
-            return answer(.wait, shortage)
-        }
-        let (samples, now) = try samples(&source)
-        func written(_ model: DetectionModel, _ trial: ModelTrial) throws -> String {
-            try Data(model.encode()).write(to: URL(fileURLWithPath: output), options: .atomic)
-            return "trained on \(model.header.rows) payments, \(model.header.frauds) of them known frauds; \(trial)"
-        }
-        switch try learner.next(samples, active: active, shadow: shadow, rejected: rejected, now: now) {
-        case .wait(let reason): return answer(.wait, reason)
-        case .activate(let comparison): return answer(.activate, "\(comparison)")
-        case .drop: return answer(.drop, "its training is dated in the future")
-        case .shadow(let model, let trial): return answer(.shadow, try written(model, trial))
-        case .replace(let model, let trial): return answer(.replace, try written(model, trial))
-        }
-    }
 
-    /// The latest payments with their labels, and the latest time of any that is not in the future.
-    private func samples(_ source: inout StoredHistory) throws -> (TrainingSamples, now: Int64) {
-        let first = source.events - payments
-        var samples = TrainingSamples(rules: source.rules, lists: source.lists)
-        var replay = HistoryReplay(users: source.users, merchants: source.merchants, rules: source.rules)
-        let limit = time ?? wallClockMicroseconds()
-        var now: Int64 = 0
-        try replay.run(
-            &source,
-            payment: { visit in
-                now = max(now, visit.event.occurredAtMicroseconds)
-                if visit.number >= first { samples.append(visit) }
-            },
-            label: { label, number in
-                // Version 0.2 took any time. Such a label counts as an old one.
-                let isPossible = label.labelledAtMicroseconds <= limit + PaymentEvent.maximumLeadMicroseconds
-                let time = isPossible ? label.labelledAtMicroseconds : label.payment.occurredAtMicroseconds
-                now = max(now, time)
-                samples.label(number, label.verdict, atMicroseconds: time)
-            },
-            course: { samples.setCourse($0, of: $1) })
-        return (samples, min(now, limit))
+        var replay = source.trainingOptions
+        replay.bounds.rows = payments
+        replay.clockMicroseconds = time ?? wallClockMicroseconds()
+        let survey = try source.survey()
+        let rules = registry.extending(survey.extending(registry.program), for: models.all)
+        var samples = TrainingSamples(rules: rules, lists: registry.valueLists, bounds: replay.bounds)
+        let latest = try HistoryTraining(replay).collect(&source, into: &samples).upperBound
+        let step = try learner.next(samples, models, now: min(latest, replay.clockMicroseconds))
+        answer.action = step.action
+        answer.detail = step.detail
+        answer.needsPerson = step.needsPerson
+        if let model = step.model {
+            try Data(model.encode()).write(to: URL(fileURLWithPath: output), options: .atomic)
+            answer.detail =
+                "trained on \(model.header.rows) payments, \(model.header.frauds) of them known frauds; \(step.detail)"
+            answer.warnings = step.warnings + survey.warnings(for: registry.program)
+        }
+        return answer
     }
 }
 

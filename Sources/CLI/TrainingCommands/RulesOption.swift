@@ -5,7 +5,7 @@ import Detection
 import Ledger
 import PaymentTables
 import Tables
-import Training
+package import Training
 
 /// The rules of a training or an evaluation.
 struct RulesOption: ParsableArguments {
@@ -33,5 +33,18 @@ extension PaymentFiles {
         self.init(
             labelDelayDays: labelDelayDays, options: options, readsTexts: rules.readsTexts, declared: rules.fields,
             exponent: { Currency(tag: $0)?.exponent })
+    }
+}
+
+extension FieldSurvey {
+    package init(_ payments: [LabelledPayment]) {
+        self.init()
+        for payment in payments { add(payment.event) }
+    }
+
+    /// Also prints what it leaves out.
+    func extendingWithWarnings(_ rules: RuleProgram) -> RuleProgram {
+        for warning in warnings(for: rules) { StandardError.line("Warning: \(warning)") }
+        return extending(rules)
     }
 }

@@ -1,3 +1,4 @@
+import Basics
 import Detection
 import Ledger
 import LedgerStore
@@ -5,47 +6,52 @@ import Node
 import Security
 import Training
 
-/// The payments and labels in a node's PostgreSQL, in the order of the log.
+/// The payments and labels in a node's PostgreSQL, in the order of the log. Its memory does not grow with their number.
 struct StoredHistory: HistorySource {
-    /// The rules and lists that are active at the end.
-    let rules: RuleProgram
-    let lists: ValueLists
-    let users: Int
-    let merchants: Int
-    private let history: LedgerHistory
+    /// Enough to show the types of own fields.
+    private static let surveyedEvents = 100_000
+
+    /// As it is at the end.
     let registry: DetectionRegistry
+    private let configuration: NodeConfiguration
+    private let history: LedgerHistory
     private var place = LedgerHistory.Place()
     private var opener: HistoryOpener
     private var items: ArraySlice<LedgerHistoryItem> = []
-    private var numbers: [TransactionID: Int] = [:]
+    private let frauds: Set<Int>
     private var eventsRead = 0
 
     /// - Parameter configurationPath: the node's configuration names its PostgreSQL and the key that decrypts the payments.
     init(configurationPath: String) throws {
-        let configuration = try NodeConfiguration.load(path: configurationPath)
-        let sealer = Sealer(try KeyRing.load(path: configuration.sealingKeyPath))
+        configuration = try NodeConfiguration.load(path: configurationPath)
         history = try LedgerHistory(connectionString: configuration.postgres)
         registry = try history.registry()
-        rules = registry.program
-        opener = HistoryOpener(sealer: sealer, readsTexts: rules.readsTexts)
-        lists = registry.valueLists
-        users = configuration.limits.usersRemembered
-        merchants = configuration.limits.merchantsRemembered
+        opener = HistoryOpener(sealer: Sealer(try KeyRing.load(path: configuration.sealingKeyPath)), readsTexts: true)
+        frauds = Set(try history.latestFrauds(upTo: configuration.learning.payments).map(Self.number))
     }
 
-    /// Of all kinds. A payment's number is its place among them.
-    var events: Int { history.transactions }
+    /// As the node is configured.
+    var trainingOptions: HistoryTraining.Options {
+        var options = HistoryTraining.Options()
+        options.users = configuration.limits.usersRemembered
+        options.merchants = configuration.limits.merchantsRemembered
+        options.bounds = TrainingSamples.Bounds(
+            rows: configuration.learning.payments, days: configuration.learning.days)
+        options.presumedAfterDays = configuration.learning.presumedDays
+        return options
+    }
 
-    func fraudLabels(upTo limit: Int) throws -> Int { try history.fraudLabels(upTo: limit) }
+    /// The payments that were ever labelled as frauds, as far as a training has room for them.
+    var fraudCount: Int { frauds.count }
+    func mayBeFraud(_ number: Int) -> Bool { frauds.contains(number) }
 
-    /// The models in use at the end, and the newest one if a learner has made it and it is not in use.
-    func models() throws -> (active: DetectionModel?, shadow: DetectionModel?, rejected: DetectionModel?) {
-        func model(_ id: ModelID?) throws -> DetectionModel? {
-            try id.flatMap { registry.model($0) }.map { try DetectionModel(decoding: $0.artifact) }
+    /// The own fields of the latest payments.
+    mutating func survey() throws -> FieldSurvey {
+        var survey = FieldSurvey()
+        try history.read(after: history.entry(beforeLatest: Self.surveyedEvents)) { item in
+            if case .transaction(let transaction) = item { survey.add(try opener.event(of: transaction)) }
         }
-        let (active, shadow, newest) = (registry.activeModel, registry.shadowModel, registry.models.last?.id)
-        let unused = try model(newest == active || newest == shadow ? nil : newest)
-        return (try model(active), try model(shadow), unused.flatMap { Learner.made($0) ? $0 : nil })
+        return survey
     }
 
     var fraction: Double? { history.transactions > 0 ? Double(eventsRead) / Double(history.transactions) : 1 }
@@ -64,20 +70,24 @@ struct StoredHistory: HistorySource {
         }
     }
 
+    /// A hash, because a table of all ids would grow with the history.
+    private static func number(_ id: TransactionID) -> Int {
+        var mixer = SeededRandom(seed: UInt64(id.rawValue >> 64))
+        return Int(truncatingIfNeeded: mixer.next() ^ UInt64(truncatingIfNeeded: id.rawValue))
+    }
+
     /// Nil for an item that training does not use.
     private mutating func training(_ item: LedgerHistoryItem) throws -> Training.HistoryItem? {
         switch item {
         case .transaction(let transaction):
             let event = try opener.event(of: transaction)
-            let number = eventsRead
             eventsRead += 1
             guard event.kind == .payment else { return .other(event, transaction.ruling) }
-            numbers[transaction.id] = number
-            return .payment(event, number: number, ruling: transaction.ruling)
+            return .payment(event, number: Self.number(transaction.id), ruling: transaction.ruling)
         case .label(let label):
-            return .label(try opener.event(of: label), number: numbers[label.id] ?? -1)
+            return .label(try opener.event(of: label), number: Self.number(label.id))
         case .outcome(let new, _):
-            return .outcome(try opener.event(of: new), number: numbers[new.report.id])
+            return .outcome(try opener.event(of: new), number: Self.number(new.report.id))
         case .change, .fill: return nil
         }
     }

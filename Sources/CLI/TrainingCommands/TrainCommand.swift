@@ -16,7 +16,7 @@ struct TrainCommand: AsyncParsableCommand {
         abstract: "Train a model and write it to a file.",
         discussion: """
             Replays labelled payments through the profiles and trains the isolation forest, the transformer and their \
-            fusion on what is known at the end: reported frauds, and payments that had no label for --presumed days. \
+            fusion on what is known at the end: reported frauds, and payments that went through and got no label. \
             `redoubt model push` sends the file to a cluster.
 
             History comes from a node's PostgreSQL, by the node's own configuration file (the rules and lists in use \
@@ -54,8 +54,10 @@ struct TrainCommand: AsyncParsableCommand {
 
     @Option(
         name: .long,
-        help: ArgumentHelp("Days after which a payment without a label counts as genuine.", valueName: "days"))
-    var presumed = 14
+        help: ArgumentHelp(
+            "Days after which a payment without a label is genuine. Default: by the delays of the labels.",
+            valueName: "days"))
+    var presumed: Int?
 
     @Option(name: .long, help: "The random seed. Equal seeds give equal models.")
     var seed: UInt64 = 1
@@ -120,20 +122,25 @@ struct TrainCommand: AsyncParsableCommand {
     }
 
     private func train(_ progress: inout ProgressLine) throws -> DetectionModel {
-        var options = HistoryTraining.Options()
+        let stored = try node.map(StoredHistory.init)
+        var options = stored?.trainingOptions ?? HistoryTraining.Options()
+        if train != nil { options.bounds.days = nil }
         options.window = train.flatMap { DayRange($0) }.map { $0.startMicroseconds..<$0.endMicroseconds }
-        options.presumedAfterDays = presumed
+        if let presumed { options.presumedAfterDays = presumed }
         options.name = modelName
         options.createdAtMicroseconds = wallClockMicroseconds()
         options.trainer.seed = seed
         options.trainer.alertsPerDay = alerts ?? 100
         options.trainer.costs = parsedCosts
         if generated == nil { options.trainer.prior = .shipped }
-        if let node {
-            var source = try StoredHistory(configurationPath: node)
-            options.users = source.users
-            options.merchants = source.merchants
-            return try HistoryTraining(options).run(&source, rules: source.rules, lists: source.lists) {
+        func warn(_ text: String) { StandardError.line("Warning: \(text)") }
+        if var source = stored {
+            let registry = source.registry
+            let models = try Learner.Models(registry)
+            let rules = registry.extending(try source.survey().extendingWithWarnings(registry.program), for: models.all)
+            options.active = models.active
+            options.clockMicroseconds = options.createdAtMicroseconds
+            return try HistoryTraining(options).run(&source, rules: rules, lists: registry.valueLists, warn: warn) {
                 progress.show(fraction: $0, $1)
             }
         }
@@ -150,9 +157,13 @@ struct TrainCommand: AsyncParsableCommand {
         }
         let rules = try rules.program()
         let files = PaymentFiles(labelDelayDays: delay, options: try tables.reading(), rules: rules)
-        var source = RecordedHistory(
-            try files.read(data ?? "") { progress.show(fraction: $0, "reading \($1)") })
-        return try HistoryTraining(options).run(&source, rules: rules) { progress.show(fraction: $0, $1) }
+        let payments = try files.read(data ?? "") { progress.show(fraction: $0, "reading \($1)") }
+        let extended = FieldSurvey(payments).extendingWithWarnings(rules)
+        var source = RecordedHistory(payments)
+        options.active = .shipped
+        return try HistoryTraining(options).run(&source, rules: extended, warn: warn) {
+            progress.show(fraction: $0, $1)
+        }
     }
 }
 

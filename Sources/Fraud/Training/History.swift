@@ -49,9 +49,15 @@ public protocol HistorySource {
     mutating func next() throws(TrainingError) -> HistoryItem?
     /// The share of the items that `next` has returned, 0...1; nil if unknown.
     var fraction: Double? { get }
+    /// Whether the payment is going to be labelled as a fraud. It only keeps such rows from being thinned out.
+    func mayBeFraud(_ number: Int) -> Bool
 }
 
-/// Payments in memory. A label takes effect before the first payment that is not earlier than the label.
+extension HistorySource {
+    public func mayBeFraud(_ number: Int) -> Bool { false }
+}
+
+/// Payments in memory. A label takes effect before the first payment that is not earlier than the label, or else after the last payment.
 public struct RecordedHistory: HistorySource {
     private let payments: [LabelledPayment]
     /// Positions in `payments`, sorted by the time of the labels.
@@ -68,14 +74,15 @@ public struct RecordedHistory: HistorySource {
 
     public var fraction: Double? { payments.isEmpty ? 1 : Double(nextPayment) / Double(payments.count) }
 
+    public func mayBeFraud(_ number: Int) -> Bool { payments[number].isFraud }
+
     public mutating func next() -> HistoryItem? {
-        guard nextPayment < payments.count else { return nil }
         if nextLabel < labelled.count {
             let position = labelled[nextLabel]
             let payment = payments[position]
             // Even with an earlier time a label cannot come before its payment.
             if let time = payment.labelledAtMicroseconds, position < nextPayment,
-                time <= payments[nextPayment].event.occurredAtMicroseconds
+                nextPayment == payments.count || time <= payments[nextPayment].event.occurredAtMicroseconds
             {
                 nextLabel += 1
                 let label = LabelEvent(
@@ -84,6 +91,7 @@ public struct RecordedHistory: HistorySource {
                 return .label(label, number: position)
             }
         }
+        guard nextPayment < payments.count else { return nil }
         defer { nextPayment += 1 }
         let event = payments[nextPayment].event
         let ruling = payments[nextPayment].ruling
@@ -100,15 +108,19 @@ public struct HistoryReplay: Sendable {
         public let observation: Observation
         /// The user's payments before this one.
         public let history: TokenSequence
+        public let ruling: Ruling
+        /// See `HistorySource.mayBeFraud`.
+        let mayBeFraud: Bool
 
         /// As far as it was known after the decision.
-        public let course: Course
+        public var course: Course { Course(ruling, event.outcome) }
 
         package init(
             number: Int, event: PaymentEvent, observation: Observation, history: TokenSequence,
-            ruling: Ruling = .approve
+            ruling: Ruling = .approve, mayBeFraud: Bool = false
         ) {
-            course = Course(ruling, event.outcome)
+            self.ruling = ruling
+            self.mayBeFraud = mayBeFraud
             self.number = number
             self.event = event
             self.observation = observation
@@ -119,16 +131,16 @@ public struct HistoryReplay: Sendable {
     private var profiles: Profiles
 
     /// Limits the remembered users and merchants; see `Profiles`.
-    public init(users: Int, merchants: Int, rules: RuleProgram = .standard) {
+    public init(users: Int, merchants: Int, rules: RuleProgram = .standard, lists: ValueLists = ValueLists()) {
         profiles = Profiles(users: max(2, users), merchants: max(2, merchants))
-        profiles.counters.adopt(rules)
+        profiles.counters.adopt(rules, lists: lists)
     }
 
     /// Reads the source to its end. `progress` is called from time to time.
     public mutating func run(
         _ source: inout some HistorySource, progress: (Double?) -> Void = { _ in }, payment: (Visit) -> Void,
         label: (LabelEvent, _ number: Int) -> Void = { _, _ in },
-        course: (Course, _ number: Int) -> Void = { _, _ in }
+        outcome: (PaymentOutcome?, _ number: Int) -> Void = { _, _ in }
     ) throws(TrainingError) {
         var items = 0
         while let item = try source.next() {
@@ -137,12 +149,15 @@ public struct HistoryReplay: Sendable {
                 var observation = profiles.observe(event)
                 observation.counts = profiles.counters.take(event)
                 let history = profiles[user: event.userKey]?.sequence ?? TokenSequence()
-                payment(Visit(number: number, event: event, observation: observation, history: history, ruling: ruling))
+                payment(
+                    Visit(
+                        number: number, event: event, observation: observation, history: history, ruling: ruling,
+                        mayBeFraud: source.mayBeFraud(number)))
                 profiles.fold(event, observation.token, ruling)
                 if profiles.counters.readDecisions { profiles.counters.note(ruling, of: event) }
             case .other(let event, let ruling): profiles.counters.fold(event, ruling)
             case .outcome(let event, let number):
-                if let number { course(event.after.course, number) }
+                if let number { outcome(event.after.event.outcome, number) }
                 profiles.fold(event)
             case .label(let event, let number):
                 label(event, number)

@@ -7,8 +7,13 @@ public struct HistoryTraining: Sendable {
         public var window: Range<Int64>?
         /// The profiles know too little at first.
         public var warmUpDays = 14
-        /// An unlabelled payment counts as genuine after this many days. Younger ones are not used for training.
-        public var presumedAfterDays = 14
+        /// An unlabelled payment counts as genuine after this many days; nil: by the delays of the labels.
+        public var presumedAfterDays: Int?
+        public var bounds = TrainingSamples.Bounds.none
+        /// The model that decides today. The new one keeps its blocks.
+        public var active: DetectionModel?
+        /// No label can be later than this time.
+        public var clockMicroseconds = PaymentEvent.occurredAtRange.upperBound
         /// How many users and merchants the profiles remember. Use the limits of the nodes that will run the model.
         public var users = 1_000_000
         public var merchants = 1_000_000
@@ -26,10 +31,16 @@ public struct HistoryTraining: Sendable {
     /// Reads the source to its end, and trains with the labels known by then.
     public func run(
         _ source: inout some HistorySource, rules: RuleProgram = .standard, lists: ValueLists = ValueLists(),
-        progress: ModelTrainer.Progress = { _, _ in }
+        warn: (String) -> Void = { _ in }, progress: ModelTrainer.Progress = { _, _ in }
     ) throws(TrainingError) -> DetectionModel {
-        var samples = TrainingSamples(rules: rules, lists: lists)
-        try collect(&source, into: &samples) { progress(0.2 * $0, "replaying history") }
+        var samples = TrainingSamples(rules: rules, lists: lists, bounds: options.bounds)
+        let times = try collect(&source, into: &samples) { progress(0.2 * $0, "replaying history") }
+        let warmUp = options.window == nil ? Int64(options.warmUpDays) * CalendarDay.microseconds : 0
+        samples.trim(before: times.lowerBound + warmUp)
+        let now = times.upperBound
+        samples.presumeGenuine(at: now, samples.labelDelays(at: now, presumedDays: options.presumedAfterDays))
+        if let active = options.active { samples.keepBlocks(of: active) }
+        samples.selectInputs().warnings.forEach(warn)
         return try train(samples) { progress(0.2 + 0.8 * $0, $1) }
     }
 
@@ -59,26 +70,33 @@ public struct HistoryTraining: Sendable {
             samples, name: options.name, createdAtMicroseconds: options.createdAtMicroseconds, progress: progress)
     }
 
-    private func collect(
+    /// Replays the source, and returns the times from its earliest payment to its latest payment or label.
+    @discardableResult
+    public func collect(
         _ source: inout some HistorySource, into samples: inout TrainingSamples, firstNumber: Int = 0,
-        progress: (Double) -> Void
-    ) throws(TrainingError) {
-        var replay = HistoryReplay(users: options.users, merchants: options.merchants, rules: samples.rules)
-        var first: Int64?
+        progress: (Double) -> Void = { _ in }
+    ) throws(TrainingError) -> ClosedRange<Int64> {
+        var replay = HistoryReplay(
+            users: options.users, merchants: options.merchants, rules: samples.rules, lists: samples.lists)
+        var first = Int64.max
         var last: Int64 = 0
         try replay.run(
             &source, progress: { progress($0 ?? 0) },
             payment: { visit in
                 let time = visit.event.occurredAtMicroseconds
-                if first == nil { first = time }
+                first = min(first, time)
                 last = max(last, time)
-                let start = (first ?? 0) + Int64(options.warmUpDays) * CalendarDay.microseconds
-                if options.window.map({ $0.contains(time) }) ?? (time >= start) {
-                    samples.append(visit, number: firstNumber + visit.number)
-                }
+                if options.window?.contains(time) ?? true { samples.append(visit, number: firstNumber + visit.number) }
             },
-            label: { label, number in samples.label(firstNumber + number, label.verdict) },
-            course: { course, number in samples.setCourse(course, of: firstNumber + number) })
-        samples.presumeGenuine(before: last - Int64(options.presumedAfterDays) * CalendarDay.microseconds)
+            label: { label, number in
+                // Version 0.2 took any time. Such a label counts as an old one.
+                let isPossible =
+                    label.labelledAtMicroseconds <= options.clockMicroseconds + PaymentEvent.maximumLeadMicroseconds
+                let time = isPossible ? label.labelledAtMicroseconds : label.payment.occurredAtMicroseconds
+                last = max(last, time)
+                samples.label(firstNumber + number, label.verdict, atMicroseconds: time)
+            },
+            outcome: { samples.setOutcome($0, of: firstNumber + $1) })
+        return min(first, last)...last
     }
 }

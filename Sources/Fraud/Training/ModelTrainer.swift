@@ -8,19 +8,24 @@ import Synchronization
 public struct ModelTrainer: Sendable {
     public struct Options: Sendable {
         public var seed: UInt64 = 1
-        /// Folds of users for cross-fitting, at least 2.
+        /// Folds for cross-fitting, at least 2.
         public var folds = 2
         public var forest = IsolationForest.Options()
         /// The maximum of rows for the forest.
         public var forestRows = 100_000
         public var transformer = TransformerTrainer.Options()
-        /// The transformer is trained on the last days of the window, at most this many.
+        /// The transformer is trained on so many days before the latest frauds.
         public var transformerDays = 28
         public var fusion = BoostedTreesTrainer.Options()
         /// The result is the average of this many fusions with different seeds.
         public var fusions = 4
-        /// The maximum of rows for the fusion.
+        /// The maximum of honest payments for the fusion, in all and for each known fraud. More would only cost time.
         public var fusionRows = 250_000
+        public var genuinePerFraud = 400
+        /// An example counts half as much as one that is so many days younger; nil: all count alike.
+        public var halfLifeDays: Double?
+        /// The prior knows nothing of own inputs, so each fusion begins with so many trees that read only those.
+        public var ownTrees = 0
         /// Alerts that analysts can handle each day.
         public var alertsPerDay = 100.0
         /// If set, the costs determine the thresholds, not `alertsPerDay` and `blockProbability`.
@@ -31,7 +36,7 @@ public struct ModelTrainer: Sendable {
         public var usesAllProcessors = true
         /// A model without own inputs to begin with. The new one knows its attacks, also if the labels have none of them.
         public var prior: DetectionModel?
-        /// With fewer known frauds the prior's transformer stays.
+        /// With fewer known frauds the prior's forest and transformer stay.
         public var fraudsForTransformer = 300
         /// For `DecisionThresholds`. Nil: it follows from how common fraud is.
         public var doubtfulProbability: Float?
@@ -47,12 +52,12 @@ public struct ModelTrainer: Sendable {
             fusion.columnShare = 0.3
             // A dozen frauds that the prior finds harmless must be enough for a leaf.
             (fusion.minimumChildWeight, fusion.l2) = (0.02, 8)
-            fusion.directions = CommonSense.directions
+            fusion.directions = MonotonicConstraints.directions
         }
 
         /// For a model that judges businesses which it has never seen.
         public mutating func makePortable() {
-            (fusion.columns, fusion.minimumChildWeight, fusion.l2) = (CommonSense.portableColumns, 10, 30)
+            (fusion.columns, fusion.minimumChildWeight, fusion.l2) = (MonotonicConstraints.portableColumns, 10, 30)
             (fusions, fusion.trees, fusion.columnShare, forest.trees) = (1, 160, 0.5, 24)
             fusion.learningRate = 0.1
             (transformerDays, transformer.epochs, isPortable) = (365, 12, true)
@@ -77,11 +82,13 @@ public struct ModelTrainer: Sendable {
         try fit(samples, name: name, createdAtMicroseconds: createdAtMicroseconds, progress: progress).model
     }
 
-    /// With its rows, and what trees say of each that were not trained on the row's user.
-    typealias Fit = (model: DetectionModel, rows: [Int], weights: [Float], probabilities: [Float])
+    /// With what trees say of each tested row that were not trained on the row's fold.
+    typealias Fit = (model: DetectionModel, probabilities: [Float], warnings: [String])
 
+    /// - Parameter testing: the rows for calibration and thresholds; nil: those of the training.
     func fit(
-        _ samples: TrainingSamples, name: String, createdAtMicroseconds: Int64, progress: Progress
+        _ samples: TrainingSamples, name: String, createdAtMicroseconds: Int64,
+        testing: TrainingSamples.Selection? = nil, progress: Progress = { _, _ in }
     ) throws(TrainingError) -> Fit {
         let frauds = samples.fraudCount
         let genuine = samples.labels.count { $0 == .genuine }
@@ -91,34 +98,34 @@ public struct ModelTrainer: Sendable {
                     + "20 and \(Self.leastGenuine) are the least")
         }
         progress(0, "forest")
-        let forest = forest(samples)
         let hasFewFrauds = frauds < options.fraudsForTransformer
-        let (transformer, logits) = self.transformer(samples, isKept: hasFewFrauds, progress)
-        // More genuine payments would only cost time.
-        let (rows, weights) = samples.chosenRows(maximum: min(options.fusionRows, 400 * frauds))
-        let labels: [UInt8] = rows.map { samples.labels[$0] == .fraud ? 1 : 0 }
-        // Many frauds say more than other businesses and common sense do. But a rule's points never lower a score.
-        var freer = options
-        freer.fusion.directions = [FusionColumns.rulesScore: 1]
-        let trainer = hasFewFrauds || options.isPortable ? self : ModelTrainer(freer)
-        let selection = options.isPortable ? .empty : samples.selectInputs()
+        // The prior's trees were fitted to the scores of its own forest.
+        let forest = (hasFewFrauds ? options.prior?.forest : nil) ?? forest(samples)
+        let genuineRows = min(options.fusionRows, max(options.genuinePerFraud * frauds, 8_000))
+        let learnt = samples.selection(genuine: genuineRows, halfLifeDays: options.halfLifeDays)
+        let tested = testing ?? learnt
+        let (transformer, logits) = self.transformer(samples, learnt.rows + tested.rows, isKept: hasFewFrauds, progress)
+        let trainer = ModelTrainer(fusionOptions(for: samples, learnt.rows, hasFewFrauds: hasFewFrauds))
+        let chosen = options.isPortable ? .empty : samples.selectInputs()
         let prior = options.prior?.fusion.scaled(by: hasFewFrauds ? 1 : 0.3).widened(
-            to: FusionColumns.count + 2 * selection.indexes.count)
-        @Sendable func examples(_ inputs: [OwnInput]) -> BoostedTreesTrainer.Examples {
-            let table = samples.fusionTable(rows, forest: forest, logits: logits, inputs: inputs)
-            var examples = BoostedTreesTrainer.Examples(table: table, labels: labels, weights: weights)
-            examples.offsets = prior?.margins(table)
+            to: FusionColumns.count + 2 * chosen.indexes.count)
+        @Sendable func examples(_ part: TrainingSamples.Selection, _ inputs: [OwnInput]) -> BoostedTreesTrainer.Examples
+        {
+            var examples = BoostedTreesTrainer.Examples(
+                table: samples.fusionTable(part.rows, forest: forest, logits: logits, inputs: inputs),
+                labels: part.rows.map { samples.labels[$0] == .fraud ? 1 : 0 }, weights: part.weights)
+            examples.offsets = prior?.margins(examples.table)
             return examples
         }
         progress(0.7, "calibration")
         let fitted = trainer.crossFittedMargins(
-            users: rows.map { samples.users[$0] }, folds: hasFewFrauds ? 5 : options.folds
-        ) {
-            examples(samples.ownInputs(selection, learntFrom: $0.map { rows[$0] }))
-        }
-        let inputs = samples.ownInputs(selection, learntFrom: rows)
-        let all = examples(inputs)
-        let (trust, margins) = blend(fitted, all)
+            samples, chosen, learnt: learnt, tested: tested, folds: frauds < 300 ? 5 : hasFewFrauds ? 3 : options.folds,
+            examples)
+        let inputs = samples.ownInputs(chosen, learntFrom: learnt)
+        let all = examples(learnt, inputs)
+        let labels: [UInt8] = tested.rows.map { samples.labels[$0] == .fraud ? 1 : 0 }
+        let weights = tested.weights
+        let (trust, margins) = prior == nil ? (1, fitted.own) : blend(fitted.own, prior: fitted.prior, labels: labels)
         let calibration = Calibration(fitting: margins, labels: labels, weights: weights)
         let probabilities = margins.map(calibration.probability)
         progress(0.82, "fusion")
@@ -129,22 +136,21 @@ public struct ModelTrainer: Sendable {
             ?? DecisionThresholds(
                 alertsPerDay: options.alertsPerDay, probabilities: probabilities, weights: weights, days: samples.days,
                 block: options.blockProbability)
-        let doubtful = options.doubtfulProbability ?? min(5 * Float(frauds) / Float(frauds + genuine), 0.1)
-        // The fusion's results on the window's payments if it is not trained on their users.
+        let doubtful = options.doubtfulProbability ?? min(5 * Float(frauds) / weights.reduce(0, +), 0.1)
         let ranking = Ranking(scores: margins, isFraud: labels.map { $0 == 1 })
         var metrics: [String: Double] = [:]
         metrics["cross_fitted_auc"] = ranking.areaUnderROC
         metrics["cross_fitted_ap"] = ranking.averagePrecision
         let header = ModelHeader(
-            name: name, createdAtMicroseconds: createdAtMicroseconds, trainedFromMicroseconds: samples.times.first ?? 0,
-            trainedToMicroseconds: (samples.times.last ?? 0) + 1, rows: genuine + frauds, frauds: frauds,
+            name: name, createdAtMicroseconds: createdAtMicroseconds, trainedFromMicroseconds: samples.times.min() ?? 0,
+            trainedToMicroseconds: (samples.times.max() ?? 0) + 1, rows: genuine + frauds, frauds: frauds,
             seeds: [options.seed], metrics: metrics)
         let model = DetectionModel(
             header: header, forest: forest, transformer: transformer,
             fusion: prior?.adding(own.scaled(by: trust)) ?? own,
             calibration: calibration, thresholds: thresholds.with(doubtful: doubtful, clear: options.clearProbability),
             ownInputs: inputs)
-        return (model.withoutUnreadInputs(), rows, weights, probabilities)
+        return (model.withoutUnreadInputs(), probabilities, chosen.warnings)
     }
 
     // MARK: - Forest
@@ -168,8 +174,10 @@ public struct ModelTrainer: Sendable {
     // MARK: - Transformer
 
     /// With a logit for each row, from a transformer that was not trained on the row's user.
-    private func transformer(_ samples: TrainingSamples, isKept: Bool, _ progress: Progress) -> (Transformer, [Float]) {
-        if isKept, let kept = options.prior?.transformer { return (kept, samples.logits(by: kept)) }
+    private func transformer(_ samples: TrainingSamples, _ rows: [Int], isKept: Bool, _ progress: Progress) -> (
+        Transformer, [Float]
+    ) {
+        if isKept, let kept = options.prior?.transformer { return (kept, samples.logits(of: rows, by: kept)) }
         let sequences = samples.sequences(learntFrom: transformerStart(samples))
         let learner = transformerTrainer(usesMerchantLabels: !options.isPortable)
         let logits = learner.crossFittedLogits(sequences, folds: options.folds) { fold, state in
@@ -184,7 +192,9 @@ public struct ModelTrainer: Sendable {
     }
 
     private func transformerStart(_ samples: TrainingSamples) -> Int64 {
-        (samples.times.last ?? 0) - Int64(options.transformerDays) * CalendarDay.microseconds
+        let frauds = samples.times.indices.filter(samples.isKnownFraud).map { samples.times[$0] }
+        let first = frauds.sorted().suffix(options.fraudsForTransformer).first ?? 0
+        return first - Int64(options.transformerDays) * CalendarDay.microseconds
     }
 
     private func transformerTrainer(usesMerchantLabels: Bool) -> TransformerTrainer {
@@ -205,35 +215,47 @@ public struct ModelTrainer: Sendable {
 
     // MARK: - Fusion
 
-    /// The margin of each row from a fusion that was not trained on the row's user.
-    /// - Parameter examples: gives all rows, as they look with the labels of the named ones alone.
+    private func fusionOptions(for samples: TrainingSamples, _ rows: [Int], hasFewFrauds: Bool) -> Options {
+        var options = options
+        guard !options.isPortable else { return options }
+        // Many frauds say more than other businesses do. But a rule's points never lower a score.
+        if !hasFewFrauds { options.fusion.directions = [FusionColumns.rulesScore: 1] }
+        let calendars = samples.calendarColumns(in: rows.filter { samples.labels[$0] == .genuine })
+        options.fusion.columns = Set(0..<FusionColumns.count + 2 * samples.own.count).subtracting(calendars)
+        return options
+    }
+
+    /// For each tested row the prior's margin, and what trees add to it that were trained on the other folds.
     private func crossFittedMargins(
-        users: [UInt64], folds count: Int, _ examples: @Sendable ([Int]) -> BoostedTreesTrainer.Examples
-    ) -> [Float] {
-        let folds = users.map { TransformerTrainer.fold(of: $0, folds: count) }
+        _ samples: TrainingSamples, _ chosen: InputSelection, learnt: TrainingSamples.Selection,
+        tested: TrainingSamples.Selection, folds count: Int,
+        _ examples: @Sendable (TrainingSamples.Selection, [OwnInput]) -> BoostedTreesTrainer.Examples
+    ) -> (prior: [Float], own: [Float]) {
+        let folds = samples.folds(count: count)
         let parts = concurrently(count) { fold in
-            let inside = folds.indices.filter { folds[$0] != fold }
-            let outside = folds.indices.filter { folds[$0] == fold }
-            let all = examples(inside)
-            let margins = fusion(all.rows(at: inside), seed: options.seed).margins(all.table.rows(at: outside))
-            return (rows: outside, margins: zip(outside, margins).map { $1 + (all.offsets?[$0] ?? 0) })
+            let inside = learnt.filter { folds[$0] != fold }
+            let inputs = samples.ownInputs(chosen, learntFrom: inside)
+            let trees = fusion(examples(inside, inputs), seed: options.seed)
+            let outside = examples(tested.filter { folds[$0] == fold }, inputs)
+            return (prior: outside.offsets, own: trees.margins(outside.table))
         }
-        var margins = [Float](repeating: 0, count: users.count)
-        for part in parts {
-            for (row, margin) in zip(part.rows, part.margins) { margins[row] = margin }
+        var margins: (prior: [Float], own: [Float]) = ([], [])
+        var next = [Int](repeating: 0, count: count)
+        for fold in tested.rows.lazy.map({ folds[$0] }) {
+            margins.prior.append(parts[fold].prior?[next[fold]] ?? 0)
+            margins.own.append(parts[fold].own[next[fold]])
+            next[fold] += 1
         }
         return margins
     }
 
     /// Finds how much of the new trees to add to the prior: with few frauds a part is often best. The prior stays, so
     /// that it still knows the frauds of which the labels have none.
-    private func blend(_ margins: [Float], _ examples: BoostedTreesTrainer.Examples) -> (trust: Float, margins: [Float])
-    {
-        guard let prior = examples.offsets else { return (1, margins) }
-        let isFraud = examples.labels.map { $0 == 1 }
+    private func blend(_ own: [Float], prior: [Float], labels: [UInt8]) -> (trust: Float, margins: [Float]) {
+        let isFraud = labels.map { $0 == 1 }
         let before = Ranking(scores: prior, isFraud: isFraud).averagePrecision ?? 0
         let blends = [1, 0.7, 0.45, 0.2].map { (trust: Float) in
-            let blend = zip(margins, prior).map { trust * $0 + (1 - trust) * $1 }
+            let blend = zip(own, prior).map { trust * $0 + $1 }
             return (
                 trust: trust, margins: blend,
                 gain: (Ranking(scores: blend, isFraud: isFraud).averagePrecision ?? 0) - before
@@ -247,6 +269,16 @@ public struct ModelTrainer: Sendable {
     private func fusion(_ examples: BoostedTreesTrainer.Examples, seed: UInt64) -> BoostedTrees {
         var fusionOptions = options.fusion
         fusionOptions.seed = seed
+        if options.ownTrees > 0, examples.table.columns.count > FusionColumns.count {
+            var ownOptions = fusionOptions
+            ownOptions.columns = Set(FusionColumns.count..<examples.table.columns.count)
+            ownOptions.columnShare = 0.8
+            ownOptions.trees = options.ownTrees
+            let first = BoostedTreesTrainer(ownOptions).train(examples)
+            var rest = examples
+            rest.offsets = first.margins(examples.table).enumerated().map { $1 + (examples.offsets?[$0] ?? 0) }
+            return first.adding(BoostedTreesTrainer(fusionOptions).train(rest))
+        }
         var trees = BoostedTreesTrainer(fusionOptions).train(examples)
         guard options.isPortable else { return trees }
         // The transformer reads amounts and hours as they are, so half of the trees do without it. Each business has its

@@ -1,3 +1,4 @@
+import API
 import Basics
 public import Deliveries
 import Foundation
@@ -72,8 +73,12 @@ public struct NodeConfiguration: Sendable {
         public var asksFirst = false
         /// Nil: it depends on how long a step takes.
         public var minutesBetweenSteps: Int?
-        /// The latest ones; about 1 KB of memory each.
-        public var payments = 500_000
+        /// The most that a training keeps; about 1 KB of memory each.
+        public var payments = LearningStep.payments
+        /// How far a training looks back.
+        public var days = LearningStep.days
+        /// After so many days a payment without a label counts as honest; nil: by the delays of the labels.
+        public var presumedDays: Int?
     }
 
     public var clusterID: String
@@ -225,6 +230,8 @@ extension NodeConfiguration.Learning {
         asksFirst = try section.optionalBoolean("ask_first") ?? asksFirst
         minutesBetweenSteps = try section.optionalInteger("minutes_between_steps", in: 1...100_000)
         try section.read("payments", into: &payments, in: 10_000...10_000_000)
+        try section.read("days", into: &days, in: 7...3_650)
+        presumedDays = try section.optionalInteger("presumed_days", in: 0...365)
     }
 }
 

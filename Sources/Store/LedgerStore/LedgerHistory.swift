@@ -191,15 +191,22 @@ public final class LedgerHistory {
         return connection
     }
 
-    /// The number of labels that say `fraud`, up to `limit`. Later labels may have taken some back.
-    public func fraudLabels(upTo limit: Int) throws(PostgresError) -> Int {
-        let count = try idleConnection.query(
+    /// The payments of the latest labels that say `fraud`. Later labels may have taken some back.
+    public func latestFrauds(upTo limit: Int) throws(PostgresError) -> [TransactionID] {
+        let result = try idleConnection.query(
             """
-            SELECT count(*) FROM (
-                SELECT FROM labels WHERE verdict = 'fraud' AND previous IS DISTINCT FROM verdict LIMIT $1
-            ) l
+            SELECT transaction_id FROM labels WHERE verdict = 'fraud' AND previous IS DISTINCT FROM verdict
+            ORDER BY log_index DESC, position DESC LIMIT $1
             """, [.int8(Int64(limit))])
-        return Int(try count.int8(0, 0))
+        return try result.mapRows { (row) throws(PostgresError) in try result.id(row, 0) }
+    }
+
+    /// The entries after this one have the latest `count` events, and perhaps others.
+    public func entry(beforeLatest count: Int) throws(PostgresError) -> LogIndex {
+        try idleConnection.query(
+            "SELECT coalesce(min(log_index) - 1, 0) FROM (SELECT log_index FROM transactions ORDER BY id DESC LIMIT $1) t",
+            [.int8(Int64(count))]
+        ).index(0, 0)
     }
 
     /// Rules, lists and models as they are at the end.

@@ -47,11 +47,11 @@ import TrainingCommands
     @Test("keep to the budget, find frauds, and are the same each time")
     func weeks() throws {
         let result = try live(seed: 31, days: 10)
-        let sum = result.days.dropFirst().reduce(into: result.days[0]) { $0.add($1) }
+        let sum = LifeFigures(result.days)
         #expect(1...sum.payments / 100 + 8 ~= sum.reviewed - sum.clear)
         // A quarter of the alerts at least is fraud; one payment in a hundred is.
         #expect(try #require(sum.precision) >= 0.25)
-        #expect(result.patterns.values.reduce(0) { $0 + $1.found } == sum.found)
+        #expect(sum.patterns.values.reduce(0) { $0 + $1.found } == sum.found)
         let again = try live(seed: 31, days: 10)
         #expect(again.days.map(\.scores) == result.days.map(\.scores))
         let report = LifeReport(result, perThousand: 10)

@@ -1,3 +1,4 @@
+import API
 import Basics
 import Detection
 import Security
@@ -8,7 +9,7 @@ import Training
 /// else gets a label.
 private struct Shop {
     let rules = try! RuleProgram(yaml: "fields: {shipping: text, limit: number}\nrules: []")
-    let payments: [LabelledPayment]
+    var payments: [LabelledPayment]
 
     init() {
         var random = SeededRandom(seed: 4)
@@ -29,9 +30,17 @@ private struct Shop {
         }
     }
 
+    mutating func block(_ number: Int) {
+        payments[number] = LabelledPayment(
+            event: payments[number].event, isFraud: false, labelledAtMicroseconds: nil, ruling: .block)
+    }
+
     static func time(day: Int) -> Int64 { Int64(20_000 + day) * CalendarDay.microseconds }
 
-    func step(day: Int, active: DetectionModel?, shadow: DetectionModel? = nil, rejected: DetectionModel? = nil) throws
+    func step(
+        day: Int, active: DetectionModel?, shadow: DetectionModel? = nil, rejected: DetectionModel? = nil,
+        previous: DetectionModel? = nil
+    ) throws
         -> Learner.Step
     {
         var source = RecordedHistory(Array(payments.prefix(300 * day)))
@@ -39,26 +48,30 @@ private struct Shop {
         var samples = TrainingSamples(rules: rules, lists: ValueLists())
         try replay.run(
             &source, payment: { samples.append($0) },
-            label: { samples.label($1, $0.verdict, atMicroseconds: $0.labelledAtMicroseconds) })
+            label: { label, number in
+                guard label.labelledAtMicroseconds < Self.time(day: day) else { return }
+                samples.label(number, label.verdict, atMicroseconds: label.labelledAtMicroseconds)
+            })
         var options = Learner.Options()
         (options.trainer.prior, options.trainer.fusions) = (try shippedModel.get(), 1)
-        return try Learner(options).next(
-            samples, active: active, shadow: shadow, rejected: rejected, now: Self.time(day: day))
+        var models = Learner.Models(active: active, shadow: shadow)
+        models.rejected = rejected
+        models.previous = previous
+        return try Learner(options).next(samples, models, now: Self.time(day: day))
+    }
+}
+
+extension DetectionModel {
+    fileprivate func with(_ header: ModelHeader) -> DetectionModel {
+        DetectionModel(
+            header: header, forest: forest, transformer: transformer, fusion: fusion, calibration: calibration,
+            thresholds: thresholds, ownInputs: ownInputs)
     }
 }
 
 extension Learner.Step {
-    fileprivate var text: String {
-        switch self {
-        case .wait(let reason): reason
-        case .shadow: "shadow"
-        case .replace: "replace"
-        case .activate: "activate"
-        case .drop: "drop"
-        }
-    }
-
-    fileprivate var winner: DetectionModel? { if case .replace(let model, _) = self { model } else { nil } }
+    fileprivate var text: String { action == .wait ? detail : action.rawValue }
+    fileprivate var winner: DetectionModel? { action == .replace ? model : nil }
 }
 
 @Suite("A cluster trains on its own payments") struct LearnerTests {
@@ -95,6 +108,41 @@ extension Learner.Step {
         #expect(try shop.step(day: 12, active: backwards(model), shadow: model).text == "activate")
         #expect(try shop.step(day: 13, active: backwards(model)).text == "replace")
         #expect(try shop.step(day: 6, active: nil, shadow: model).text == "drop")
+    }
+
+    @Test func `and takes back a model that turns out worse`() throws {
+        let model = try #require(try shop.step(day: 9, active: nil).winner)
+        #expect(try shop.step(day: 10, active: backwards(model), previous: model).action == .wait)
+        #expect(try shop.step(day: 12, active: backwards(model), previous: model).action == .rollBack)
+        #expect(try shop.step(day: 12, active: model, previous: backwards(model)).action == .wait)
+    }
+
+    @Test func `and keeps blocking what gets no label any more`() throws {
+        let model = try #require(try shop.step(day: 9, active: nil).winner)
+        var blocking = shop
+        // No order to a locker has ever gone through.
+        for number in stride(from: 0, to: 6_000, by: 100) { blocking.block(number) }
+        let forgetful = try #require(try blocking.step(day: 16, active: nil).winner)
+        var header = model.header
+        header.frauds = 0
+        let next = try #require(try blocking.step(day: 16, active: model.with(header)).model)
+        func score(_ model: DetectionModel) -> Float {
+            let event = shop.payments[100].event
+            return Detector(model: model, rules: shop.rules, lists: ValueLists(), cacheCapacity: 1)
+                .assess(event, Profiles(capacity: 2).observe(event), history: TokenSequence()).score
+        }
+        #expect(score(forgetful) < 0.1)
+        #expect(score(next) > 0.5)
+        #expect(next.header.frauds == forgetful.header.frauds)
+    }
+
+    @Test func `and asks a person before it approves what is blocked today`() throws {
+        let model = try #require(try shop.step(day: 9, active: nil).winner)
+        var blocking = shop
+        for number in 1...10 { blocking.block(number) }
+        let step = try blocking.step(day: 12, active: backwards(model), shadow: model)
+        #expect(step.needsPerson && step.detail.hasPrefix("it might approve 10 of 10 payments"))
+        #expect(try !shop.step(day: 12, active: backwards(model), shadow: model).needsPerson)
     }
 
     /// The same model with the opposite opinion.

@@ -98,8 +98,8 @@ import Testing
         let reader = try LedgerHistory(connectionString: database)
         var frauds = 0
         try reader.read { if case .label(let label) = $0, label.verdict == .fraud { frauds += 1 } }
-        #expect(try reader.fraudLabels(upTo: 1_000) == frauds)
-        #expect(try reader.fraudLabels(upTo: 7) == 7)
+        #expect(try reader.latestFrauds(upTo: 1_000).count == frauds)
+        #expect(try reader.latestFrauds(upTo: 7).count == 7)
         let (all, through) = try await store.fraudLabels(after: .zero, upTo: 1_000)
         let (limited, _) = try await store.fraudLabels(after: .zero, upTo: 7)
         let (later, _) = try await store.fraudLabels(after: through, upTo: 7)

@@ -19,7 +19,7 @@ extension Findings {
 
 extension FeatureVector {
     /// Whether the payment is one of many attempts, as in a test of cards. For `Observation.modelFeatures`.
-    var showsAttack: Bool {
+    package var showsAttack: Bool {
         if self[.declines1h] >= Retries.mostDeclines || self[.declinedOrders24h] >= 5 { return true }
         func isAttacked(_ origin: Origin, fromSurge surge: Float) -> Bool {
             let isSlowTest = self[origin[.strangersOfDay]] >= 5 && self[origin.declineShare] >= 0.75

@@ -38,9 +38,8 @@ extension TrainingSamples {
     private static let leastFraudsForLeak = 20
 
     /// Leaves out what only existing models read, what is constant, and inferred inputs that give the label away.
-    ///
-    /// - Parameter weight: for how many payments a row stands.
-    public func selectInputs(weight: (Int) -> Float = { _ in 1 }) -> InputSelection {
+    public func selectInputs() -> InputSelection {
+        func weight(_ row: Int) -> Float { weights[row] }
         let rows = labels.indices.filter { labels[$0] != .unknown }
         let looksForLeaks = fraudCount >= Self.leastFraudsForLeak && fraudCount < rows.count
         var selection = InputSelection()

@@ -4,6 +4,12 @@ extension TrainingSamples {
     /// A rarer value says little, and might point to a person.
     private static let leastUsers = 10
 
+    func ownInputs(_ selection: InputSelection, learntFrom examples: Selection) -> [OwnInput] {
+        var weights = weights
+        for (row, weight) in zip(examples.rows, examples.weights) { weights[row] = weight }
+        return ownInputs(selection, learntFrom: examples.rows) { weights[$0] }
+    }
+
     /// The selected inputs, with what these rows say of the common values of texts.
     ///
     /// - Parameter weight: for how many payments a row stands.

@@ -19,7 +19,7 @@ import Synchronization
 /// Each step is a process of its own (`redoubt learn`), which reads this node's PostgreSQL. What it finds out becomes a
 /// change of the log like an operator's, and only if the models in use are still those that it compared.
 final class LearningService: Service, NodePart {
-    private static let author: Author = "redoubt"
+    private static let author = Author(TrainingNote.author)
     private static let running = "a step is running now, which trains or compares models if that is due"
 
     let core: NodeCore
@@ -112,7 +112,8 @@ final class LearningService: Service, NodePart {
             Counter(label: "redoubt_learning_steps_total", dimensions: [("action", step.action.rawValue)]).increment()
             timer.recordNanoseconds((ContinuousClock.now - began).nanoseconds)
             logger.info("learning", metadata: ["action": "\(step.action)", "detail": "\(detail)"])
-            await note(detail, hasFailed: false)
+            for warning in step.warnings { logger.warning("learning", metadata: ["warning": "\(warning)"]) }
+            await note(([detail] + step.warnings).joined(separator: "; "), hasFailed: false)
             return true
         } catch {
             guard isResponsible, !Task.isCancelled else {
@@ -185,10 +186,11 @@ final class LearningService: Service, NodePart {
             let shadowed = try await coordinator.registry.change(.shadowModel(id), author: Self.author)
             record(shadowed, "model \(id) in the shadow: \(step.detail)")
             guard step.action == .replace else { return "the model \(id) scores in the shadow" }
-            return try await activate(id, models, because: step.detail)
+            return try await activate(id, models, step)
         case .activate:
             guard let shadow else { return nil }
-            return try await activate(shadow, models, because: step.detail)
+            return try await activate(shadow, models, step)
+        case .rollBack: return try await takeBack(step)
         case .drop:
             guard let shadow else { return nil }
             try await drop(shadow, because: step.detail)
@@ -197,21 +199,47 @@ final class LearningService: Service, NodePart {
     }
 
     /// Returns whether the model decides now, or what it waits for.
-    private func activate(_ id: ModelID, _ models: ModelCollection, because reason: String) async throws -> String {
+    private func activate(_ id: ModelID, _ models: ModelCollection, _ step: LearningStep) async throws -> String {
         if models.active == nil, let last = models.history.first(where: { $0.role == "active" }) {
             return "\(last.author) lets the rules decide alone, so the model \(id) stays in the shadow"
         }
         let byCommand = Self.question(about: id) + "`redoubt model activate \(id)`"
         // A person who has taken the last model back decides about the next one.
-        let wasRolledBack = coordinator.known { $0.registry.activations.last { $0.role == .active }?.isRollBack }
-        if settings.asksFirst || wasRolledBack == true { return byCommand }
+        let last = models.history.first { $0.role == "active" }
+        let wasRolledBack = last?.rollback == true && last?.author != Self.author.name
+        if settings.asksFirst || step.needsPerson || wasRolledBack { return byCommand }
         // One request for approval is enough.
         if let asked = openQuestion(about: id), asked != byCommand { return asked }
+        try await waitForCounters(of: id, step)
+        let now = try await coordinator.models.models()
+        guard now.active == step.active, now.shadow == id.description else {
+            return "the models have changed while counters were filled, so nothing is done"
+        }
         let receipt = try await coordinator.registry.change(.activateModel(id), author: Self.author)
         let state = receipt.approval.map { "waits in request \($0)" } ?? "decides"
-        record(receipt, "model \(id) \(state): \(reason)")
+        record(receipt, "model \(id) \(state): \(step.detail)")
         guard let request = receipt.approval else { return "the model \(id) decides" }
         return Self.question(about: id) + "approval (request \(request))"
+    }
+
+    /// A model was compared with full counters, and must not decide with less.
+    private func waitForCounters(of id: ModelID, _ step: LearningStep) async throws {
+        // A linearizable read, after which this node's state has the model in its shadow.
+        _ = try await coordinator.models.models()
+        while try await coordinator.read({ state, _ in state.isFillingCounters(of: id) }) {
+            await note("the model \(id) takes over when its counters are filled; \(step.detail)", hasFailed: false)
+            try await Task.sleep(for: .seconds(2))
+        }
+    }
+
+    private func takeBack(_ step: LearningStep) async throws -> String {
+        let subject = "the model \(step.active ?? "") is worse than the one before it"
+        // With four eyes, one request is enough.
+        if let asked = lastNote?.detail, asked.hasPrefix(subject) { return String(asked.prefix { $0 != ";" }) }
+        let receipt = try await coordinator.registry.change(.rollBackModel, author: Self.author)
+        let state = receipt.approval.map { "is taken back if request \($0) is approved" } ?? "is taken back"
+        record(receipt, "\(subject) and \(state): \(step.detail)")
+        return "\(subject) and \(state)"
     }
 
     private static func question(about id: ModelID) -> String { "the model \(id) is better and waits for " }

@@ -2,13 +2,14 @@ import Detection
 
 /// What holds in every business. Trees that keep to it need fewer frauds to learn from, and hold up on payments that are
 /// unlike those of their training.
-enum CommonSense {
+enum MonotonicConstraints {
     /// All else being equal, more of these never makes a payment less suspicious,
     private static let rising: [Feature] =
         [
             .ratioToMean, .amountZ, .ratioToMax, .meanRatio24h, .meanRatio7d, .highCount1d, .highCount3d, .highCount7d,
             .highCount14d, .highShare7d, .highShare14d, .count1h, .smallCount1h, .repeats1h, .merchantFraudShare1d,
             .merchantFraudShare7d, .merchantFraudShare30d, .userFrauds28d, .userLinkedFrauds, .declinedOrders24h,
+            .deviceIsNew, .countryIsNew,
         ]
         + Origin.allCases.flatMap {
             [$0[.surge], $0[.strangerShare], $0[.fraudShare], $0[.linkedFrauds], $0.declineShare]

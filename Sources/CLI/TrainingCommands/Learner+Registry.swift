@@ -1,0 +1,34 @@
+import Detection
+import Ledger
+import Training
+
+extension Learner {
+    /// The one of a cluster with this alert budget.
+    init(_ options: Options, limit: AlertLimit?) {
+        var options = options
+        options.trainer.prior = .shipped
+        if case .perThousand(let alerts) = limit { options.alertShare = Double(alerts) / 1_000 }
+        self.init(options)
+    }
+}
+
+extension Learner.Models {
+    init(_ registry: DetectionRegistry) throws {
+        func model(_ id: ModelID?) throws -> DetectionModel? {
+            try id.flatMap { registry.model($0) }.map { try DetectionModel(decoding: $0.artifact) }
+        }
+        try self.init(active: model(registry.activeModel), shadow: model(registry.shadowModel))
+        if let newest = registry.models.last?.id, newest != registry.activeModel, newest != registry.shadowModel {
+            rejected = try model(newest).flatMap { Learner.made($0) ? $0 : nil }
+        }
+        // A person has the last word: by going back to this model, or by activating it again after it was taken back.
+        let isChosen = registry.activations.contains {
+            $0.isRollBack
+                && ($0.previous == registry.activeModel
+                    || $0.model == registry.activeModel && $0.mark.author != TrainingNote.author)
+        }
+        if let active, Learner.made(active), !isChosen {
+            previous = try model(registry.modelToRollBackTo ?? nil)
+        }
+    }
+}

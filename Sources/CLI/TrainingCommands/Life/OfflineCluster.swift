@@ -1,0 +1,114 @@
+import API
+import Basics
+import Detection
+import Ledger
+import Training
+
+/// A cluster without its servers: the registry, profiles, judge and learner of a node. Events are numbered from zero.
+struct OfflineCluster {
+    private let options: LifeEvaluation.Options
+    private let judge: Judge
+    private let learner: Learner
+    private var registry = DetectionRegistry()
+    private var profiles = Profiles(users: 1_000_000, merchants: 1_000_000)
+    private var budgets = AlertBudgets()
+    private var samples: TrainingSamples
+    private var facts: [PaymentFacts] = []
+
+    init(model: [UInt8], _ options: LifeEvaluation.Options) throws {
+        self.options = options
+        let first = try DetectionModel(decoding: model)
+        let rules = options.rules.extended(for: [first])
+        profiles.counters.adopt(rules)
+        judge = Judge(cacheCapacity: 50_000, trial: rules)
+        samples = TrainingSamples(
+            rules: rules, lists: ValueLists(),
+            bounds: TrainingSamples.Bounds(rows: LearningStep.payments, days: LearningStep.days))
+        learner = Learner(options.learner, limit: options.limit)
+        let id = ModelID(first.header.id)!
+        change(.upgrade(.latest, isNew: false), at: 0)
+        change(.putModel(id: id, artifact: model), at: 0)
+        change(.activateModel(id), at: 0)
+    }
+
+    var activeName: String {
+        get throws { try Learner.Models(registry).active?.header.name ?? "rules alone" }
+    }
+
+    /// - Parameters:
+    ///   - ruledBefore: what a file says. A payment that was stopped then can't get its label now.
+    ///   - mayBeFraud: see `HistorySource.mayBeFraud`.
+    mutating func decide(_ event: PaymentEvent, ruledBefore: Ruling, mayBeFraud: Bool) -> Assessment {
+        var observation = profiles.observe(event)
+        observation.counts = profiles.counters.take(event)
+        let history = profiles[user: event.userKey]?.sequence ?? TokenSequence()
+        judge.adopt(registry)
+        judge.stage(event, observation, history: history)
+        let terms = AlertTerms(options.limit, at: event.occurredAtMicroseconds, ranking: options.ranking)
+        let assessment = judge.judgeStaged(&budgets, terms)[0].assessment
+        let ruling = Course(ruledBefore, nil) == .wentThrough ? assessment.ruling : ruledBefore
+        profiles.fold(event, observation.token, ruling)
+        profiles.counters.note(ruling, of: event)
+        if options.learns, event.kind == .payment {
+            samples.append(
+                HistoryReplay.Visit(
+                    number: facts.count, event: event, observation: observation, history: history, ruling: ruling,
+                    mayBeFraud: mayBeFraud))
+        }
+        facts.append(PaymentFacts(event, ruling))
+        return assessment
+    }
+
+    /// - Parameter event: the payment with its outcome.
+    mutating func reportOutcome(of number: Int, _ event: PaymentEvent) {
+        let outcome = OutcomeEvent(facts[number], becomes: event)
+        facts[number] = outcome.after
+        profiles.fold(outcome)
+        samples.setOutcome(event.outcome, of: number)
+    }
+
+    /// A chargeback overrules an analyst, but nothing overrules a fraud: that order is cancelled or refunded.
+    mutating func label(_ number: Int, _ verdict: Verdict, at time: Int64) {
+        let known = facts[number]
+        guard known.verdict != .fraud, known.verdict != verdict else { return }
+        facts[number].verdict = verdict
+        let label = LabelEvent(
+            payment: known.event, verdict: verdict, previous: known.verdict, labelledAtMicroseconds: time,
+            ruling: known.ruling)
+        profiles.fold(label)
+        profiles.counters.fold(label)
+        samples.label(number, verdict, atMicroseconds: time)
+    }
+
+    /// Takes a step of learning, and says what it has done.
+    mutating func learn(at now: Int64) throws -> [String] {
+        let step = try learner.next(samples, Learner.Models(registry), now: now)
+        let training = step.model.map { [putInShadow($0, at: now)] } ?? []
+        switch step.action {
+        case .wait, .drop: return []
+        case .shadow: return training + ["the new model was no better: \(step.detail)"]
+        case .replace, .activate:
+            guard !step.needsPerson else { return training + ["the new model waits for a person: \(step.detail)"] }
+            change(.activateModel(registry.shadowModel), at: now)
+            return training + ["the new model decides: \(step.detail)"]
+        case .rollBack:
+            change(.rollBackModel(to: registry.modelToRollBackTo ?? nil, from: registry.activeModel), at: now)
+            return ["the model is taken back: \(step.detail)"]
+        }
+    }
+
+    private mutating func putInShadow(_ model: DetectionModel, at now: Int64) -> String {
+        let id = ModelID(model.header.id)!
+        // The registry refuses to remove those in use.
+        for stored in registry.models where stored.id != registry.modelToRollBackTo {
+            change(.removeModel(stored.id), at: now)
+        }
+        change(.putModel(id: id, artifact: model.encode()), at: now)
+        change(.shadowModel(id), at: now)
+        return "trained a model on \(model.header.frauds) known frauds"
+    }
+
+    private mutating func change(_ change: RegistryChange, at time: Int64) {
+        _ = registry.apply(change, author: TrainingNote.author, timeMicroseconds: time)
+    }
+}
