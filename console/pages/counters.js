@@ -1,4 +1,4 @@
-// The counters of the active rules: how full they are, and whether they lack events.
+// The counters of the rules and models in use: how full they are, and whether they lack events.
 
 import { get } from '../lib/api.js'
 import { duration, h, loaded, name, number, table, time } from '../lib/dom.js'
@@ -11,6 +11,11 @@ function state({ filling, exact, missing_through }) {
   return h('strong', { class: 'bad' }, 'may lack events', missing_through && [' up to ', time(missing_through)])
 }
 
+function purpose({ built_in, only_for_models, models }) {
+  if (only_for_models) return h('small', null, ` for model ${models.join(' and ')}`)
+  return built_in && h('small', null, ' built in')
+}
+
 const content = ({ counters }) =>
   counters.length
     ? [
@@ -18,7 +23,7 @@ const content = ({ counters }) =>
           'Counters',
           ['Counter', 'Window', 'State', 'Cells', 'Capacity', 'Evicted'],
           counters.map(counter => [
-            [name(counter.name), counter.built_in && h('small', null, ' built in')],
+            [name(counter.name), purpose(counter)],
             duration(counter.window_seconds),
             state(counter),
             number(counter.cells),

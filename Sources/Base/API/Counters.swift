@@ -1,9 +1,13 @@
-/// The counters of the active rules.
+/// The counters of the active rules and of the models in use.
 public struct CounterList: Codable, Equatable, Sendable {
     public struct Counter: Codable, Equatable, Sendable {
         public var name: String
         /// It stands in for the feature of this name.
         public var builtIn = false
+        /// The models in use that read it. Nodes before version 0.4 send neither this nor the next.
+        public var models: [String]?
+        /// The active rules don't have it. They may have another one of the same name.
+        public var onlyForModels: Bool?
         public var windowSeconds: Int64 = 0
         public var cells = 0
         public var capacity = 0

@@ -1312,7 +1312,7 @@ paths:
     get:
       tags: [rules]
       operationId: getCounters
-      summary: Lists the counters of the active rules, with their sizes and states. Role viewer.
+      summary: Lists the counters of the active rules and of the models in use, with their sizes and states. Role viewer.
       parameters:
         - $ref: "#/components/parameters/Consistency"
       responses:
@@ -4920,6 +4920,8 @@ components:
       properties:
         name: { type: string }
         built_in: { type: boolean, description: It counts for the built-in feature of this name. }
+        models: { type: array, items: { type: string }, description: The ids of the models in use that read it. }
+        only_for_models: { type: boolean, description: The active rules don't have it. They may have another one of the same name. }
         window_seconds: { type: integer }
         cells: { type: integer, description: In use. A cell holds a key's events of one slot of time. }
         capacity: { type: integer, description: In cells. }

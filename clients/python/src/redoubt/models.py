@@ -300,7 +300,7 @@ class PlaceholderList:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Counter:
-    """The size and state of a counter of the active rules."""
+    """The size and state of a counter of the active rules or of a model in use."""
 
     name: str
     built_in: bool
@@ -312,6 +312,9 @@ class Counter:
     exact: bool
     """It has all events of a window that ends now."""
     missing_through: datetime | None = None
+    models: tuple[str, ...] = ()
+    """The ids of the models in use that read it."""
+    only_for_models: bool = False
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
