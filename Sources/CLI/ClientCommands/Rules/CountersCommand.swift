@@ -4,7 +4,7 @@ import ArgumentParser
 struct CountersCommand: AdministrationCommand {
     static let configuration = CommandConfiguration(
         commandName: "counters",
-        abstract: "Show the counters of the active rules: how full they are, and whether exact.")
+        abstract: "Show the counters of rules and models: how full they are, and whether exact.")
 
     @OptionGroup var administration: AdministrationOptions
 
@@ -21,7 +21,10 @@ extension CounterList: CommandResult {
 }
 
 extension CounterList.Counter {
-    fileprivate var title: String { builtIn ? "\(name) (built in)" : name }
+    fileprivate var title: String {
+        if onlyForModels == true, let models { return "\(name) (for model \(models.joined(separator: " and ")))" }
+        return builtIn ? "\(name) (built in)" : name
+    }
 
     fileprivate var window: String {
         let units: [(Int64, String)] = [(86_400, "d"), (3_600, "h"), (60, "m")]

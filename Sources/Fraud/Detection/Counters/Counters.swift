@@ -10,7 +10,7 @@ public struct Counts: Sendable {
     public init() {}
 }
 
-/// The counters of the active rules. Equal events in equal order give equal counters on every node.
+/// The counters of the rules and models in use. Equal events in equal order give equal counters on every node.
 public struct Counters: Sendable {
     public struct Entry: Sendable {
         public let identity: UInt64

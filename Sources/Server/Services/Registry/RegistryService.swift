@@ -163,7 +163,9 @@ public struct RegistryService: LedgerService {
             return (
                 .removeFromList(name: name, keys: try lists.ownKeys(entries, in: try await lists.storedList(name))), nil
             )
-        case .deleteList(let name): return (.deleteList(name: name), nil)
+        case .deleteList(let name):
+            try await coordinator.counters.refuseIfModelReads(list: name)
+            return (.deleteList(name: name), nil)
         case .block(let kind, let value, let reason, let until):
             try await coordinator.require(.v0_3, for: "blocks")
             try await lists.checkKnown(kind)
