@@ -31,7 +31,8 @@ struct FieldName {
     /// These also count within a word, as in `isrefunded`.
     private static let aftermathStems = set(
         "chargeback chargedback disput refund fraud outcome declin refusal settle captured reversal reversed verdict")
-    private static let aftermath = set("label labelled labeled cbk cb failure resolution cancelled canceled returned")
+    private static let aftermath = set(
+        "label labelled labeled cbk cb failure resolution cancelled canceled returned scenario")
     private static let statuses = set("status result state")
     private static let statusSubjects = set(
         "payment transaction txn tx charge order final review auth authorisation authorization code reason")

@@ -21,7 +21,7 @@ public struct FieldSurvey: Sendable {
     /// Takes events with their `texts`, as they were at their decisions, and roughly in the order of time.
     public mutating func add(_ event: PaymentEvent) {
         guard event.kind == .payment else { return }
-        all.add(isDeclined: event.outcome == .declined)
+        all.add(event)
         firstMicroseconds = min(firstMicroseconds, event.occurredAtMicroseconds)
         lastMicroseconds = max(lastMicroseconds, event.occurredAtMicroseconds)
         event.texts?.forEachField { name, value in
@@ -105,7 +105,7 @@ public struct FieldSurvey: Sendable {
         // What belongs to a person comes first. Then a good key has both many values and many repetitions.
         func rank(_ id: OwnID) -> (Int, Int, String) {
             let isPersonal = id.field.hints.suggestsPerson || id.type == .email
-            return (isPersonal ? 0 : 1, -min(id.field.values.distinct, id.field.values.repeats), id.field.name)
+            return (isPersonal ? 0 : 1, -min(id.field.values.distinct, id.field.values.sharedUses), id.field.name)
         }
         plan.ids.sort { rank($0) < rank($1) }
         return plan

@@ -16,7 +16,7 @@ struct SurveyedField: Sendable {
         case laterDate = "have dates after their payments"
         case rare = "have fewer than 10 values"
         case constant = "have the same value in every payment"
-        case unique = "have another value in every payment"
+        case unique = "have another value for every payment or customer"
         case rising = "only rise with time"
         case localSpelling = "have numbers or dates in another form than 1234.5 or 2025-03-01"
         case tooMany = "are beyond the 64 most common undeclared ones"
@@ -69,8 +69,8 @@ struct SurveyedField: Sendable {
 
     mutating func add(_ value: ArraySlice<UInt8>, of event: PaymentEvent) {
         let hash = value.caselessHash
-        present.add(isDeclined: event.outcome == .declined)
-        values.add(hash, isDeclined: event.outcome == .declined)
+        present.add(event)
+        values.add(hash, of: event)
         if value.count <= 5, FieldType.boolean.accepts(value) { booleans += 1 }
         if let time = FieldDate.microseconds(in: value) {
             dates += 1
@@ -119,8 +119,8 @@ struct SurveyedField: Sendable {
 
     private var hasManyValues: Bool { values.distinct > (hints.suggestsPerson ? Self.fewValues : Self.manyValues) }
 
-    /// Whether counters by this field can say something.
-    var isRecurringID: Bool { hasManyValues && values.repeats >= Self.leastValues }
+    /// Whether counters by this field can say more than the customer's profile.
+    var isRecurringID: Bool { hasManyValues && values.sharedUses >= Self.leastValues }
 
     /// Its values are words such as "refunded", or say without fail whether the payment was declined.
     func showsAftermath(among all: ValueSample.Tally) -> Bool {
@@ -159,7 +159,7 @@ struct SurveyedField: Sendable {
     }
 
     private var textReading: Reading {
-        guard values.repeats >= Self.leastValues || values.distinct == 1 else { return .omitted(.unique) }
+        guard values.sharedUses >= Self.leastValues || values.distinct == 1 else { return .omitted(.unique) }
         if isUsual(addresses) { return .typed(.ip) }
         return .typed(hasManyValues ? .id : .text)
     }
