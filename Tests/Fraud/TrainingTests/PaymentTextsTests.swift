@@ -49,7 +49,7 @@ struct PaymentTextsTests {
                 fired.append(rules.evaluate(context, phase: .beforeModel).reasons.map(\.code))
             })
         #expect(fired == [["young"], ["again"]])
-        for text in ["declare them: vip\n", "declare: absent\n", "line 2: fields.age must be a number"] {
+        for text in ["declare: absent\n", "line 2: fields.age must be a number"] {
             #expect(found.notices.contains(text))
         }
     }

@@ -4,6 +4,7 @@ import Coordinator
 import Detection
 import Ledger
 import LedgerStore
+import ModelFixture
 import NodeFixture
 import Services
 import TestSupport
@@ -87,6 +88,34 @@ import Testing
                 "For 1 of 4 payments the list shops did not exist yet, so rules were not tried with its entries.",
                 "For 2 of 4 payments the rates differed from today's, and rules were tried with those.",
             ])
+    }
+
+    @Test func aModelBringsItsCounterAndABacktestRepeatsIt() async throws {
+        try await put("rules: []")
+        try await change(.setAlertLimit(nil))
+        try await change(.putList("shops", kind: .merchant, description: "", entries: ["m"]))
+        for _ in 0..<2 { try await pay(10) }
+        let rules = """
+            lists: {shops: merchant}
+            counters: {uses: {by: location, where: merchant in list shops, within: 1d}}
+            rules: []
+            """
+        let model = try ModelFixture.model(rules: rules, blocking: "counters.uses", above: 2.5)
+        try await change(.pushModel(model.encode()))
+        try await change(.activateModel(#require(ModelID(model.header.id))))
+        #expect(try await pay(10) == .approve)
+        try await fill()
+        #expect(try await pay(10) == .block)
+
+        let other = "counters: {uses: {by: device, within: 1h}}\nrules: []"
+        try await put(other)
+        #expect(try await pay(10) == .block)
+        let counters = try await node.coordinator.counters.counters(consistency: .linearizable).counters
+        #expect(counters.map(\.models) == [[], [model.header.id]])
+        #expect(counters.map(\.onlyForModels) == [false, true])
+        for tried in ["rules: []", other, rules] { #expect(try await backtest(tried).changed == 0) }
+        let refusal = await #expect(throws: BackendError.self) { try await self.change(.deleteList("shops")) }
+        #expect(String(describing: refusal).contains(model.header.id))
     }
 
     @Test func aChangeNamesRemovedRulesAndWarnings() async throws {
