@@ -50,7 +50,7 @@ public struct TrainingSamples: Sendable {
     package private(set) var times: [Int64] = []
     package internal(set) var labels: [TrainingSequence.Label] = []
     /// How many payments each row counts for.
-    package internal(set) var weights: [Float] = []
+    package var weights: [Float] = []
     private(set) var facts: [Facts] = []
     /// The own fields and counters, each with its value in every row.
     private(set) var own: [(source: OwnSource, values: [OwnInput.Columns])]

@@ -9,14 +9,17 @@ extension RuleService {
     /// - Parameter program: compiled with warnings, and with the cluster's placeholders.
     public func findings(in program: RuleProgram) async -> (warnings: [RuleWarning], removed: [String]) {
         let registry = await latestRegistry()
-        return (warnings(of: program, registry), program.removedRules(since: registry.program))
+        return (
+            warnings(of: program, registry) + Self.inputWarnings(for: program, registry),
+            program.removedRules(since: registry.program)
+        )
     }
 
     /// Adds the same to the receipt of a change. It reads the stored versions, so a repeated request gets the same answer.
     func addFindings(to receipt: inout ChangeReceipt) async {
         let registry = await latestRegistry()
         guard let program = Self.text(version: receipt.version, registry).flatMap(examine) else { return }
-        receipt.warnings = warnings(of: program, registry)
+        receipt.warnings = warnings(of: program, registry) + Self.inputWarnings(for: program, registry)
         guard receipt.changed else { return receipt.removedRules = [] }
         let earlier = Self.text(version: receipt.version - 1, registry).flatMap { try? RuleProgram(yaml: $0) }
         receipt.removedRules = earlier.map(program.removedRules)
@@ -24,6 +27,17 @@ extension RuleService {
 
     func warnings(inStored text: String) -> [RuleWarning]? {
         examine(text).map { warnings(of: $0, coordinator.known(\.registry)) }
+    }
+
+    /// Only a model of version 0.3 can lack an input.
+    private static func inputWarnings(for program: RuleProgram, _ registry: DetectionRegistry) -> [RuleWarning] {
+        registry.missingInputs(with: program).map { model, names in
+            let detail = """
+                with these rules the model \(model) lacks \(names.joined(separator: ", ")); \
+                keep the declarations that it was trained with, or train a new model
+                """
+            return RuleWarning(line: 1, column: nil, detail: detail)
+        }
     }
 
     private func latestRegistry() async -> DetectionRegistry {
