@@ -18,7 +18,7 @@ struct ImportedFusion: Sendable, Equatable {
                 return abs(number) <= 1e-35 ? 0 : number
             }
             let key = column.isText ? column.fingerprint(of: event) : Self.key(of: Double(column.number(in: row)))
-            return key.flatMap { codes[$0] }.map(Float.init) ?? .nan
+            return key.flatMap { codes[$0] }.map { Float($0) } ?? .nan
         }
     }
 
