@@ -272,7 +272,7 @@ import Testing
         }
         let results: [ReportResult] = [.conflict, .differs(field: "a"), .referenceTaken(by: id), .tooManyFields]
         let all = try [bytes(outcome), bytes(label), bytes(record), bytes(detailed)] + results.map(bytes)
-        #expect(text(all.flatMap(\.self)) == "f6261941dc7bd77b")
+        #expect(text(all.flatMap(\.self)) == "53a4e950103ce9c0")
     }
 
     @Test("Blocks, and a label that is taken back")

@@ -58,10 +58,11 @@ private struct ScoredDays {
         #expect(business.run(3) == 0)
     }
 
-    @Test func `takes a lasting shift for normal after four weeks`() {
+    @Test func `passes over one odd day, and takes a lasting shift for normal after four weeks`() {
         var business = ScoredDays(perDay: 400)
         business.run(20)
-        #expect(business.run(40, factor: 4) == 28)
+        #expect(business.run(1, factor: 3) + business.run(3) == 0)
+        #expect(business.run(40, factor: 3) == 27)
         #expect(business.history.drift.finding == .usual)
     }
 

@@ -33,7 +33,7 @@ class ModelHealth(ClusterTest):
         self.nodes.script("up", "--no-sample")
         rules, data, model = (self.folder / name for name in ("rules.yaml", "payments.csv", "risk.model"))
         rules.write_text("version: 2\nfields: {risk: number}\nrules: []\n")
-        rows = [payment for day in range(208, 200, -1) for payment in payments(self.chance, day)]
+        rows = [payment for day in range(211, 200, -1) for payment in payments(self.chance, day)]
         for row in rows:
             row |= row.pop("fields")
             row["label"] = int(row["risk"] > 80 and self.chance.random() < 0.25)

@@ -19,11 +19,16 @@ package struct ScoreHistory: Sendable, Equatable {
     private static let alarmDays: UInt32 = 28
     /// Before that the history does not know the business's week, and only gross changes count.
     private static let youngDays: UInt32 = 14
+    /// The stability index of a shift, and of a gross one.
+    private static let shiftIndex = 0.25
+    private static let grossIndex = 2.0
 
     /// Oldest first, without `latest`.
     private var usual: [ScorePeriod] = []
     /// The latest complete period.
     package private(set) var latest: ScorePeriod?
+    /// The scores of the period before it had shifted.
+    private var followsShift = false
     private var open = ScorePeriod(day: 0)
     /// The newest payment's day since 1970, and the number of days with payments before it.
     private var date: Int64 = 0
@@ -58,7 +63,8 @@ package struct ScoreHistory: Sendable, Equatable {
     private mutating func closePeriod() {
         if let latest {
             let lacksInput = (0..<latest.inputCount).contains { presence(of: $0) == .unusual }
-            if drift.finding != .unusual, !lacksInput {
+            followsShift = drift(isGrossOnly: isYoung).finding == .unusual
+            if !followsShift, !lacksInput {
                 usual = usual.suffix(Self.periodsKept - 1) + [latest]
             } else if let last = usual.last, latest.day >= last.day + Self.alarmDays {
                 self = ScoreHistory()
@@ -81,12 +87,15 @@ package struct ScoreHistory: Sendable, Equatable {
     }
 
     /// `index` is the stability index against the most similar earlier period; nil if there are too few payments.
-    package var drift: (finding: Finding, index: Double?) {
+    /// A sale shifts the scores for a day, so a shift must be gross, or last for two periods.
+    package var drift: (finding: Finding, index: Double?) { drift(isGrossOnly: isYoung || !followsShift) }
+
+    private func drift(isGrossOnly: Bool) -> (finding: Finding, index: Double?) {
         guard let latest, let nearest = earlier.map(latest.stability(against:)).min(by: { $0.index < $1.index }) else {
             return (.tooFew, nil)
         }
-        if nearest.index <= 0.25 { return (.usual, nearest.index) }
-        let isCertain = nearest.index > max(5 * nearest.error, isYoung ? 2 : 0)
+        if nearest.index <= Self.shiftIndex { return (.usual, nearest.index) }
+        let isCertain = nearest.index > max(5 * nearest.error, isGrossOnly ? Self.grossIndex : 0)
         return isCertain ? (.unusual, nearest.index) : (.tooFew, nil)
     }
 
@@ -129,11 +138,14 @@ package struct ScoreHistory: Sendable, Equatable {
 }
 
 extension ScoreHistory: ByteCodable {
-    package func encode(into writer: inout ByteWriter) { writer.put(usual, latest, open, date, day, payments) }
+    package func encode(into writer: inout ByteWriter) {
+        writer.put(usual, latest, followsShift, open, date, day, payments)
+    }
 
     package init(from reader: inout ByteReader) throws(MalformedBytes) {
         usual = try reader.readArray(atMost: Self.periodsKept)
         latest = try reader.readOptional()
+        followsShift = try reader.next()
         open = try reader.next()
         date = try reader.read()
         day = try reader.read()
