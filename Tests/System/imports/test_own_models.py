@@ -28,24 +28,8 @@ rules:
 """
 PAST = 600
 START = datetime.now(UTC).replace(microsecond=0) - timedelta(days=200)
-COLUMNS = [
-    "fields.shipping",
-    "hour",
-    "fields.balance",
-    "country",
-    "amount",
-    "fields.email",
-    "counters.spent",
-]
-COLUMNS += [
-    "fields.issuer",
-    "fields.gift",
-    "rules_score",
-    "amount_z",
-    "gap_seconds",
-    "channel",
-    "fields.items",
-]
+COLUMNS = ["fields.shipping", "hour", "fields.balance", "country", "amount", "fields.email", "counters.spent"]
+COLUMNS += ["fields.issuer", "fields.gift", "rules_score", "amount_z", "gap_seconds", "channel", "fields.items"]
 
 
 def payment(number: int) -> dict[str, Any]:
@@ -53,9 +37,7 @@ def payment(number: int) -> dict[str, Any]:
     draw = random.Random(number)
     is_new = number >= PAST
     fields = {
-        "shipping": draw.choice(
-            ["home", "home", "Locker", "BÜRO", None] + ["drone"] * is_new
-        ),
+        "shipping": draw.choice(["home", "home", "Locker", "BÜRO", None] + ["drone"] * is_new),
         "balance": draw.choice([0, -1, 0.1, None, round(draw.uniform(-50, 900), 2)]),
         "email": draw.choice([f"u{number}@Post.org", f"u{number}@mail.net", None]),
         "issuer": draw.choice(["DEU", "us", None]),
@@ -74,40 +56,20 @@ def payment(number: int) -> dict[str, Any]:
         "fields": {name: value for name, value in fields.items() if value is not None},
     }
     if not is_new:
-        is_fraud = draw.random() < 0.08 + 0.7 * (
-            fields["shipping"] == "Locker"
-        ) + 0.2 * (fields["balance"] is None)
+        is_fraud = draw.random() < 0.08 + 0.7 * (fields["shipping"] == "Locker") + 0.2 * (fields["balance"] is None)
         row["label"] = "fraud" if is_fraud else "legitimate"
-        row["labelled_at"] = (
-            START + timedelta(days=2, minutes=47 * number)
-        ).isoformat()
+        row["labelled_at"] = (START + timedelta(days=2, minutes=47 * number)).isoformat()
     return {name: value for name, value in row.items() if value is not None}
 
 
 def inputs(table: Any, columns: list[str], *categories: str) -> Any:
     chosen = table[columns]
-    return chosen.astype(
-        dict.fromkeys(
-            [*chosen.select_dtypes(exclude="number"), *categories], "category"
-        )
-    )
+    return chosen.astype(dict.fromkeys([*chosen.select_dtypes(exclude="number"), *categories], "category"))
 
 
-def train(
-    features: Any, labels: Any, categorical: Any = "auto", **parameters: Any
-) -> Any:
-    usual = {
-        "objective": "binary",
-        "verbose": -1,
-        "num_threads": 1,
-        "min_data_per_group": 5,
-        "min_data_in_leaf": 2,
-    }
-    return lightgbm.train(
-        usual | parameters,
-        lightgbm.Dataset(features, labels, categorical_feature=categorical),
-        20,
-    )
+def train(features: Any, labels: Any, categorical: Any = "auto", **parameters: Any) -> Any:
+    usual = {"objective": "binary", "verbose": -1, "num_threads": 1, "min_data_per_group": 5, "min_data_in_leaf": 2}
+    return lightgbm.train(usual | parameters, lightgbm.Dataset(features, labels, categorical_feature=categorical), 20)
 
 
 class OwnModels(ImportTest):
@@ -122,22 +84,11 @@ class OwnModels(ImportTest):
     def export(self, cluster: Cluster, *options: str) -> tuple[Any, str]:
         cluster.digest()
         path = self.folder / "later.parquet"
-        report = cluster.redoubt(
-            "features",
-            "--node",
-            cluster.home / "node-1/node.yaml",
-            "--output",
-            path,
-            *options,
-        )
-        return pd.read_parquet(path).set_index("reference"), " ".join(
-            report["warnings"]
-        )
+        report = cluster.redoubt("features", "--node", cluster.home / "node-1/node.yaml", "--output", path, *options)
+        return pd.read_parquet(path).set_index("reference"), " ".join(report["warnings"])
 
     def set_rules(self, cluster: Cluster, text: str) -> None:
-        status, answer = cluster.request(
-            "PUT", "/rules", text, {"Content-Type": "application/yaml"}
-        )
+        status, answer = cluster.request("PUT", "/rules", text, {"Content-Type": "application/yaml"})
         self.assertEqual(status, 200, answer)
 
     def follow_recipe(self, cluster: Cluster) -> None:
@@ -152,10 +103,7 @@ class OwnModels(ImportTest):
     def test_nodes_give_the_probabilities_of_lightgbm(self) -> None:
         cluster = self.up()
         self.set_rules(cluster, RULES)
-        cluster.redoubt(
-            "import",
-            write_lines(self.folder / "past.ndjson", map(payment, range(PAST))),
-        )
+        cluster.redoubt("import", write_lines(self.folder / "past.ndjson", map(payment, range(PAST))))
         cluster.digest()
         self.follow_recipe(cluster)
         in_shadow = self.pay(cluster)
@@ -164,15 +112,11 @@ class OwnModels(ImportTest):
         features = inputs(past, COLUMNS)
         labels = past.label == "fraud"
         models = {
-            "deep": train(
-                features, labels, num_leaves=400, min_data_in_leaf=1, sigmoid=0.7
-            ),
+            "deep": train(features, labels, num_leaves=400, min_data_in_leaf=1, sigmoid=0.7),
             "zeros": train(features, labels, zero_as_missing=True),
             "no-missing": train(features, labels, use_missing=False),
             "dart": train(features, labels, boosting="dart", drop_rate=0.5),
-            "forest": train(
-                features, labels, boosting="rf", bagging_freq=1, bagging_fraction=0.6
-            ),
+            "forest": train(features, labels, boosting="rf", bagging_freq=1, bagging_fraction=0.6),
             "numbers": train(features, labels, ["hour", "channel", "country"]),
             "hour": train(inputs(past, COLUMNS, "hour"), labels),
             "stump": train(features, labels, min_gain_to_split=1e9),
@@ -182,18 +126,8 @@ class OwnModels(ImportTest):
         pushed = []
         for name, model in models.items():
             model.save_model(self.folder / "model.txt")
-            options = (
-                "--features",
-                self.folder / "features.parquet",
-                "--block-from",
-                "0.6",
-                "--activate",
-            )
-            pushed.append(
-                cluster.redoubt("model", "push", self.folder / "model.txt", *options)[
-                    "model"
-                ]
-            )
+            options = ("--features", self.folder / "features.parquet", "--block-from", "0.6", "--activate")
+            pushed.append(cluster.redoubt("model", "push", self.folder / "model.txt", *options)["model"])
             decided[name] = self.pay(cluster)
             # A cluster keeps only eight models.
             if len(pushed) == 5:
@@ -203,26 +137,16 @@ class OwnModels(ImportTest):
         self.assertEqual(warnings, "")
         for name, model in models.items():
             rows = table.loc[decided[name]]
-            expected = model.predict(
-                inputs(rows, COLUMNS, *["hour"] * (name == "hour")), num_threads=1
-            )
+            expected = model.predict(inputs(rows, COLUMNS, *["hour"] * (name == "hour")), num_threads=1)
             self.assertLess(abs(rows.score.to_numpy() - expected).max(), 1e-5, name)
-            self.assertEqual(
-                list(rows.course == "stopped"), list(expected >= 0.6), name
-            )
+            self.assertEqual(list(rows.course == "stopped"), list(expected >= 0.6), name)
         own = lightgbm.Booster(model_file=self.folder / "own.txt")
-        expected = own.predict(
-            inputs(table.loc[in_shadow], own.feature_name()), num_threads=1
-        )
+        expected = own.predict(inputs(table.loc[in_shadow], own.feature_name()), num_threads=1)
         for reference, probability in zip(in_shadow, expected, strict=True):
             stored = cluster.ask("GET", f"/transactions/{reference}")
             self.assertAlmostEqual(stored["scores"]["shadow"], probability, delta=1e-5)
-        blocked = cluster.ask(
-            "GET", f"/transactions/{table.loc[decided['plain']].score.idxmax()}"
-        )
-        self.assertIn(
-            "model_fields_shipping", [reason["code"] for reason in blocked["reasons"]]
-        )
+        blocked = cluster.ask("GET", f"/transactions/{table.loc[decided['plain']].score.idxmax()}")
+        self.assertIn("model_fields_shipping", [reason["code"] for reason in blocked["reasons"]])
 
         self.check_refusals(cluster, past)
         self.check_later_changes(cluster, table, models["deep"])
@@ -232,55 +156,32 @@ class OwnModels(ImportTest):
         labels = past.label == "fraud"
         models = {
             "objective is regression": train(plain, labels, objective="regression"),
-            "objective is multiclass": train(
-                plain, labels, objective="multiclass", num_class=3
-            ),
+            "objective is multiclass": train(plain, labels, objective="multiclass", num_class=3),
             "linear trees": train(plain, labels, linear_tree=True),
-            "unknown columns: mine, fields.items": train(
-                plain.assign(mine=1).join(past["fields.items"]), labels
-            ),
-            "became of it: course, score": train(
-                inputs(past, ["amount", "course", "score"]), labels
-            ),
+            "unknown columns: mine, fields.items": train(plain.assign(mine=1).join(past["fields.items"]), labels),
+            "became of it: course, score": train(inputs(past, ["amount", "course", "score"]), labels),
             "have no names": train(plain.to_numpy(), labels),
-            "categories of a text among country": train(
-                plain.assign(country=past.country.factorize()[0]), labels
-            ),
+            "categories of a text among country": train(plain.assign(country=past.country.factorize()[0]), labels),
         }
-        files = {
-            words: model.model_to_string().encode() for words, model in models.items()
-        }
+        files = {words: model.model_to_string().encode() for words, model in models.items()}
         files["a pickle"] = pickle.dumps(train(plain, labels))
-        files["a JSON dump of LightGBM"] = json.dumps(
-            train(plain, labels).dump_model()
-        ).encode()
+        files["a JSON dump of LightGBM"] = json.dumps(train(plain, labels).dump_model()).encode()
         for words, content in files.items():
             (self.folder / "refused").write_bytes(content)
-            self.assertIn(
-                words, cluster.refusal("model", "push", self.folder / "refused")
-            )
+            self.assertIn(words, cluster.refusal("model", "push", self.folder / "refused"))
 
     def check_later_changes(self, cluster: Cluster, before: Any, model: Any) -> None:
         """Other rules, an outcome and a label change no feature. An erasure does."""
         model.save_model(self.folder / "model.txt")
         options = "--features", self.folder / "features.parquet", "--activate"
         cluster.redoubt("model", "push", self.folder / "model.txt", *options)
-        self.set_rules(
-            cluster,
-            "version: 2\ncounters: {orders: {by: merchant, within: 1d}}\nrules: []\n",
-        )
+        self.set_rules(cluster, "version: 2\ncounters: {orders: {by: merchant, within: 1d}}\nrules: []\n")
         late = before[before["fields.balance"].isna()].index[-1]
-        cluster.ask(
-            "POST",
-            f"/transactions/{late}/outcome",
-            '{"outcome": "declined", "fields": {"balance": 5}}',
-        )
+        cluster.ask("POST", f"/transactions/{late}/outcome", '{"outcome": "declined", "fields": {"balance": 5}}')
         cluster.ask("POST", f"/transactions/{late}/label", '{"label": "fraud"}')
         newest = self.pay(cluster)
         table, warnings = self.export(cluster)
-        self.assertEqual(
-            list(table.loc[late, ["course", "label"]]), ["declined", "fraud"]
-        )
+        self.assertEqual(list(table.loc[late, ["course", "label"]]), ["declined", "fraud"])
         pd.testing.assert_frame_equal(table.loc[before.index, COLUMNS], before[COLUMNS])
         expected = model.predict(inputs(table.loc[newest], COLUMNS), num_threads=1)
         self.assertLess(abs(table.loc[newest].score.to_numpy() - expected).max(), 1e-5)
@@ -304,21 +205,8 @@ class OwnModels(ImportTest):
             "c,2025-01-09T00:00:00Z,ann,shop,30,EUR,0,0,\n"
             "d,2025-02-01T00:00:00Z,ann,shop,30,EUR,0,0,\n"
         )
-        files = (
-            "--data",
-            self.folder / "past.csv",
-            "--rules",
-            self.folder / "rules.yaml",
-        )
-        run(
-            PROGRAM,
-            "features",
-            *files,
-            "--to",
-            "2025-02-01",
-            "--output",
-            self.folder / "features.parquet",
-        )
+        files = ("--data", self.folder / "past.csv", "--rules", self.folder / "rules.yaml")
+        run(PROGRAM, "features", *files, "--to", "2025-02-01", "--output", self.folder / "features.parquet")
         table = pd.read_parquet(self.folder / "features.parquet")
         expected: dict[str, list[Any]] = {
             "transaction_id": ["a", "b", "c"],
@@ -333,8 +221,5 @@ class OwnModels(ImportTest):
             "fields.email": ["post.org", None, None],
             "counters.spent": [200, 220, 250],
         }
-        found = {
-            name: [None if pd.isna(value) else value for value in table[name]]
-            for name in expected
-        }
+        found = {name: [None if pd.isna(value) else value for value in table[name]] for name in expected}
         self.assertEqual(found, expected)
