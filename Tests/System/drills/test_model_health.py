@@ -65,11 +65,15 @@ class ModelHealth(ClusterTest):
         self.assertEqual(self.health()["drift"]["status"], "too_few")
         self.pay(6, 5, 4, 3)
         self.assertEqual(self.lost(), set())
+        self.assertEqual(nodes.redoubt("budget", "show")["ranking"], "expected_loss")
+        nodes.redoubt("budget", "set", "--ranking", "probability")
+        self.assertIn("ranked by probability", nodes.run(PROGRAM, "budget"))
         ids = self.pay(2, 1, device_id=None, fields=None)
         self.assertEqual(self.lost(), {"device_id", "fields.risk"})
         self.assertIn("of payments lack fields.risk", nodes.run(PROGRAM, "model", "list"))
         self.assertEqual(nodes.metric(f'redoubt_model_input_lost{{input="fields.risk",model="{self.model}"}}'), 1)
 
+        self.assertEqual(nodes.redoubt("rules", "backtest", "--version", "as-they-were")["report"]["changed"], 0)
         before = self.health()["frauds"]
         for payment in ids[:3]:
             nodes.ask("POST", f"/transactions/{payment}/label", json.dumps({"label": "fraud"}))
@@ -85,7 +89,7 @@ class ModelHealth(ClusterTest):
         nodes.script("start", leader)
         nodes.digest()
         self.assertEqual([self.health(node) for node in NODES], [health] * 3)
-        nodes.redoubt("model", "rollback")
+        nodes.redoubt("model", "rollback", "--rules-alone")
         nodes.digest()
         self.assertNotIn("redoubt_model_input_lost", nodes.ask("GET", "/metrics"))
         self.assertEqual(nodes.metric("redoubt_model_taken_back"), 0)
