@@ -36,7 +36,9 @@ public struct GeneratedStream: Sendable, Equatable {
         var random = SeededRandom(seed: seed)
         let businesses = repeatElement(GeneratedBusiness.Kind.allCases, count: 14).joined().map { kind in
             var stream = GeneratedStream(options: GeneratorOptions(seed: 0), days: random.uniform(25...50))
-            let business = GeneratedBusiness(kind, seed: random.next())
+            var business = GeneratedBusiness(kind, seed: random.next())
+            // A takeover costs a customer as well as money, so the model should lean towards stopping it.
+            business.takeoverFactor = 2
             stream.hasPlaces = business.hasCountries
             return stream.payments(business.payments(days: stream.days))
         }

@@ -92,7 +92,7 @@ struct ShippedModelTests {
         #expect(percent["ordinary"]! <= 0.5)
         for lookAlike in LookAlike.allCases { #expect(percent[lookAlike.rawValue]! <= 3, "\(lookAlike)") }
         let least: [Attack: Double] = [
-            .cardTesting: 50, .loudTakeover: 85, .stuffedAccounts: 55, .quickRepeats: 50, .quietTakeover: 35, .ring: 20,
+            .cardTesting: 50, .loudTakeover: 85, .stuffedAccounts: 55, .quickRepeats: 50, .quietTakeover: 40, .ring: 20,
             .newPayee: 20,
         ]
         for attack in Attack.allCases { #expect(percent[attack.rawValue]! >= least[attack]!, "\(attack)") }
