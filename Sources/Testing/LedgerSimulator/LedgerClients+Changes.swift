@@ -30,7 +30,7 @@ extension RegistryChange: SimulatedChange {
     static var operations: [LedgerClients.Operation] {
         [
             operation { clients, _ in clients.ruleChange() }, operation(weight: 3) { $0.listChange($1) },
-            operation { $0.blockChange($1) },
+            operation { $0.blockChange($1) }, operation { clients, _ in clients.rankingChange() },
         ]
     }
 }
@@ -121,6 +121,10 @@ extension VersionChange: SimulatedChange {
 
 /// What operators, analysts and the nodes' own services ask for.
 extension LedgerClients {
+    fileprivate func rankingChange() -> RegistryChange? {
+        version >= .v0_4 ? .setAlertRanking(random.pick(AlertRanking.allCases)) : nil
+    }
+
     fileprivate func ruleChange() -> RegistryChange {
         if version >= .v0_4, random.chance(percent: 20) {
             return .putRates(OwnRates([CurrencyTag("SEK")!: random.pick([10, 11.5])]))
@@ -128,7 +132,6 @@ extension LedgerClients {
         if version >= .v0_2, random.chance(percent: 30) {
             if version >= .v0_4, random.chance(percent: 40) { return .setObserving(random.chance(percent: 40)) }
             let ranking: AlertRanking? = version >= .v0_4 ? random.pick([nil, .probability, .expectedLoss]) : nil
-            if let ranking, random.chance(percent: 60) { return .setAlertRanking(ranking) }
             return .setAlertLimit(random.pick([nil, .perDay(5), .perThousand(100)]), ranking: ranking)
         }
         var counters = version >= .v0_3 && random.chance(percent: 80) ? Self.countingRules : ""
