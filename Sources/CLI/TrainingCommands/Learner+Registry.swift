@@ -7,7 +7,7 @@ extension Learner {
     init(_ options: Options, limit: AlertLimit?) {
         var options = options
         options.trainer.prior = .shipped
-        if case .perThousand(let alerts) = limit { options.alertShare = Double(alerts) / 1_000 }
+        options.limit = limit ?? .standard
         self.init(options)
     }
 }

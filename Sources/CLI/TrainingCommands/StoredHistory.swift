@@ -20,6 +20,7 @@ struct StoredHistory: HistorySource {
     private var items: ArraySlice<LedgerHistoryItem> = []
     private let frauds: Set<Int>
     private var eventsRead = 0
+    private var registrySoFar = DetectionRegistry()
 
     /// - Parameter configurationPath: the node's configuration names its PostgreSQL and the key that decrypts the payments.
     init(configurationPath: String) throws {
@@ -54,6 +55,7 @@ struct StoredHistory: HistorySource {
         return survey
     }
 
+    var lists: ValueLists? { registrySoFar.valueLists }
     var fraction: Double? { history.transactions > 0 ? Double(eventsRead) / Double(history.transactions) : 1 }
 
     mutating func next() throws(TrainingError) -> Training.HistoryItem? {
@@ -88,7 +90,10 @@ struct StoredHistory: HistorySource {
             return .label(try opener.event(of: label), number: Self.number(label.id))
         case .outcome(let new, _):
             return .outcome(try opener.event(of: new), number: Self.number(new.report.id))
-        case .change, .fill: return nil
+        case .change(let entry):
+            _ = registrySoFar.apply(entry.change, author: entry.author, timeMicroseconds: entry.changedAtMicroseconds)
+            return nil
+        case .fill: return nil
         }
     }
 }

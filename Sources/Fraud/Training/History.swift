@@ -51,10 +51,13 @@ public protocol HistorySource {
     var fraction: Double? { get }
     /// Whether the payment is going to be labelled as a fraud. It only keeps such rows from being thinned out.
     func mayBeFraud(_ number: Int) -> Bool
+    /// The lists as they were at the last item; nil if the source does not know.
+    var lists: ValueLists? { get }
 }
 
 extension HistorySource {
     public func mayBeFraud(_ number: Int) -> Bool { false }
+    public var lists: ValueLists? { nil }
 }
 
 /// Payments in memory. A label takes effect before the first payment that is not earlier than the label, or else after the last payment.
@@ -111,14 +114,17 @@ public struct HistoryReplay: Sendable {
         public let ruling: Ruling
         /// See `HistorySource.mayBeFraud`.
         let mayBeFraud: Bool
+        /// Those of its time. Today's would show who has been listed for this very fraud.
+        let lists: ValueLists?
 
         /// As far as it was known after the decision.
         public var course: Course { Course(ruling, event.outcome) }
 
         package init(
             number: Int, event: PaymentEvent, observation: Observation, history: TokenSequence,
-            ruling: Ruling = .approve, mayBeFraud: Bool = false
+            ruling: Ruling = .approve, mayBeFraud: Bool = false, lists: ValueLists? = nil
         ) {
+            self.lists = lists
             self.ruling = ruling
             self.mayBeFraud = mayBeFraud
             self.number = number
@@ -152,7 +158,7 @@ public struct HistoryReplay: Sendable {
                 payment(
                     Visit(
                         number: number, event: event, observation: observation, history: history, ruling: ruling,
-                        mayBeFraud: source.mayBeFraud(number)))
+                        mayBeFraud: source.mayBeFraud(number), lists: source.lists))
                 profiles.fold(event, observation.token, ruling)
                 if profiles.counters.readDecisions { profiles.counters.note(ruling, of: event) }
             case .other(let event, let ruling): profiles.counters.fold(event, ruling)

@@ -79,6 +79,12 @@ import Training
         #expect(areEqual)
     }
 
+    @Test func `leave out the time of which retention has kept only frauds`() throws {
+        let all = payments(days: 100)
+        let kept = try samples(all[..<5_000].filter(\.isFraud) + all[5_000...], .init(rows: .max, days: 540))
+        #expect(kept.fraudCount == 101)
+    }
+
     @Test func `choose their window by time, whatever comes first in the log`() throws {
         let history = [payments(days: 900)[89_950]] + payments(days: 100)
         let window = try samples(history, .init(rows: .max, days: 30))

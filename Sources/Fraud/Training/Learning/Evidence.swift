@@ -15,6 +15,7 @@ struct Evidence {
     let now: Int64
     /// The share of payments that analysts look at.
     let alertShare: Double
+    var isRepeated = false
 
     /// Without a model the rules' points compete.
     func scores(of model: DetectionModel?) -> [Float] {
@@ -22,19 +23,22 @@ struct Evidence {
             ?? selection.rows.map { samples.facts[$0].points }
     }
 
-    /// Only the payments that came later.
+    /// Only the payments that came later, for trials that are held again as these grow.
     func after(_ time: Int64) -> Evidence {
         let later = selection.filter { samples.times[$0] > time }
-        return Evidence(samples: samples, selection: later, delays: delays, now: now, alertShare: alertShare)
+        return Evidence(
+            samples: samples, selection: later, delays: delays, now: now, alertShare: alertShare, isRepeated: true)
     }
 
     /// - Parameter since: only what a model of this time can't have learned from counts.
     func trial(_ scores: [Float], against rival: [Float], since: Int64? = nil) -> ModelTrial {
         let all = payments(since: since)
         let places = all.indices.filter { all[$0].weight > 0 }
-        return ModelTrial(
+        var trial = ModelTrial(
             places.map { all[$0] }, scores: places.map { scores[$0] }, rivalScores: places.map { rival[$0] },
             share: alertShare)
+        trial.isRepeated = isRepeated
+        return trial
     }
 
     func payments(since: Int64? = nil) -> [ModelTrial.Payment] {
@@ -73,7 +77,7 @@ struct Evidence {
                 room -= payments[place].weight
                 return room < 0
             }
-            return max(new[keyPath: path], min(tooMany.map { scores[$0].nextUp } ?? 0, limit))
+            return min(max(new[keyPath: path], tooMany.map { scores[$0].nextUp } ?? 0), limit)
         }
         let raised = DecisionThresholds(review: level(\.review, atMost: 0.9), block: level(\.block, atMost: 0.95))
         let doubtful = level(\.doubtful, atMost: 0.5)

@@ -14,8 +14,8 @@ public struct Learner: Sendable {
         public var growth = 1.5
         /// …or, when so many days have passed, a tenth more.
         public var patienceDays = 14
-        /// The share of payments that analysts look at: models are compared by what they would put there.
-        public var alertShare = 0.005
+        /// Models are compared by what they would put into this budget.
+        public var limit = AlertLimit.standard
         /// Days after which a payment without a label counts as honest; nil: by the delays of the labels so far.
         public var presumedDays: Int?
         /// Its `prior` is the model that ships.
@@ -72,8 +72,6 @@ public struct Learner: Sendable {
     /// The name of the model that ships, which has not seen any of the cluster's payments.
     private static let shippedName = "default"
     private static let namePrefix = "learned "
-    /// A model needs a person if it would let so many blocked payments pass, and such a share of them.
-    private static let releasedBlocks = (count: 5, share: 0.2)
 
     /// Whether a learner has trained the model.
     package static func made(_ model: DetectionModel) -> Bool { model.header.name.hasPrefix(namePrefix) }
@@ -91,7 +89,6 @@ public struct Learner: Sendable {
             return Step(action: .drop, detail: "its training is dated in the future")
         }
         let evidence = evidence(samples, active: models.active, now: now)
-        if let step = checkActive(models, evidence) { return step }
         let own = models.active.flatMap { $0.header.name == Self.shippedName || isFromFuture($0) ? nil : $0 }
         let last = (models.shadow ?? models.rejected ?? own).flatMap { isFromFuture($0) ? nil : $0 }
         let learntUntil = own?.header.createdAtMicroseconds
@@ -99,6 +96,8 @@ public struct Learner: Sendable {
             reasonToWait(evidence, after: last, isUrgent: own == nil && models.rejected == nil)
             ?? ModelTrial.shortage(in: evidence.payments(since: learntUntil))
         guard let reason else { return try train(evidence, active: models.active, learntUntil: learntUntil) }
+        // After the training, which must go on if people refuse to take a model back.
+        if let step = checkActive(models, evidence) { return step }
         guard let shadow = models.shadow else { return Step(action: .wait, detail: reason) }
         let later = evidence.after(shadow.header.createdAtMicroseconds)
         var step = contest(shadow, later.scores(of: shadow), later, active: models.active)
@@ -110,13 +109,19 @@ public struct Learner: Sendable {
 
     private func evidence(_ samples: consuming TrainingSamples, active: DetectionModel?, now: Int64) -> Evidence {
         samples.trim()
+        let payments = samples.weights.reduce(0) { $0 + Double($1) }
         let delays = samples.labelDelays(at: now, presumedDays: options.presumedDays)
         samples.presumeGenuine(at: now, delays)
         if let active { samples.keepBlocks(of: active) }
         // Only the few good payments with the highest scores count, so a trial needs more rows than a training.
         let selection = samples.selection(genuine: options.trainer.fusionRows)
+        let share =
+            switch options.limit {
+            case .perThousand(let alerts): Double(alerts) / 1_000
+            case .perDay(let alerts): min(Double(alerts) * samples.days / max(payments, 1), 0.1)
+            }
         return Evidence(
-            samples: samples, selection: selection, delays: delays, now: now, alertShare: options.alertShare)
+            samples: samples, selection: selection, delays: delays, now: now, alertShare: share)
     }
 
     /// Nil unless the active model has turned out worse than the one before it.
@@ -134,8 +139,8 @@ public struct Learner: Sendable {
             evidence.samples, name: Self.namePrefix + "\(CalendarDay(atMicroseconds: evidence.now))",
             createdAtMicroseconds: evidence.now, testing: evidence.selection)
         var model = fit.model
-        // A learned model has seen these payments, and would pass its errors on to all that follow.
-        if let reference = active.flatMap({ Self.made($0) ? options.trainer.prior : $0 }) {
+        // Not the active model: it has seen these payments, and would pass its errors on to all that follow.
+        if let reference = options.trainer.prior {
             model = model.with(
                 evidence.thresholds(
                     model.thresholds, fit.probabilities, like: reference.thresholds, evidence.scores(of: reference)))
@@ -157,12 +162,25 @@ public struct Learner: Sendable {
             let second = evidence.trial(scores, against: evidence.scores(of: shipped))
             guard second.isWon else { return Step(action: .wait, detail: "beside the model that ships \(second)") }
         }
-        let blocks = active.map(evidence.samples.blocks) ?? []
-        let released = evidence.samples.probabilities(of: blocks, by: model).count { $0 < model.thresholds.clear }
-        guard released >= Self.releasedBlocks.count, Double(released) > Self.releasedBlocks.share * Double(blocks.count)
-        else { return Step(action: .activate, detail: "\(trial)") }
-        let doubt = "it might approve \(released) of \(blocks.count) payments that were blocked"
+        guard let doubt = active.flatMap({ releasedBlocks(of: $0, by: model, evidence.samples) }) else {
+            return Step(action: .activate, detail: "\(trial)")
+        }
         return Step(action: .activate, detail: "\(doubt), but \(trial)", needsPerson: true)
+    }
+
+    /// Nil unless the model is unsure of much that the active one has blocked. One large card test must not hide that.
+    private func releasedBlocks(of active: DetectionModel, by model: DetectionModel, _ samples: TrainingSamples)
+        -> String?
+    {
+        let blocks = samples.blocks(of: active)
+        let released = zip(blocks, samples.probabilities(of: blocks, by: model)).filter { $1 < model.thresholds.clear }
+            .map(\.0)
+        func victims(_ rows: [Int]) -> Int { Set(rows.map { samples.facts[$0].victim }).count }
+        func isMuch(_ part: Int, of all: Int) -> Bool { part >= 5 && 5 * part > all }
+        guard isMuch(released.count, of: blocks.count) || isMuch(victims(released), of: victims(blocks)) else {
+            return nil
+        }
+        return "it might approve \(released.count) of \(blocks.count) payments that were blocked"
     }
 
     /// Nil if so many known frauds are enough for a first training.

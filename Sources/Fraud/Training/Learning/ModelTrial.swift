@@ -24,6 +24,9 @@ package struct ModelTrial: Sendable, CustomStringConvertible {
     package private(set) var foundByRival = 0.0
     /// The standard error of the difference.
     private var error = 0.0
+    /// One of about 40 equally good models leads by two standard errors. A trial that is held again after every new label
+    /// has more chances, and needs more.
+    var isRepeated = false
 
     /// - Parameter share: the budget's, of all payments.
     package init(_ payments: [Payment], scores: [Float], rivalScores: [Float], share: Double) {
@@ -91,8 +94,7 @@ package struct ModelTrial: Sendable, CustomStringConvertible {
         return effects
     }
 
-    /// Two standard errors, which one of about 40 equally good models reaches.
-    private var leadByChance: Double { 2 * error }
+    private var leadByChance: Double { (isRepeated ? 2.5 : 2) * error }
     package var isWon: Bool { victims >= Self.leastVictims && found - foundByRival > leadByChance }
     package var isLost: Bool { victims >= Self.leastVictims && foundByRival - found > leadByChance }
 

@@ -29,9 +29,11 @@ package struct LabelDelays: Sendable {
             let oldEnough = ages.count - Self.count(upTo: delay - 1, in: ages)
             return (delay: delay, weight: 1 / max(Double(oldEnough) / Double(max(ages.count, 1)), 0.1))
         }
-        if reports.count < Self.leastReports {
-            let weight = Double(Self.leastReports - reports.count) / Double(Self.usualDays.count)
-            reports += Self.usualDays.map { ($0 * CalendarDay.microseconds, weight) }
+        let missing = max(Self.leastReports - reports.count, 0)
+        for delay in Self.usualDays.map({ $0 * CalendarDay.microseconds }) {
+            // No report can speak against a delay that no payment has reached.
+            let assumed = delay > ages.last ?? 0 ? Self.leastReports : missing
+            reports.append((delay, Double(assumed) / Double(Self.usualDays.count)))
         }
         let total = reports.reduce(0) { $0 + $1.weight }
         var sum = 0.0

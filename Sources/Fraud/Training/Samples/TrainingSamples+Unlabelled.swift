@@ -39,11 +39,11 @@ extension TrainingSamples {
         for row in blocks(of: active) where labels[row] == .unknown && !canBeReported(row) { labels[row] = .fraud }
     }
 
-    /// The blocked payments that the model would stop by itself, unless they have turned out honest.
+    /// The blocked payments of which the model is sure, unless they have turned out honest.
     func blocks(of model: DetectionModel) -> [Int] {
         let rows = facts.indices.filter { facts[$0].ruling.decision == .block && labels[$0] != .genuine }
         // The samples lack the texts that an imported model reads.
         guard !model.isImported else { return [] }
-        return zip(rows, probabilities(of: rows, by: model)).filter { $1 >= model.thresholds.clear }.map(\.0)
+        return zip(rows, probabilities(of: rows, by: model)).filter { $1 >= min(0.75, model.thresholds.block) }.map(\.0)
     }
 }

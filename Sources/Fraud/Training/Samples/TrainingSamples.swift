@@ -97,7 +97,7 @@ public struct TrainingSamples: Sendable {
         labels.append(.unknown)
         weights.append(1 / keptShares[stratum.rawValue])
         for place in own.indices { own[place].values.append(own[place].source.read(event, visit.observation.counts)) }
-        let context = rules.context(for: event, visit.observation, lists: lists).context
+        let context = rules.context(for: event, visit.observation, lists: visit.lists ?? lists).context
         let day = UInt64(event.occurredAtMicroseconds / CalendarDay.microseconds)
         let person = [event.userKey, event.deviceKey, event.ipKey].first { $0 != 0 } ?? user
         facts.append(
@@ -128,6 +128,13 @@ public struct TrainingSamples: Sendable {
             let frauds = times.indices.filter { facts[$0].stratum == .fraud || isKnownFraud($0) }.map { times[$0] }
             if let end = frauds.sorted().suffix(Self.latestFrauds).first {
                 start = max(start, end - Int64(days) * CalendarDay.microseconds)
+            }
+            // Retention may keep frauds for longer than other payments. Alone they would all look like first payments.
+            let others = times.indices.filter { facts[$0].stratum == .other && !isKnownFraud($0) }.map { times[$0] }
+                .sorted()
+            if others.count >= ModelTrainer.leastGenuine {
+                // A few may be under a legal hold.
+                start = max(start, others[others.count / 500] - CalendarDay.microseconds)
             }
         }
         keep(times.indices.filter { times[$0] >= start })

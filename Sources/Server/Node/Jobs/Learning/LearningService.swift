@@ -170,13 +170,14 @@ final class LearningService: Service, NodePart {
     /// Returns what has become of the step's model, or nil.
     private func carryOut(_ step: LearningStep) async throws -> String? {
         let shadow = step.shadow.flatMap { ModelID($0) }
-        guard step.action != .wait else { return shadow.flatMap { openQuestion(about: $0) } }
+        // The node that waited for a winner's counters may have stopped.
+        let isInterrupted = shadow.flatMap { lastNote?.detail.hasPrefix(Self.filling($0)) } == true
+        guard step.action != .wait || isInterrupted else { return shadow.flatMap { openQuestion(about: $0) } }
         let models = try await coordinator.models.models()
         guard models.active == step.active, models.shadow == step.shadow else {
             return "the models have changed while one was trained, so nothing is done"
         }
         switch step.action {
-        case .wait: return nil
         case .shadow, .replace:
             let artifact = [UInt8](try Data(contentsOf: URL(fileURLWithPath: modelPath)))
             unlink(modelPath)
@@ -187,7 +188,7 @@ final class LearningService: Service, NodePart {
             record(shadowed, "model \(id) in the shadow: \(step.detail)")
             guard step.action == .replace else { return "the model \(id) scores in the shadow" }
             return try await activate(id, models, step)
-        case .activate:
+        case .activate, .wait:
             guard let shadow else { return nil }
             return try await activate(shadow, models, step)
         case .rollBack: return try await takeBack(step)
@@ -227,7 +228,7 @@ final class LearningService: Service, NodePart {
         // A linearizable read, after which this node's state has the model in its shadow.
         _ = try await coordinator.models.models()
         while try await coordinator.read({ state, _ in state.isFillingCounters(of: id) }) {
-            await note("the model \(id) takes over when its counters are filled; \(step.detail)", hasFailed: false)
+            await note("\(Self.filling(id)); \(step.detail)", hasFailed: false)
             try await Task.sleep(for: .seconds(2))
         }
     }
@@ -242,6 +243,7 @@ final class LearningService: Service, NodePart {
         return "\(subject) and \(state)"
     }
 
+    private static func filling(_ id: ModelID) -> String { "the model \(id) takes over when its counters are filled" }
     private static func question(about id: ModelID) -> String { "the model \(id) is better and waits for " }
 
     /// What an earlier step, at any node, has asked people to do about this model.
