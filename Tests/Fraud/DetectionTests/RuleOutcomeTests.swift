@@ -19,7 +19,7 @@ import Testing
         #expect(outcome.points == 1 - 0.5 * 0.6)
         #expect(outcome.reasons.map(\.code) == ["a", "b"])
         #expect(outcome.reasons.map(\.points) == [0.5, 0.4])
-        #expect(outcome.decision == nil && !outcome.allowed)
+        #expect(outcome.decision == nil && !outcome.isApproved)
     }
 
     @Test func theHighestPriorityDecidesAndItsReasonStandsFirst() throws {
@@ -38,7 +38,7 @@ import Testing
         let review = rule("review", "decision: review")
         for order in [[approve, block, review], [review, block, approve], [block, approve, review]] {
             let outcome = try RuleProgram(yaml: "rules:\n" + order.joined()).outcome(context())
-            #expect(outcome.decision == .approve && outcome.allowed)
+            #expect(outcome.decision == .approve && outcome.isApproved)
             #expect(outcome.reasons.first?.code == "approve")
         }
         for order in [[block, review], [review, block]] {

@@ -101,7 +101,7 @@ import Testing
         #expect(rules.outcome(context(payment, lists: lists)).decision == .block)
         try lists.apply(.add(keys: [1], to: "trusted_users"))
         let outcome = rules.outcome(context(payment, lists: lists))
-        #expect(outcome.allowed)
+        #expect(outcome.isApproved)
         #expect(outcome.reasons[0].code == "trusted_user")
     }
 }

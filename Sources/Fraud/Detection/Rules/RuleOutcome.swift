@@ -57,9 +57,6 @@ public struct RuleOutcome: Sendable, Equatable {
         return decides
     }
 
-    /// A rule approves the payment, whatever its points and the model's scores.
-    public var allowed: Bool { decision == .approve }
-
     /// Nothing fired.
     public static let none = RuleOutcome()
 
