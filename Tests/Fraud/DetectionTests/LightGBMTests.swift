@@ -102,10 +102,10 @@ private struct DrawnTree {
             pandas_categorical:[["DE", "B\\u0052"]]
             """
 
-    private func convert(_ text: some Sequence<UInt8>) throws(LightGBMRefusal) -> DetectionModel {
+    private func convert(_ text: some Sequence<UInt8>, own: [OwnInput] = []) throws(LightGBMRefusal) -> DetectionModel {
         let base = ModelFixtures.model
         return try LightGBMModel(text: Array(text))
-            .model(header: base.header, thresholds: base.thresholds, available: [], base: base)
+            .model(header: base.header, thresholds: base.thresholds, available: own, base: base)
     }
 
     private static let noRules = try! RuleProgram(yaml: "rules: []")
@@ -162,6 +162,22 @@ private struct DrawnTree {
             try convert(Self.small.replacing(edit[0], with: edit[1]).utf8)
         }
         #expect(refusal?.description.contains(edit[2]) == true, "\(String(describing: refusal))")
+    }
+
+    @Test func categoriesThatIdentifyPeopleAreRefused() throws {
+        func inputs(_ name: String, _ type: FieldType, values: Int, splits: String = "1 2") throws -> [String] {
+            let text = Self.small.replacing("country", with: "fields.\(name)")
+                .replacing(#"["DE", "B\u0052"]"#, with: (0..<values).map { "v\($0)" }.description)
+                .replacing("split_feature=1 2", with: "split_feature=\(splits)")
+            return try convert(text.utf8, own: [OwnInput(field: name, type)]).ownInputs.map(\.name)
+        }
+        for (name, most) in [("card_id", 32), ("karte", 1_000)] {
+            #expect(try inputs(name, .id, values: most) == ["fields.\(name)"])
+            let refusal = #expect(throws: LightGBMRefusal.self) { try inputs(name, .id, values: most + 1) }
+            #expect(refusal?.description.contains("people or cards: fields.\(name).") == true)
+        }
+        #expect(try inputs("email", .email, values: 33) == ["fields.email"])
+        #expect(try inputs("card_id", .id, values: 33, splits: "0 2").isEmpty)
     }
 
     @Test func nodesNameTheFormatsOfOtherPrograms() {

@@ -20,7 +20,7 @@ from programs import PROGRAM, REPOSITORY, run
 
 RULES = """
 version: 2
-fields: {shipping: text, balance: number, email: email, issuer: country, gift: boolean}
+fields: {shipping: text, balance: number, email: email, issuer: country, gift: boolean, card: id}
 counters:
   spent: {by: user, sum: amount, in: EUR, within: 30d}
 rules:
@@ -43,6 +43,7 @@ def payment(number: int) -> dict[str, Any]:
         "issuer": draw.choice(["DEU", "us", None]),
         "gift": draw.choice([True, False, None]),
         "items": draw.choice([-2.5, 1.5, 7.25] + [None] * is_new),
+        "card": f"card-{number % 40}",
     }
     row = {
         "reference": f"order-{number}",
@@ -141,6 +142,7 @@ class OwnModels(ImportTest):
             self.assertLess(abs(rows.score.to_numpy() - expected).max(), 1e-5, name)
             self.assertEqual(list(rows.course == "stopped"), list(expected >= 0.6), name)
         own = lightgbm.Booster(model_file=self.folder / "own.txt")
+        self.assertEqual({"fields.card", "fields.shipping"} & set(own.feature_name()), {"fields.shipping"})
         expected = own.predict(inputs(table.loc[in_shadow], own.feature_name()), num_threads=1)
         for reference, probability in zip(in_shadow, expected, strict=True):
             stored = cluster.ask("GET", f"/transactions/{reference}")
@@ -160,6 +162,7 @@ class OwnModels(ImportTest):
             "linear trees": train(plain, labels, linear_tree=True),
             "unknown columns: mine, fields.items": train(plain.assign(mine=1).join(past["fields.items"]), labels),
             "became of it: course, score": train(inputs(past, ["amount", "course", "score"]), labels),
+            "people or cards: fields.card": train(inputs(past, ["fields.card"]), past["fields.card"] < "card-2"),
             "have no names": train(plain.to_numpy(), labels),
             "categories of a text among country": train(plain.assign(country=past.country.factorize()[0]), labels),
         }

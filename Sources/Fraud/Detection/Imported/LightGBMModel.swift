@@ -72,6 +72,7 @@ package struct LightGBMModel {
         inputs = read.map { inputs[Int($0)] }
         let ownInputs = inputs.filter { $0.column.fusionIndex ?? 0 >= FusionColumns.count }
             .compactMap { input in available.first { $0.name == input.column.name } }
+        try Self.refuseIdentifiers(among: ownInputs, inputs)
         let columns = FeatureColumn.all(with: ownInputs)
         inputs = inputs.map { input in
             ImportedFusion.Input(column: columns.first { $0.name == input.column.name }!, codes: input.codes)
@@ -157,6 +158,25 @@ package struct LightGBMModel {
         }
         guard codes.count == categories.count else { throw .damage("\(column.name) has a category twice") }
         return codes
+    }
+
+    /// An own field with more categories counts as an id, whatever its name. Merchant category codes stay below.
+    private static let maximumCategories = 1_000
+
+    /// A model has an unkeyed hash of each category, which viewers can download and no erasure reaches.
+    private static func refuseIdentifiers(among own: [OwnInput], _ inputs: [ImportedFusion.Input])
+        throws(LightGBMRefusal)
+    {
+        let identifiers = own.filter { input in
+            guard let field = input.field, field.type != .email, field.type != .country,
+                let codes = inputs.first(where: { $0.column.name == input.name })?.codes
+            else { return false }
+            return codes.count > (FieldName(field.name).suggestsPerson ? FieldName.fewValues : maximumCategories)
+        }
+        guard !identifiers.isEmpty else { return }
+        throw LightGBMRefusal(
+            "the model has categories that may identify people or cards: \(list(identifiers.map(\.name))). "
+                + "No erasure would reach them. Train it without these columns, and use counters by them")
     }
 
     private static func list(_ names: [String]) -> String {

@@ -22,8 +22,7 @@ struct SurveyedField: Sendable {
         case tooMany = "are beyond the 64 most common undeclared ones"
     }
 
-    /// A field with at most so many values is a category, whatever its name.
-    static let fewValues = 32
+    static let fewValues = FieldName.fewValues
     /// A table of categories can't cover a field with more.
     private static let manyValues = 2 * OwnInput.maximumCategories
     private static let leastValues = 10

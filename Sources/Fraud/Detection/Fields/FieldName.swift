@@ -1,9 +1,12 @@
 /// What the name of an own field suggests. These are hints in English, for what the values leave open.
-struct FieldName {
+package struct FieldName: Sendable {
+    /// A field with at most so many values is a category, whatever its name.
+    package static let fewValues = 32
+
     /// In small letters: `cardId` and `card_id` are "card" and "id".
     private let words: [String]
 
-    init(_ name: String) {
+    package init(_ name: String) {
         var spaced = ""
         for character in name {
             if character.isUppercase, spaced.last?.isLowercase == true { spaced.append("_") }
@@ -42,14 +45,14 @@ struct FieldName {
 
     private func has(_ set: Set<String>) -> Bool { !set.isDisjoint(with: words) }
 
-    var suggestsCode: Bool { has(Self.codes) && !suggestsQuantity }
-    var suggestsQuantity: Bool { has(Self.quantities) }
-    var suggestsTime: Bool { has(Self.times) }
+    package var suggestsCode: Bool { has(Self.codes) && !suggestsQuantity }
+    package var suggestsQuantity: Bool { has(Self.quantities) }
+    package var suggestsTime: Bool { has(Self.times) }
     /// A date that is known in advance.
-    var suggestsPlan: Bool { has(Self.plans) }
+    package var suggestsPlan: Bool { has(Self.plans) }
 
     /// `card_fingerprint` and `last_name` do, and `card_brand` does not.
-    var suggestsPerson: Bool {
+    package var suggestsPerson: Bool {
         if words.last == "name" { return words.count == 1 || has(Self.personal) || has(Self.nameParts) }
         guard !suggestsQuantity, let subject = words.last(where: { !Self.idSuffixes.contains($0) }) else {
             return false
@@ -59,7 +62,7 @@ struct FieldName {
     }
 
     /// It describes this payment's outcome, dispute or refund. `prior_chargebacks` and `refunds_30d` do not.
-    var suggestsAftermath: Bool {
+    package var suggestsAftermath: Bool {
         let hasWindow = words.contains { Int($0.dropLast()) != nil && ($0.hasSuffix("d") || $0.hasSuffix("h")) }
         guard !has(Self.knownBefore), !hasWindow, words != ["state"] else { return false }
         if has(Self.statuses), Self.statuses.union(Self.statusSubjects).isSuperset(of: words) {
