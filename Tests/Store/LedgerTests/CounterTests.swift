@@ -75,7 +75,7 @@ import Testing
             } else {
                 try #require(counts.values[9...].allSatisfy { $0.isNaN })
             }
-            try #require(counts.inexact == 0, "step \(step)")
+            try #require(counts.inexact.isEmpty, "step \(step)")
 
             let lost = try business.ledger.take(
                 [business.ledger.group([new.record])], &business.leader, now: business.now)

@@ -81,6 +81,56 @@ import Testing
         #expect(shop.agrees)
     }
 
+    @Test func aPaymentSaysThatACounterOfTheActiveModelIsInexact() throws {
+        let shop = try Business("rules: []")
+        try shop.tell(".card=a")
+        let id = try push(model().encode(), to: shop)
+        try shop.change(RegistryChange.shadowModel(id))
+        #expect(try !shop.tell(".card=b").reasons.contains("no_exact_count"))
+        try shop.change(RegistryChange.activateModel(id))
+        #expect(try shop.tell(".card=c").reasons.contains("uses may lack events"))
+    }
+
+    @Test(arguments: [ClusterVersion.v0_3, .v0_4])
+    func theReasonCoversAnyNumberOfCountersAfterTheUpgrade(version: ClusterVersion) throws {
+        let others = try (1...130).map {
+            OwnInput(try CounterDeclaration(text: "counters: {c\($0): {by: user, within: \($0)h}}\nrules: []"))
+        }
+        let model = try model()
+        let rules = try RuleProgram(yaml: "rules: []").extended(by: others + model.ownInputs)
+        var observation = Observation(features: FeatureVector(), token: Token())
+        observation.counts.inexact = [129, 130]
+        let event = PaymentEvent(
+            userKey: 1, merchantKey: 1, deviceKey: 0, amountMinor: 100, currency: try #require(CurrencyTag("EUR")),
+            minorUnitExponent: 2, country: .unknown, channel: 0, occurredAtMicroseconds: 1_700_000_000_000_000)
+        let detector = Detector(model: model, rules: rules, lists: ValueLists(), cacheCapacity: 1, version: version)
+        let doubt = detector.assess(event, observation, history: TokenSequence()).reasons
+            .first { $0.code == "no_exact_count" }
+        #expect(doubt?.text == (version == .v0_4 ? "uses may lack events of this time" : nil))
+    }
+
+    /// An approval applies its change in this way, without a service.
+    @Test(arguments: [ClusterVersion.v0_3, .v0_4])
+    func aListStaysWhileAModelInUseReadsIt(version: ClusterVersion) throws {
+        var registry = try Business("rules: []", version: version).leader.registry
+        @discardableResult
+        func apply(_ change: RegistryChange) -> RegistryOutcome {
+            registry.apply(change, author: "ada", timeMicroseconds: 0)
+        }
+        let rules = "lists: {shops: merchant}\n" + Self.rules.replacing("1d", with: "1d, where: merchant in list shops")
+        let model = try ModelFixture.model(rules: rules, blocking: "counters.uses", above: 2.5)
+        let id = try #require(ModelID(model.header.id))
+        apply(.putList(name: "shops", kind: .merchant, description: "", values: []))
+        apply(.putModel(id: id, artifact: model.encode()))
+        apply(.shadowModel(id))
+        if version == .v0_4 {
+            let outcome = apply(.deleteList(name: "shops"))
+            #expect(try RegistryOutcome(decoding: outcome.encoded) == .refused(.listInUse(name: "shops", by: id)))
+            apply(.shadowModel(nil))
+        }
+        #expect(apply(.deleteList(name: "shops")).effect == .changed)
+    }
+
     @Test func anOldModelGetsItsCounterFromTheStoredRules() throws {
         let shop = try Business(Self.rules)
         let id = try push(artifactWithoutDefinition(), to: shop)

@@ -4,8 +4,8 @@ import Basics
 public struct Counts: Sendable {
     /// In the order of `RuleProgram.counters`, with money as the counter keeps it. NaN is unknown.
     package var values: [Double] = []
-    /// A bit for each counter that may lack events of the window.
-    package var inexact: UInt128 = 0
+    /// The positions of the counters that may lack events of the window, ascending.
+    package var inexact: [Int] = []
 
     public init() {}
 }
@@ -70,7 +70,7 @@ public struct Counters: Sendable {
             let isDue = !definition.reads.contains(.decision)
             if isDue, definition.includesPresent { entry.counter.add(own) }
             counts.values[place] = entry.counter.value(of: own.key, at: time) / definition.scale
-            if !entry.isExact(at: time) { counts.inexact |= 1 << place }
+            if !entry.isExact(at: time) { counts.inexact.append(place) }
             if isDue, !definition.includesPresent { entry.counter.add(own) }
         }
         return counts

@@ -52,7 +52,7 @@ public struct TrialCounters: Sendable {
     private static func select(_ indexes: [Int], of all: Counts) -> Counts {
         var counts = Counts()
         counts.values = indexes.map { all.values[$0] }
-        for (position, index) in indexes.enumerated() { counts.inexact |= (all.inexact >> index & 1) << position }
+        counts.inexact = indexes.indices.filter { all.inexact.contains(indexes[$0]) }
         return counts
     }
 }

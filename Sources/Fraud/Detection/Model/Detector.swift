@@ -28,6 +28,8 @@ public final class Detector {
     private let width: Int
     /// The model's own inputs, and where these rules have them.
     private let ownInputs: [(input: OwnInput, source: OwnSource?)]
+    /// The positions of the counters among them. Empty before version 0.4, which gave no reason for those.
+    private let modelCounters: [Int]
 
     private struct Staged {
         let event: PaymentEvent
@@ -52,6 +54,7 @@ public final class Detector {
         ownInputs = (model?.ownInputs ?? []).map { input in
             (input, sources.first { $0.input.identity == input.identity })
         }
+        modelCounters = version >= .v0_4 ? ownInputs.compactMap { $0.source?.counterIndex } : []
         width = FusionColumns.count + 2 * ownInputs.count
         cache = TransformerCache(capacity: cacheCapacity)
         explainer = heldModel.map { ModelExplainer($0, rules) }
@@ -74,7 +77,8 @@ public final class Detector {
 
     /// Adds a payment to the batch. `history` has the user's tokens before it, including those of the batch.
     public func stage(_ event: PaymentEvent, _ observation: Observation, history: TokenSequence) {
-        let (context, doubt) = rules.context(for: event, observation, lists: lists)
+        let (context, doubt) = rules.context(
+            for: event, observation, lists: lists, modelCounters: event.kind == .payment ? modelCounters : [])
         var outcome = rules.evaluate(context, phase: .beforeModel)
         if !lists.blocks.isEmpty { lists.blocks.overrule(&outcome, of: event) }
         staged.append(

@@ -222,25 +222,29 @@ public final class RuleProgram: Sendable {
 
 extension RuleProgram {
     /// What the rules see of an event, and a reason if one of their counts may be wrong.
+    ///
+    /// - Parameter modelCounters: the positions of further counters that the reason covers.
     public func context(
-        for event: PaymentEvent, _ observation: Observation, lists: ValueLists
+        for event: PaymentEvent, _ observation: Observation, lists: ValueLists, modelCounters: [Int] = []
     ) -> (context: RuleContext, doubt: Reason?) {
         var context = RuleContext(event: event, features: observation.features, lists: lists)
         adjust(&context.features, for: event.currency, lists)
         let counts = observation.counts
-        var inexact = counts.inexact & code.counters
+        var read = code.counters
         if !counts.values.isEmpty {
             context.counts = (0..<ownCounterCount).map { counters[$0].result(counts.values[$0], for: event) }
             for (feature, place) in countedFeatures where !counts.values[place].isNaN {
                 if feature.isOfLastDay, observation.coversDay, counters[place].currency == nil { continue }
-                let (value, doubt) = (Float(counts.values[place]), counts.inexact & 1 << place)
-                context.features[feature] = doubt == 0 ? value : max(value, context.features[feature])
-                inexact |= doubt
+                let value = Float(counts.values[place])
+                let isInexact = counts.inexact.contains(place)
+                context.features[feature] = isInexact ? max(value, context.features[feature]) : value
+                read |= 1 << place
             }
         }
-        guard inexact != 0 || !observation.coversHour else { return (context, nil) }
+        let inexact = counts.inexact.filter { read >> $0 & 1 == 1 || modelCounters.contains($0) }
+        guard !inexact.isEmpty || !observation.coversHour else { return (context, nil) }
         let ofHour = [Feature.count1h, .sum1h].filter { !observation.coversHour && code.features.contains($0) }
-        let names = ofHour.map(\.name) + counters.indices.filter { inexact >> $0 & 1 == 1 }.map { counters[$0].name }
+        let names = ofHour.map(\.name) + inexact.map { counters[$0].name }
         guard !names.isEmpty else { return (context, nil) }
         let listed = names.prefix(3).joined(separator: ", ") + (names.count > 3 ? " and \(names.count - 3) more" : "")
         return (context, Reason(code: "no_exact_count", text: "\(listed) may lack events of this time", points: 0))

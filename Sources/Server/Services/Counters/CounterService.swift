@@ -41,16 +41,6 @@ public struct CounterService: LedgerService {
         return CounterList(counters: all.sorted { $0.name < $1.name })
     }
 
-    /// The rules may no longer name a list that a model's counter reads, so it would seem unused.
-    func refuseIfModelReads(list name: String) async throws(BackendError) {
-        let registry = try await coordinator.registry.current().registry
-        guard registry.version >= .v0_4, registry.list(name) != nil else { return }
-        for (model, inputs) in registry.modelInputs.byModel {
-            guard let input = inputs.first(where: { $0.reads(list: name) }) else { continue }
-            throw .conflict(code: .modelInUse, detail: "the model \(model) reads the list \(name) in \(input.name)")
-        }
-    }
-
     /// The leader gives new counters one stretch of the stored payments, and rests for its share of time. False if there
     /// is nothing to do.
     package func fill(rowsPerSecond: Int) async throws -> Bool {

@@ -169,9 +169,7 @@ public struct RegistryService: LedgerService {
             return (
                 .removeFromList(name: name, keys: try lists.ownKeys(entries, in: try await lists.storedList(name))), nil
             )
-        case .deleteList(let name):
-            try await coordinator.counters.refuseIfModelReads(list: name)
-            return (.deleteList(name: name), nil)
+        case .deleteList(let name): return (.deleteList(name: name), nil)
         case .block(let kind, let value, let reason, let until):
             try await coordinator.require(.v0_3, for: "blocks")
             try await lists.checkKnown(kind)
@@ -207,7 +205,7 @@ public struct RegistryService: LedgerService {
         switch refusal {
         case .rulesChanged: .conflict(code: .rulesChanged, detail: "\(refusal)")
         case .modelChanged: .conflict(code: .modelChanged, detail: "\(refusal)")
-        case .modelInUse: .conflict(code: .modelInUse, detail: "\(refusal)")
+        case .modelInUse, .listInUse: .conflict(code: .modelInUse, detail: "\(refusal)")
         case .tooManyModels: .conflict(code: .tooManyModels, detail: "\(refusal)")
         case .tooManyLists, .tooManyValues, .tooManyBlockedFields: .conflict(code: .tooManyLists, detail: "\(refusal)")
         case .listKindDiffers: .conflict(code: .listKindDiffers, detail: "\(refusal)")

@@ -21,6 +21,10 @@ public struct ModelInputs: Sendable {
     public fileprivate(set) var carried: [OwnInput] = []
     fileprivate var extendedRules: RuleProgram?
 
+    func model(reading list: String) -> ModelID? {
+        byModel.first { $0.inputs.contains { $0.reads(list: list) } }?.model
+    }
+
     /// The limit that a model with these inputs exceeds; nil if there is none.
     static func excess(of inputs: [OwnInput]) -> String? {
         let counters = inputs.count { $0.counter != nil || !$0.isDefined }

@@ -59,6 +59,8 @@ public enum RegistryRefusal: Error, Sendable, Equatable, CustomStringConvertible
     case unknownList(name: String)
     case unknownModel(ModelID)
     case modelInUse(ModelID)
+    /// A counter of this model reads the list. From version 0.4 on.
+    case listInUse(name: String, by: ModelID)
     case tooManyModels(limit: Int)
     case tooManyLists(limit: Int)
     case tooManyValues(limit: Int)
@@ -78,6 +80,7 @@ public enum RegistryRefusal: Error, Sendable, Equatable, CustomStringConvertible
         case .unknownList(let name): "there is no list \"\(name)\""
         case .unknownModel(let id): "there is no model \(id)"
         case .modelInUse(let id): "model \(id) is active or in shadow"
+        case .listInUse(let name, let id): "a counter of model \(id) reads the list \"\(name)\""
         case .tooManyModels(let limit): "\(limit) models are kept, which is the limit"
         case .tooManyLists(let limit): "there are \(limit) lists, which is the limit"
         case .tooManyValues(let limit): "the lists may hold \(limit) values in all"
@@ -292,6 +295,7 @@ extension RegistryOutcome {
         case upgradeUnfinished = 12
         case preconditionFailed = 13
         case tooManyBlockedFields = 14
+        case listInUse = 15
     }
 
     public func encode(into writer: inout ByteWriter) {
@@ -303,6 +307,7 @@ extension RegistryOutcome {
         case .refused(.unknownList(let name)): writer.put(Tag.unknownList, name)
         case .refused(.unknownModel(let id)): writer.put(Tag.unknownModel, id.rawValue)
         case .refused(.modelInUse(let id)): writer.put(Tag.modelInUse, id.rawValue)
+        case .refused(.listInUse(let name, let id)): writer.put(Tag.listInUse, name, id.rawValue)
         case .refused(.tooManyModels(let limit)): writer.put(Tag.tooManyModels, UInt64(limit))
         case .refused(.tooManyLists(let limit)): writer.put(Tag.tooManyLists, UInt64(limit))
         case .refused(.tooManyValues(let limit)): writer.put(Tag.tooManyValues, UInt64(limit))
@@ -327,6 +332,7 @@ extension RegistryOutcome {
         case .unknownList: self = .refused(.unknownList(name: try reader.readString()))
         case .unknownModel: self = .refused(.unknownModel(try ModelID(from: &reader)))
         case .modelInUse: self = .refused(.modelInUse(try ModelID(from: &reader)))
+        case .listInUse: self = .refused(try .listInUse(name: reader.readString(), by: ModelID(from: &reader)))
         case .tooManyModels: self = .refused(.tooManyModels(limit: try limit()))
         case .tooManyLists: self = .refused(.tooManyLists(limit: try limit()))
         case .tooManyValues: self = .refused(.tooManyValues(limit: try limit()))
