@@ -32,8 +32,8 @@ public struct GeneratedBusiness {
     public var devices: Devices
     public var hasAddresses: Bool
     public var hasCountries: Bool
-    /// Multiplies how often accounts are taken over.
-    var takeoverFactor = 1.0
+    /// Multiplies how often cards are tested and accounts taken over.
+    var attackFactor = 1.0
     var stage: Stage
     private var random: SeededRandom
     private let perDay, newShare, logEuros, betweenPeople, withinPerson: Double
@@ -155,9 +155,10 @@ public struct GeneratedBusiness {
         let (shown, isShop): (Double, Bool) = (devices == .ids ? 1 : 0, kind == .shop || kind == .marketplace)
         let crowds = hasAddresses ? 1 : shown / 2
         let attacks: KeyValuePairs<Attack, Double> = [
-            .cardTesting: 0.6 * crowds, .ring: 1.4 * crowds, .stuffedAccounts: 0.7 * crowds * takeoverFactor,
-            .loudTakeover: 3 * takeoverFactor,
-            .quietTakeover: 4 * shown * takeoverFactor, .quickRepeats: isShop ? 10 : 1,
+            .cardTesting: 0.6 * crowds * attackFactor, .ring: 1.4 * crowds,
+            .stuffedAccounts: 0.7 * crowds * attackFactor,
+            .loudTakeover: 3 * attackFactor,
+            .quietTakeover: 4 * shown * attackFactor, .quickRepeats: isShop ? 10 : 1,
             .newPayee: kind == .transfers ? 25 : 0,
         ]
         let lookAlikes: KeyValuePairs<LookAlike, Double> = [

@@ -37,8 +37,8 @@ public struct GeneratedStream: Sendable, Equatable {
         let businesses = repeatElement(GeneratedBusiness.Kind.allCases, count: 14).joined().map { kind in
             var stream = GeneratedStream(options: GeneratorOptions(seed: 0), days: random.uniform(25...50))
             var business = GeneratedBusiness(kind, seed: random.next())
-            // A takeover costs a customer as well as money, so the model should lean towards stopping it.
-            business.takeoverFactor = 2
+            // These attacks cost more than their amounts, so the model should lean towards stopping them.
+            business.attackFactor = 2
             stream.hasPlaces = business.hasCountries
             return stream.payments(business.payments(days: stream.days))
         }
