@@ -90,7 +90,7 @@ import Testing
     @Test("The replicated state", arguments: ClusterVersion.allCases)
     func replicatedState(version: ClusterVersion) throws {
         let known: [ClusterVersion: String] = [
-            .v0_1: "c0274ccf53376e2e", .v0_2: "f84dbaa86ee7cbca", .v0_3: "7b97b44989719a14", .v0_4: "f7b1d03ed1981711",
+            .v0_1: "c0274ccf53376e2e", .v0_2: "f84dbaa86ee7cbca", .v0_3: "7b97b44989719a14", .v0_4: "7de06a56c7085a78",
         ]
         let bytes = try state(version).encode()
         #expect(Int(bytes[0]) == version.version(of: .state))
@@ -187,7 +187,7 @@ import Testing
     @Test("Access, audit and privacy, in entries and in the state", arguments: ClusterVersion.allCases.dropFirst())
     func governed(version: ClusterVersion) throws {
         let known: [ClusterVersion: String] = [
-            .v0_2: "a024cda1cd96d3a1", .v0_3: "bdf3b07b3b82f4b9", .v0_4: "0151eb5c7dde45de",
+            .v0_2: "a024cda1cd96d3a1", .v0_3: "bdf3b07b3b82f4b9", .v0_4: "b5fb2f3f16320531",
         ]
         let (entries, state) = try governance(version)
         #expect(text(entries) == "15f65dbc3fcbc147")
@@ -272,7 +272,7 @@ import Testing
         }
         let results: [ReportResult] = [.conflict, .differs(field: "a"), .referenceTaken(by: id), .tooManyFields]
         let all = try [bytes(outcome), bytes(label), bytes(record), bytes(detailed)] + results.map(bytes)
-        #expect(text(all.flatMap(\.self)) == "4243925f34d945ad")
+        #expect(text(all.flatMap(\.self)) == "26ffdb7d9c4733b0")
     }
 
     @Test("Blocks, and a label that is taken back")

@@ -22,6 +22,9 @@ package struct ScoreHistory: Sendable, Equatable {
     /// The stability index of a shift, and of a gross one.
     private static let shiftIndex = 0.25
     private static let grossIndex = 2.0
+    /// In a shift the scores also change by this factor, and by more while a new cluster's profiles fill.
+    private static let shiftFactor = 1.8
+    private static let youngFactor = 8.0
 
     /// Oldest first, without `latest`.
     private var usual: [ScorePeriod] = []
@@ -86,7 +89,7 @@ package struct ScoreHistory: Sendable, Equatable {
         return usual.filter { $0.day <= end }.suffix(Self.periodsCompared)
     }
 
-    /// `index` is the stability index against the most similar earlier period; nil if there are too few payments.
+    /// `index` is the stability index against the most similar earlier period; nil if it would mislead.
     /// A sale shifts the scores for a day, so a shift must be gross, or last for two periods.
     package var drift: (finding: Finding, index: Double?) { drift(isGrossOnly: isYoung || !followsShift) }
 
@@ -95,6 +98,9 @@ package struct ScoreHistory: Sendable, Equatable {
             return (.tooFew, nil)
         }
         if nearest.index <= Self.shiftIndex { return (.usual, nearest.index) }
+        // Where most scores are alike, a step of no consequence gives a high index.
+        let factor = isYoung ? Self.youngFactor : Self.shiftFactor
+        if earlier.contains(where: { latest.isWithin(factor, of: $0) }) { return (isYoung ? .tooFew : .usual, nil) }
         let isCertain = nearest.index > max(5 * nearest.error, isGrossOnly ? Self.grossIndex : 0)
         return isCertain ? (.unusual, nearest.index) : (.tooFew, nil)
     }

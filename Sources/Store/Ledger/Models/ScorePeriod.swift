@@ -63,6 +63,14 @@ package struct ScorePeriod: Sendable, Equatable {
         return bin == 0 ? 0 : Double(Float(bitPattern: middle))
     }
 
+    /// Whether its low, middle and high scores all differ from the other's by less than this factor.
+    func isWithin(_ factor: Double, of other: ScorePeriod) -> Bool {
+        [0.1, 0.5, 0.95].allSatisfy {
+            let scores = [score(atQuantile: $0), other.score(atQuantile: $0)].sorted()
+            return scores[1] <= factor * scores[0]
+        }
+    }
+
     private func bin(atQuantile quantile: Double) -> Int {
         var below: UInt64 = 0
         for bin in bins.indices {
