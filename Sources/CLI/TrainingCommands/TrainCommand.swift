@@ -89,6 +89,12 @@ struct TrainCommand: AsyncParsableCommand {
             throw ValidationError("--train must be days like 2018-07-25..2018-07-31.")
         }
         guard rules.rules == nil || data != nil else { throw ValidationError("--rules belongs to --data.") }
+        let paths = [output, data, node, rules.rules].compactMap {
+            $0.map { URL(fileURLWithPath: $0).resolvingSymlinksInPath().path }
+        }
+        guard !paths.dropFirst().contains(paths[0]) else {
+            throw ValidationError("--output must not be an input file.")
+        }
         try check("--delay", delay, in: 0...365)
         try check("--presumed", presumed, in: 0...365)
         guard alerts ?? 1 > 0 else { throw ValidationError("--alerts must be more than 0.") }
@@ -195,7 +201,7 @@ struct TrainingReport: CommandResult {
         return """
             model \(id) "\(name)": \(rows) payments, \(frauds) known frauds, \(trainedFrom) to \(trainedTo)
             \(measured)
-            review from \(reviewFrom), block from \(blockFrom)
+            review from \(reviewFrom) in a cluster without an alert budget, block from \(blockFrom)
             \(file): \(bytes) bytes, \(seconds) s
             """
     }

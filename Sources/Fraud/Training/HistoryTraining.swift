@@ -63,6 +63,18 @@ public struct HistoryTraining: Sendable {
         return try train(samples) { progress(0.2 + 0.8 * $0, $1) }
     }
 
+    /// The rules without the undeclared fields that give the label away, for a model that is trained elsewhere.
+    public func withoutLeaks(_ rules: RuleProgram, in source: consuming some HistorySource) throws(TrainingError) -> (
+        rules: RuleProgram, warnings: [String]
+    ) {
+        guard OwnSource.all(in: rules).contains(where: { $0.input.field != nil }) else { return (rules, []) }
+        var samples = TrainingSamples(rules: rules, lists: ValueLists(), bounds: .init(rows: 50_000, days: nil))
+        let now = try collect(&source, into: &samples).upperBound
+        samples.presumeGenuine(at: now, samples.labelDelays(at: now))
+        let selection = samples.selectInputs()
+        return (rules.withholding(fields: selection.leakingFields), selection.warnings)
+    }
+
     private func train(
         _ samples: TrainingSamples, progress: ModelTrainer.Progress
     ) throws(TrainingError) -> DetectionModel {

@@ -43,6 +43,7 @@ struct EvaluationCommandTests {
             ("simulate --attack rings", "card_testing"), ("simulate --attack ring --days 7", "--days 8"),
             ("evaluate --generated 1 --alert-percent nan", "--alert-percent"),
             ("evaluate --life d --alert-percent 1", "--per-thousand"), ("evaluate --forest t --rules r", "--rules"),
+            ("train --data d --output ./d", "--output"), ("evaluate --life d --business shop", "seed"),
             ("evaluate --life d --scores d", "--scores"), ("evaluate --life d --scores d/s.csv", "--scores"),
         ])
     func wrong(line: String, word: String) {

@@ -101,11 +101,11 @@ struct RecordedHistoryTests {
             payment(at: 0, label: 30, fraud: true), payment(at: 10, label: 20), payment(at: 20, label: nil),
             payment(at: 31, label: 99),
         ]
-        #expect(order(payments) == ["p0", "p1", "g1", "p2", "f0", "p3"])
+        #expect(order(payments) == ["p0", "p1", "g1", "p2", "f0", "p3", "g3"])
     }
 
     @Test("A label never comes before its own payment")
     func impatientLabel() {
-        #expect(order([payment(at: 5, label: 1), payment(at: 6, label: 2)]) == ["p0", "g0", "p1"])
+        #expect(order([payment(at: 5, label: 1), payment(at: 6, label: 2)]) == ["p0", "g0", "p1", "g1"])
     }
 }

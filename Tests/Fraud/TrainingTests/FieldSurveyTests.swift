@@ -126,6 +126,18 @@ private struct SurveyedPayments {
         #expect(warned.sorted() == ["fields.a", "fields.b", "fields.c", "fields.declared"])
     }
 
+    @Test func aLeakIsFoundWhileLabelsAreStillComing() throws {
+        let file = SurveyedPayments(count: 2_000) { row, _ in ["queue": row % 25 == 0 ? "b" : "a"] }
+        let payments = file.events.enumerated().map { row, event in
+            let time = row % 50 == 25 ? nil : event.occurredAtMicroseconds
+            return LabelledPayment(event: event, isFraud: row % 25 == 0, labelledAtMicroseconds: time)
+        }
+        let checked = try HistoryTraining().withoutLeaks(
+            file.survey.extending(.standard), in: RecordedHistory(payments))
+        #expect(checked.warnings.map { $0.hasPrefix("fields.queue gives the label away") } == [true])
+        #expect(FeatureDefinitions(of: checked.rules).inputs.isEmpty)
+    }
+
     @Test func rowsCountWithTheirWeights() throws {
         var samples = try SurveyedPayments { row, _ in ["a": row % 25 == 0 || row == 1 ? "x" : "y"] }.samples()
         func weight(_ row: Int) -> Float { row % 25 == 0 ? 1 : 10 }

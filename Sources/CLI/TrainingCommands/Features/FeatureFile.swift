@@ -15,6 +15,7 @@ struct FeatureFile {
         /// With its texts.
         let event: PaymentEvent
         let name: String
+        let ruling: Ruling
         /// Nil for a payment from a file.
         var stored: HistoryTransaction?
         var replayedScore = Float.nan
@@ -116,7 +117,7 @@ extension FeatureColumn.Fact {
         case .score: .float(payment.stored?.score ?? .nan)
         case .replayedScore: .float(payment.replayedScore)
         case .course:
-            .text(Course(payment.stored?.ruling ?? .approve, payment.laterOutcome ?? payment.event.outcome).name)
+            .text(Course(payment.ruling, payment.laterOutcome ?? payment.event.outcome).name)
         case .label: .text(payment.verdict?.name)
         case .labelledAt: .time(payment.labelledAtMicroseconds)
         }

@@ -16,12 +16,12 @@ struct RecordedFeatures {
             labelDelayDays: labelDelayDays, options: options, readsTexts: true, declared: declared.fields,
             exponent: { Currency(tag: $0)?.exponent })
         let read = try files.read(path, withRows: true)
-        var survey = FieldSurvey()
-        for payment in read.payments { survey.add(payment.event) }
+        let survey = FieldSurvey(read.payments)
         payments = read.payments
         rows = read.rows ?? []
-        rules = survey.extending(declared)
-        warnings = survey.warnings(for: declared)
+        let checked = try HistoryTraining().withoutLeaks(survey.extending(declared), in: RecordedHistory(payments))
+        rules = checked.rules
+        warnings = survey.warnings(for: declared) + checked.warnings
     }
 
     func write(_ period: Range<Int64>, to output: FileWriter, progress: (Double?, String) -> Void) throws
@@ -54,7 +54,8 @@ struct RecordedFeatures {
         let payment = payments[number]
         let isLabelled = payment.isFraud || payment.labelledAtMicroseconds != nil
         return FeatureFile.Payment(
-            event: payment.event, name: rows[number].transaction, verdict: isLabelled ? payment.verdict : nil,
+            event: payment.event, name: rows[number].transaction, ruling: payment.ruling,
+            verdict: isLabelled ? payment.verdict : nil,
             labelledAtMicroseconds: payment.labelledAtMicroseconds)
     }
 }

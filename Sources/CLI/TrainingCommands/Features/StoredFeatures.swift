@@ -16,6 +16,7 @@ struct StoredFeatures {
     private let sealer: Sealer
     private let capacities: LedgerConfiguration
     private let backfills: Bool
+    private let labelled: StoredHistory
 
     init(configurationPath: String, backfills: Bool) throws {
         let configuration = try NodeConfiguration.load(path: configurationPath)
@@ -24,6 +25,7 @@ struct StoredFeatures {
         capacities = LedgerConfiguration(
             users: configuration.limits.usersRemembered, merchants: configuration.limits.merchantsRemembered)
         self.backfills = backfills
+        labelled = try StoredHistory(configurationPath: configurationPath)
     }
 
     func write(_ period: Range<Int64>, to output: FileWriter, progress: (Double?, String) -> Void) throws
@@ -31,7 +33,9 @@ struct StoredFeatures {
     {
         let today = try history.registry()
         let survey = try survey { progress($0, "finding own fields") }
-        let rules = survey.extending(today.programWithInputs)
+        progress(nil, "looking for fields that give the label away")
+        let (rules, leaks) = try HistoryTraining(labelled.trainingOptions).withoutLeaks(
+            survey.extending(today.programWithInputs), in: labelled)
         var definitions = FeatureDefinitions(of: rules, carried: today.modelInputs.carried)
         if !backfills { definitions.removeCounters(notIn: today.programWithInputs) }
         var file = FeatureFile(output, definitions, history: history)
@@ -59,7 +63,8 @@ struct StoredFeatures {
                 let again = judge.assess(moment, by: replay.registry)
                 try file.append(
                     FeatureFile.Payment(
-                        event: event, name: stored.id.description, stored: stored, replayedScore: again.score),
+                        event: event, name: stored.id.description, ruling: stored.ruling, stored: stored,
+                        replayedScore: again.score),
                     moment.observation, points: again.scores?.rules ?? again.score, sources: sources,
                     version: replay.registry.version)
                 if again.score != stored.score { gaps.otherScores += 1 }
@@ -69,7 +74,8 @@ struct StoredFeatures {
                 return stored.ruling
             }
         }
-        return try file.finish(warnings: gaps.warnings(payments: file.payments) + survey.warnings(for: today.program))
+        return try file.finish(
+            warnings: gaps.warnings(payments: file.payments) + survey.warnings(for: today.program) + leaks)
     }
 
     private func survey(progress: (Double) -> Void) throws -> FieldSurvey {

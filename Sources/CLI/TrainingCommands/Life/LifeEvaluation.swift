@@ -88,7 +88,7 @@ package struct LifeEvaluation {
         if options.reportsOutcomesLater { event.outcome = nil }
         let assessment = cluster.decide(event, ruledBefore: payment.ruling, mayBeFraud: payment.isFraud)
         let ruling = assessment.ruling
-        let isDeclined = payment.event.outcome == .declined
+        let isDeclined = Course(payment.ruling, payment.event.outcome) != .wentThrough
         var isStopped = ruling.decision == .block
         if Course(ruling, event.outcome) == .stopped {
             stopped.insert(number)

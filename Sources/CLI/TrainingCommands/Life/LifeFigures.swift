@@ -19,7 +19,7 @@ package struct LifeFigures {
         let score: Float
         let ruling: Ruling
         let choice: AlertChoice.Outcome?
-        /// The issuer declines it if it gets that far.
+        /// The issuer declines it if it gets that far, or a file says that it was stopped.
         let isDeclined: Bool
         /// It was blocked, or an analyst has cancelled the order.
         let isStopped: Bool

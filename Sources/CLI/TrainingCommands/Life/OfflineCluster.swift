@@ -83,7 +83,7 @@ struct OfflineCluster {
     /// Takes a step of learning, and says what it has done.
     mutating func learn(at now: Int64) throws -> [String] {
         let step = try learner.next(samples, Learner.Models(registry), now: now)
-        let training = step.model.map { [putInShadow($0, at: now)] } ?? []
+        let training = step.model.map { [putInShadow($0, at: now)] + step.warnings } ?? []
         switch step.action {
         case .wait, .drop: return []
         case .shadow: return training + ["the new model was no better: \(step.detail)"]

@@ -11,6 +11,8 @@ public struct InputSelection: Sendable {
     /// Those of them that get no table of categories.
     fileprivate(set) var identifiers: Set<Int> = []
     public fileprivate(set) var warnings: [String] = []
+    /// The own fields that are left out because they give the label away.
+    public fileprivate(set) var leakingFields: Set<String> = []
 
     /// For a model that must fit any business.
     static let empty = InputSelection()
@@ -49,7 +51,10 @@ extension TrainingSamples {
             guard tallies.count > 1 else { continue }
             if looksForLeaks, Self.givesLabelAway(source.input, tallies) {
                 selection.warnings.append(Self.leakWarning(for: source))
-                if source.provenance == .inferred { continue }
+                if source.provenance == .inferred {
+                    if let field = source.input.field { selection.leakingFields.insert(field.name) }
+                    continue
+                }
             }
             selection.indexes.append(index)
             if isIdentifier(index, in: rows, weight) { selection.identifiers.insert(index) }
@@ -63,7 +68,8 @@ extension TrainingSamples {
         for row in rows {
             if labels[row] == .fraud {
                 tallies[values[row].x, default: LabelTally()].frauds += Double(weight(row))
-            } else {
+            } else if facts[row].stratum != .fraud {
+                // A leaking column also knows the frauds whose labels come later in the file.
                 tallies[values[row].x, default: LabelTally()].honest += Double(weight(row))
             }
         }

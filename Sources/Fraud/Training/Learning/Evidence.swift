@@ -15,7 +15,6 @@ struct Evidence {
     let now: Int64
     /// The share of payments that analysts look at.
     let alertShare: Double
-    var isRepeated = false
 
     /// Without a model the rules' points compete.
     func scores(of model: DetectionModel?) -> [Float] {
@@ -23,11 +22,11 @@ struct Evidence {
             ?? selection.rows.map { samples.facts[$0].points }
     }
 
-    /// Only the payments that came later, for trials that are held again as these grow.
+    /// Only the payments that came later.
     func after(_ time: Int64) -> Evidence {
         let later = selection.filter { samples.times[$0] > time }
         return Evidence(
-            samples: samples, selection: later, delays: delays, now: now, alertShare: alertShare, isRepeated: true)
+            samples: samples, selection: later, delays: delays, now: now, alertShare: alertShare)
     }
 
     /// - Parameter since: only what a model of this time can't have learned from counts.
@@ -37,7 +36,7 @@ struct Evidence {
         var trial = ModelTrial(
             places.map { all[$0] }, scores: places.map { scores[$0] }, rivalScores: places.map { rival[$0] },
             share: alertShare)
-        trial.isRepeated = isRepeated
+        trial.isStrict = since == nil
         return trial
     }
 
@@ -79,14 +78,16 @@ struct Evidence {
             }
             return min(max(new[keyPath: path], tooMany.map { scores[$0].nextUp } ?? 0), limit)
         }
-        let raised = DecisionThresholds(review: level(\.review, atMost: 0.9), block: level(\.block, atMost: 0.95))
-        let doubtful = level(\.doubtful, atMost: 0.5)
-        // A better model spends less of the budget on good payments, which leaves room for more clear cases.
-        let most = goodStopped(payments, rivalScores, rival)
-        let clear = stride(from: max(doubtful, 0.4), to: 0.8, by: 0.025).first {
-            goodStopped(payments, scores, raised.with(doubtful: doubtful, clear: $0)) <= most
+        let raised = DecisionThresholds(review: level(\.review, atMost: 0.9), block: level(\.block, atMost: 0.97))
+        // Budget and clear cases count together, so a better model gets room for more of either. The count is rough.
+        let most = 0.9 * goodStopped(payments, rivalScores, rival)
+        for doubtful in stride(from: level(\.doubtful, atMost: 0.2), to: rival.doubtful, by: 0.03) {
+            for clear in [0.4, 0.45, 0.5, 0.55, 0.6, 0.7] as [Float] {
+                let candidate = raised.with(doubtful: doubtful, clear: clear)
+                if goodStopped(payments, scores, candidate) <= most { return candidate }
+            }
         }
-        return raised.with(doubtful: doubtful, clear: clear ?? 0.8)
+        return raised.with(doubtful: rival.doubtful, clear: 0.7)
     }
 
     /// About as many good payments as a cluster would not approve: the clear cases, and those that the budget chooses.

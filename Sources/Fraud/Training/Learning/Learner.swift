@@ -24,11 +24,13 @@ public struct Learner: Sendable {
         public init() {
             // A node trains often, and with little processor time.
             trainer.fusions = 2
-            trainer.halfLifeDays = 45
             trainer.fusion.trees = 80
-            trainer.ownTrees = 30
             trainer.genuinePerFraud = 15
             trainer.fraudsForTransformer = 3_000
+            // Nobody checks the result, and it has to follow changing fraud.
+            trainer.blockProbability = 0.95
+            trainer.halfLifeDays = 45
+            trainer.ownTrees = 30
         }
     }
 

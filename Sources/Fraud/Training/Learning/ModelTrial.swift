@@ -24,9 +24,9 @@ package struct ModelTrial: Sendable, CustomStringConvertible {
     package private(set) var foundByRival = 0.0
     /// The standard error of the difference.
     private var error = 0.0
-    /// One of about 40 equally good models leads by two standard errors. A trial that is held again after every new label
-    /// has more chances, and needs more.
-    var isRepeated = false
+    /// One of about 40 equally good models leads by two standard errors. That is enough between two of a cluster's own
+    /// models. Other trials are held again and again on nearly the same payments, and need more.
+    var isStrict = false
 
     /// - Parameter share: the budget's, of all payments.
     package init(_ payments: [Payment], scores: [Float], rivalScores: [Float], share: Double) {
@@ -94,7 +94,7 @@ package struct ModelTrial: Sendable, CustomStringConvertible {
         return effects
     }
 
-    private var leadByChance: Double { (isRepeated ? 2.5 : 2) * error }
+    private var leadByChance: Double { (isStrict ? 2.5 : 2) * error }
     package var isWon: Bool { victims >= Self.leastVictims && found - foundByRival > leadByChance }
     package var isLost: Bool { victims >= Self.leastVictims && foundByRival - found > leadByChance }
 
