@@ -4,6 +4,8 @@ import Testing
 
 @Suite struct `Commands of each release` {
     static let programs = ["redoubt", "redoubt-sim", "redoubt-chaos"]
+    /// A fixed 14 days took frauds with later chargebacks for honest payments. The option stays, without that default.
+    private static let corrected = ["[--presumed=14]": "[--presumed=]"]
 
     @Test(arguments: Release.all, programs)
     func `have their options and defaults`(release: Release, program: String) async throws {
@@ -15,7 +17,7 @@ import Testing
                 Issue.record("\(parts[0]) is gone")
                 continue
             }
-            let before = parts[1].split(separator: " ").map(String.init)
+            let before = parts[1].split(separator: " ").map { Self.corrected[String($0)] ?? String($0) }
             let missing = before.filter { !now.contains($0) && !now.contains("[\($0)]") }
             #expect(missing.isEmpty, "\(parts[0])")
             let required = now.filter { !$0.hasPrefix("[") && !$0.hasPrefix("{") && !before.contains($0) }

@@ -31,7 +31,7 @@ struct EvaluateCommand: AsyncParsableCommand {
             decide the reviews, blocked payments get no label, and the cluster trains on its own payments.
 
               redoubt evaluate --life DIR --days 70
-              redoubt evaluate --life 7 --business shop --curves year.svg
+              redoubt evaluate --life 7 --business shop --days 360 --curves year.svg
             """)
 
     @Option(name: .long, help: ArgumentHelp("A file of labelled payments, or a folder of them.", valueName: "dir"))

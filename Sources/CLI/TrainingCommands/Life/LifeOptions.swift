@@ -17,14 +17,14 @@ struct LifeOptions: ParsableArguments {
 
     @Option(
         name: .long,
-        help: ArgumentHelp("With --life SEED: a year of such a business, with and without learning.", valueName: "kind")
+        help: ArgumentHelp("With --life SEED: such a business, with and without learning.", valueName: "kind")
     )
     var business: Business?
 
     @Option(
         name: .long,
-        help: ArgumentHelp("With --life: how many days. Default: 70, or 360 for a business.", valueName: "number"))
-    var days: Int?
+        help: ArgumentHelp("With --life: how many days; 360 for a year.", valueName: "number"))
+    var days = 70
 
     @Option(name: .long, help: ArgumentHelp("With --life: alerts for each 1,000 payments.", valueName: "alerts"))
     var perThousand = 5.0
@@ -52,8 +52,8 @@ struct LifeOptions: ParsableArguments {
 
     @Option(
         name: .long,
-        help: ArgumentHelp("With --life: the model to begin with. Default: the one that ships.", valueName: "file"))
-    var model: String?
+        help: ArgumentHelp("With --life: the model to begin with.", valueName: "file"))
+    var model = DetectionModel.shippedPath
 
     @Flag(name: .long, help: "With --life: keep the first model.")
     var withoutLearning = false
@@ -78,7 +78,6 @@ struct LifeOptions: ParsableArguments {
         var payments: [LabelledPayment] = []
         var patterns: [Int: FraudPattern] = [:]
         var rows: [PaymentFiles.Row]?
-        let days = days ?? (business == nil ? 70 : GeneratedYear.days)
         if let business, let seed = UInt64(source) {
             let year = BusinessYear(business.kind, seed: seed, days: days)
             payments = year.payments
@@ -95,9 +94,11 @@ struct LifeOptions: ParsableArguments {
             payments.removeLast(later)
             if later > 0 { StandardError.line("Warning: \(later) rows after day \(days) are left out (--days)") }
         }
+        // An installed program has no checkout around it.
+        let isBuiltIn = model == DetectionModel.shippedPath && !FileManager.default.fileExists(atPath: model)
         let artifact =
-            try model.map { try InputFile.bytes($0, maxBytes: DetectionModel.maximumBytes) }
-            ?? DetectionModel.shipped.encode()
+            isBuiltIn
+            ? DetectionModel.shipped.encode() : try InputFile.bytes(model, maxBytes: DetectionModel.maximumBytes)
         var options = evaluationOptions
         options.rules = withoutLearning ? rules : FieldSurvey(payments).extendingWithWarnings(rules)
         func evaluate() throws -> LifeEvaluation.Result {

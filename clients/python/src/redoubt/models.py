@@ -438,7 +438,7 @@ class AlertVolume:
 class AlertBudget:
     alerts_per_thousand: float | None
     alerts_per_day: float | None
-    ranking: str | None = None
+    ranking: Literal["expected_loss", "probability"] | None = None
     """Which payments come first: "expected_loss" or "probability"."""
     version: int | None = None
     changed_by: str | None = None
