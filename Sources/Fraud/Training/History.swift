@@ -114,7 +114,7 @@ public struct HistoryReplay: Sendable {
         public let ruling: Ruling
         /// See `HistorySource.mayBeFraud`.
         let mayBeFraud: Bool
-        /// Those of its time. Today's would show who has been listed for this very fraud.
+        /// The lists of the payment's time. Today's would show who has been listed for this very fraud.
         let lists: ValueLists?
 
         /// As far as it was known after the decision.

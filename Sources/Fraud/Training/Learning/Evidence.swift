@@ -57,6 +57,8 @@ struct Evidence {
     private func unseenShare(of row: Int, at time: Int64) -> Float {
         let facts = samples.facts[row]
         let occurred = samples.times[row]
+        // A block that is kept is that model's own opinion.
+        if samples.labels[row] == .fraud, facts.labelTime == nil { return 0 }
         if occurred > time { return 1 }
         if facts.ruling.decision != .approve { return 0 }
         if let labelTime = facts.labelTime { return labelTime > time ? 1 : 0 }
@@ -79,10 +81,11 @@ struct Evidence {
             return min(max(new[keyPath: path], tooMany.map { scores[$0].nextUp } ?? 0), limit)
         }
         let raised = DecisionThresholds(review: level(\.review, atMost: 0.9), block: level(\.block, atMost: 0.97))
-        // Budget and clear cases count together, so a better model gets room for more of either. The count is rough.
-        let most = 0.9 * goodStopped(payments, rivalScores, rival)
+        // Budget and clear cases count together, so a better model gets room for more of either. What it adds to the
+        // count is in part frauds that nobody has reported.
+        let most = 1.15 * goodStopped(payments, rivalScores, rival)
         for doubtful in stride(from: level(\.doubtful, atMost: 0.2), to: rival.doubtful, by: 0.03) {
-            for clear in [0.4, 0.45, 0.5, 0.55, 0.6, 0.7] as [Float] {
+            for clear in [0.3, 0.35, 0.4, 0.45, 0.5, 0.6, 0.7] as [Float] {
                 let candidate = raised.with(doubtful: doubtful, clear: clear)
                 if goodStopped(payments, scores, candidate) <= most { return candidate }
             }

@@ -24,7 +24,7 @@ package struct ModelTrial: Sendable, CustomStringConvertible {
     package private(set) var foundByRival = 0.0
     /// The standard error of the difference.
     private var error = 0.0
-    /// One of about 40 equally good models leads by two standard errors. That is enough between two of a cluster's own
+    /// One of about 20 equally good models leads by 1.65 standard errors. That is enough between two of a cluster's own
     /// models. Other trials are held again and again on nearly the same payments, and need more.
     var isStrict = false
 
@@ -94,7 +94,7 @@ package struct ModelTrial: Sendable, CustomStringConvertible {
         return effects
     }
 
-    private var leadByChance: Double { (isStrict ? 2.5 : 2) * error }
+    private var leadByChance: Double { (isStrict ? 2.5 : 1.65) * error }
     package var isWon: Bool { victims >= Self.leastVictims && found - foundByRival > leadByChance }
     package var isLost: Bool { victims >= Self.leastVictims && foundByRival - found > leadByChance }
 

@@ -39,13 +39,14 @@ extension TrainingSamples {
     }
 
     /// A new kind of fraud must not drown in the months before it began. So payments fade from the time of the last
-    /// quarter of the frauds backwards. They keep a part, because old attacks return, and blocks keep all.
+    /// quarter of the frauds backwards. They keep a part, because old attacks return. Blocks count
+    /// threefold: beside them, wrong verdicts and missing reports would pull a sure attack below the threshold for a block.
     private func fadedWeights(halfLifeDays: Double) -> [Float] {
         let frauds = times.indices.filter(isKnownFraud).map { times[$0] }.sorted()
         let start = frauds.suffix(frauds.count / 4).first ?? 0
         return weights.indices.map { row in
             let days = Double(max(start - times[row], 0)) / Double(CalendarDay.microseconds)
-            let share = facts[row].ruling.decision == .block ? 1 : max(exp2(-days / halfLifeDays), 0.1)
+            let share = facts[row].ruling.decision == .block ? 3 : max(exp2(-days / halfLifeDays), 0.1)
             return weights[row] * Float(share)
         }
     }
