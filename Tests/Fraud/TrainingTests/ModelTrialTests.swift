@@ -16,8 +16,15 @@ import Training
     @Test func `is not decided by one victim's many payments`() {
         let burst = trial(victims: Array(repeating: 1, count: 32))
         #expect(!burst.isWon && burst.found == 1 && burst.victims == 11)
-        #expect(!trial(victims: [1, 2, 3, 4]).isWon)
-        #expect(trial(victims: [1, 2, 3, 4, 5]).isWon)
+        #expect(!trial(victims: Array(1...7)).isWon)
+        #expect(trial(victims: Array(1...8)).isWon)
+    }
+
+    @Test(arguments: [(3, false), (4, true)])
+    func `asks less of a successor to a cluster's own model`(lead: UInt64, wins: Bool) {
+        var trial = trial(victims: Array(1...lead))
+        trial.isStrict = false
+        #expect(trial.isWon == wins)
     }
 
     @Test(arguments: [(0.0, 0...8), (0.4, 190...200)])

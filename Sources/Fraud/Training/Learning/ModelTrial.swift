@@ -26,7 +26,7 @@ package struct ModelTrial: Sendable, CustomStringConvertible {
     private var error = 0.0
     /// One of about 20 equally good models leads by 1.65 standard errors. That is enough between two of a cluster's own
     /// models. Other trials are held again and again on nearly the same payments, and need more.
-    var isStrict = false
+    package var isStrict = true
 
     /// - Parameter share: the budget's, of all payments.
     package init(_ payments: [Payment], scores: [Float], rivalScores: [Float], share: Double) {
