@@ -66,9 +66,9 @@ def show(name: str, values: list[float], reference: list[float] | None = None) -
     print(f"  {name:28} {middle:9.2f}  ({min(values):.2f} to {max(values):.2f}){ratio}", flush=True)
 
 
-def start(home: Path, script: str, *options: object) -> None:
+def start(home: Path, script: str, *options: object, settings: str = SETTINGS) -> None:
     home.mkdir(exist_ok=True)
-    (home / "extra.yaml").write_text(SETTINGS)
+    (home / "extra.yaml").write_text(settings)
     os.environ["REDOUBT_HOME"] = str(home)
     run(ROOT / "cluster" / script, *options)
     variables = run("bash", "-c", 'source "$0" && env -0', home / "env").split("\0")
