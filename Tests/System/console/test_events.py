@@ -111,6 +111,9 @@ class EventTests(LookTest):
         desk.page.see("Valid: ", "cards_on_ip\t90 min")
         desk.page.evaluate("document.querySelector('textarea').select()")
         desk.page.write(RULES.replace("challenge", "block"))
+        # The check and the comparison follow the typing, and move the button.
+        desk.page.see("1 line added, 1 line removed")
+        desk.page.until(lambda: desk.page.evaluate("!document.querySelector('#activate').disabled"), "it is checked")
         desk.page.click("button", "^try on past")
         self.check(desk, "would be decided otherwise", "challenged\t")
         desk.page.evaluate("document.querySelector('.backtest td button').click()")
