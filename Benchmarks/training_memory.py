@@ -37,24 +37,12 @@ def train(folder: Path) -> tuple[float, str]:
     if status:
         raise SystemExit("the training failed")
     report = json.loads((folder / "report").read_text())
-    return (
-        usage.ru_maxrss / 1024,
-        f"{report['rows']} rows, {report['frauds']} frauds, {report['seconds']} s",
-    )
+    return (usage.ru_maxrss / 1024, f"{report['rows']} rows, {report['frauds']} frauds, {report['seconds']} s")
 
 
 def measure(folder: Path, sizes: list[int]) -> None:
     # A customer pays about once a day.
-    run(
-        PROGRAM,
-        "simulate",
-        "--users",
-        sizes[-1] // 340,
-        "--days",
-        DAYS,
-        "--output",
-        folder / "all.csv",
-    )
+    run(PROGRAM, "simulate", "--users", sizes[-1] // 340, "--days", DAYS, "--output", folder / "all.csv")
     peaks: list[float] = []
     with (folder / "all.csv").open() as rows:
         header = next(rows)
@@ -68,17 +56,12 @@ def measure(folder: Path, sizes: list[int]) -> None:
             peak, detail = train(folder)
             peaks.append(peak)
             stored = sql(1, "SELECT transactions FROM ledger")
-            print(
-                f"{stored:>9} payments: {peak:.0f} MiB, ratio {peak / peaks[0]:.2f} ({detail})",
-                flush=True,
-            )
+            print(f"{stored:>9} payments: {peak:.0f} MiB, ratio {peak / peaks[0]:.2f} ({detail})", flush=True)
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument(
-        "--millions", type=float, nargs="+", default=[1, 10], help="stored payments"
-    )
+    parser.add_argument("--millions", type=float, nargs="+", default=[1, 10], help="stored payments")
     sizes = sorted(int(millions * 1e6) for millions in parser.parse_args().millions)
     folder = Path(tempfile.mkdtemp(prefix="redoubt-training."))
     folder.chmod(0o711)
