@@ -108,6 +108,11 @@ let package = Package(
         .library("CCompression", apt: ["liblz4-dev", "libsnappy-dev", "libzstd-dev"]),
         .library("CIdn2", apt: ["libidn2-dev"]),
         .target(name: "CRegex", path: "Sources/C/CRegex", linkerSettings: [.linkedLibrary("re2")]),
+        .library("CXXHash", apt: ["libxxhash-dev"]),
+        // Some builds of RocksDB have no type information, which a subclass would otherwise need.
+        .target(
+            name: "CRocksDB", path: "Sources/C/CRocksDB", cxxSettings: [.unsafeFlags(["-fno-rtti"])],
+            linkerSettings: [.linkedLibrary("rocksdb")]),
         .shim("CChecksum"),
         .shim("CScoring"),
         .target(
@@ -132,14 +137,17 @@ let package = Package(
         .module("Consensus/Raft"),
         .module("Base/EventLoop", ["CLibuv"]),
         .module("Base/Security", ["Basics", "COpenSSL"]),
+        .module("Base/DiskStore", ["Basics", "CRocksDB", "CXXHash"]),
         .module("Base/Postgres", ["CLibpq", "Basics", logging]),
         .module("Base/Kafka", ["CRdkafka", "CRdkafkaShims", "Basics", deque, logging]),
         .module(
             "Fraud/Detection",
-            ["Basics", "Security", "CScoring", "CIdn2", "CRegex", .product(name: "Yams", package: "Yams")]),
+            ["Basics", "Security", "CScoring", "CIdn2", "CRegex", "CXXHash", .product(name: "Yams", package: "Yams")]),
         .module(
             "Files/PaymentTables", ["API", "Tables", "Detection", "Basics", .product(name: "Yams", package: "Yams")]),
-        .module("Fraud/Training", ["API", "PaymentTables", "Tables", "Detection", "Security", "Basics", "COpenBLAS"]),
+        .module(
+            "Fraud/Training",
+            ["API", "PaymentTables", "Tables", "Detection", "Security", "DiskStore", "Basics", "COpenBLAS"]),
         .module("Fraud/Generator", ["Detection", "Basics"]),
         .module("Consensus/RaftLog", ["Raft", "Basics", "CChecksum", deque, logging]),
         .module("Consensus/PeerTransport", ["Raft", "Basics", "EventLoop", "COpenSSL", "COpenSSLShims", logging]),
@@ -150,20 +158,21 @@ let package = Package(
         .module(
             "Store/Ledger",
             [
-                "Raft", "Detection", "Security", "Basics", "CChecksum", metrics, deque,
+                "Raft", "Detection", "Security", "DiskStore", "Basics", "CChecksum", metrics, deque,
                 .product(name: "OrderedCollections", package: "swift-collections"),
             ]),
         .module(
             "Store/LedgerStore",
             [
-                "API", "Ledger", "RaftLog", "Raft", "Detection", "Postgres", "Security", "Basics", "CChecksum", logging,
+                "API", "Ledger", "RaftLog", "Raft", "Detection", "Postgres", "Security", "DiskStore", "Basics",
+                "CChecksum", logging,
                 metrics,
             ]),
         .module(
             "Store/Coordinator",
             [
                 "API", "Raft", "RaftLog", "Replica", "LedgerStore", "Ledger", "Detection", "Postgres", "Security",
-                "PeerTransport", "Basics", deque, logging,
+                "PeerTransport", "DiskStore", "Basics", deque, logging,
             ]),
         // Snapshots, scrubbing and repair.
         .module(
@@ -195,7 +204,8 @@ let package = Package(
         .module(
             "Store/Backup",
             [
-                "API", "HTTPSClient", "LedgerStore", "Ledger", "RaftLog", "Raft", "Security", "Basics", logging,
+                "API", "HTTPSClient", "LedgerStore", "Ledger", "RaftLog", "Raft", "Security", "DiskStore", "Basics",
+                logging,
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),
                 .product(name: "NIOSSL", package: "swift-nio-ssl"),
@@ -229,7 +239,8 @@ let package = Package(
             [
                 "API", "Gateway", "Deliveries", "KafkaIngest", "Kafka", "Services", "Coordinator", "LedgerStore",
                 "Ledger", "StateTransfer", "CVersion", "CCrashReport", "Backup", "Replica", "Identity", "RaftLog",
-                "HTTPSClient", "Postgres", "PeerTransport", "EventLoop", "Raft", "Basics", "Detection", "Security",
+                "HTTPSClient", "Postgres", "PeerTransport", "EventLoop", "Raft", "DiskStore", "Basics", "Detection",
+                "Security",
                 logging, metrics,
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
                 signals,

@@ -1,0 +1,222 @@
+// Opening, writing and compacting.
+//
+// A batch is sorted already, so it is written as a table file, which RocksDB then ingests. That needs neither a
+// memtable nor a write-ahead log. It also bypasses RocksDB's write stalls, so a batch waits for compaction here.
+#include "store.hh"
+
+#include <fcntl.h>
+#include <rocksdb/convenience.h>
+#include <rocksdb/sst_file_writer.h>
+#include <rocksdb/utilities/checkpoint.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include <cstdio>
+#include <set>
+#include <thread>
+
+using namespace redoubt;
+using namespace rocksdb;
+using namespace std::chrono_literals;
+
+/// Lowers the priority of compactions, and keeps their errors for the next batch.
+class redoubt::CompactionListener : public EventListener {
+  public:
+    /// RocksDB's own low priority is 19, at which compaction starves on a busy machine and batches wait for it.
+    void OnCompactionBegin(DB *, const CompactionJobInfo &) override { setpriority(PRIO_PROCESS, gettid(), 10); }
+
+    void OnBackgroundError(BackgroundErrorReason reason, Status *error) override {
+        std::lock_guard lock(mutex);
+        failure = *error;
+        // An error such as too many open files would stop the store for good. Without it, RocksDB tries again.
+        bool may_pass = error->IsIOError() && !error->IsNoSpace() && !error->IsPathNotFound();
+        if (reason == BackgroundErrorReason::kCompaction && may_pass) *error = Status::OK();
+    }
+
+    /// RocksDB would look for room every few seconds and refuse batches in between. The next batch resumes instead.
+    void OnErrorRecoveryBegin(BackgroundErrorReason, Status, bool *is_automatic) override { *is_automatic = false; }
+
+    Status remove_failure() {
+        std::lock_guard lock(mutex);
+        Status removed = failure;
+        failure = Status::OK();
+        return removed;
+    }
+
+  private:
+    std::mutex mutex;
+    Status failure;
+};
+
+struct rocks_batch {
+    rocks_store *store;
+    std::string path;
+    SstFileWriter writer;
+    bool is_open = false;
+
+    explicit rocks_batch(rocks_store *store)
+        : store(store),
+          path(store->db->GetName() + "/batch-" + std::to_string(store->batch_count++)),
+          writer(EnvOptions(store->options), store->options, nullptr, /* invalidate_page_cache */ false) {}
+
+    ~rocks_batch() { unlink(path.c_str()); }
+
+    Status put(Slice key, Slice value) {
+        if (!is_open) {
+            if (Status status = writer.Open(path); !status.ok()) return status;
+            is_open = true;
+        }
+        return value.empty() ? writer.Delete(key) : writer.Put(key, value);
+    }
+
+    Status ingest() {
+        if (Status status = writer.Finish(); !status.ok()) return status;
+        IngestExternalFileOptions options;
+        options.move_files = true;
+        options.write_global_seqno = false;
+        std::lock_guard lock(store->files);
+        return store->db->IngestExternalFile({path}, options);
+    }
+};
+
+namespace {
+
+/// A look-up asks the filter of each sorted run.
+constexpr size_t max_sorted_runs = 20;
+
+size_t count_sorted_runs(DB &db) {
+    ColumnFamilyMetaData files;
+    db.GetColumnFamilyMetaData(&files);
+    size_t count = 0;
+    for (const auto &level : files.levels) count += level.level == 0 ? level.files.size() : !level.files.empty();
+    return count;
+}
+
+/// Ends the stop that follows a full disk. Damage that a compaction has found stays an error.
+Status resume(rocks_store &store) {
+    std::lock_guard lock(store.files);
+    store.listener->remove_failure();
+    return store.db->Resume();
+}
+
+Status wait_for_compaction(rocks_store &store) {
+    Status status = resume(store);
+    while (status.ok() && count_sorted_runs(*store.db) >= max_sorted_runs) {
+        std::this_thread::sleep_for(10ms);
+        status = store.listener->remove_failure();
+    }
+    return status;
+}
+
+/// A manifest starts with the files from before its change. So it takes one more change until it no longer has the
+/// boundary keys of a compaction's inputs. This one removes a key that is too short to exist.
+Status replace_manifest(rocks_store &store) {
+    rocks_batch batch(&store);
+    Status status = batch.put(Slice("\0", 1), Slice());
+    return status.ok() ? batch.ingest() : status;
+}
+
+/// Deletes the files that nothing uses, and lists the tables and manifests that are left besides the present ones.
+Status delete_obsolete_files(rocks_store &store, std::set<std::string> &left) {
+    std::lock_guard lock(store.files);
+    DB &db = *store.db;
+    db.DisableFileDeletions();
+#if ROCKSDB_MAJOR >= 9
+    db.EnableFileDeletions();
+#else
+    db.EnableFileDeletions(/* force */ true);
+#endif
+    std::vector<std::string> names;
+    if (Status status = db.GetEnv()->GetChildren(db.GetName(), &names); !status.ok()) return status;
+    for (const auto &name : names) {
+        if (Slice(name).ends_with(".sst") || Slice(name).starts_with("MANIFEST")) left.insert("/" + name);
+    }
+    std::vector<std::string> live;
+    uint64_t manifest_bytes = 0;
+    Status status = db.GetLiveFiles(live, &manifest_bytes, /* flush_memtable */ false);
+    for (const auto &name : live) left.erase(name);
+    return status;
+}
+
+/// A scan keeps the files with which it began.
+Status wait_until_obsolete_files_are_gone(rocks_store &store) {
+    auto deadline = std::chrono::steady_clock::now() + 10min;
+    std::set<std::string> awaited;
+    Status status = delete_obsolete_files(store, awaited);
+    while (status.ok() && !awaited.empty()) {
+        if (std::chrono::steady_clock::now() > deadline) {
+            return Status::TimedOut("an old file is still there after 10 minutes", *awaited.begin());
+        }
+        std::this_thread::sleep_for(50ms);
+        std::set<std::string> left;
+        status = delete_obsolete_files(store, left);
+        while (!awaited.empty() && left.count(*awaited.begin()) == 0) awaited.erase(awaited.begin());
+    }
+    return status;
+}
+
+}  // namespace
+
+rocks_status redoubt::report(const Status &status) {
+    if (status.ok()) return {};
+    if (status.IsNoSpace()) return {strdup(strerror(ENOSPC)), false};
+    // A wrong byte in a table's footer, which has no checksum, can look like an unknown format.
+    bool is_damage = status.IsCorruption() || status.IsPathNotFound() || status.IsNotSupported();
+    return {strdup(status.ToString().c_str()), is_damage};
+}
+
+rocks_status rocks_open(const char *folder, size_t cache_bytes, rocks_store **opened) {
+    auto store = std::make_unique<rocks_store>();
+    store->listener = std::make_shared<CompactionListener>();
+    store->options = store_options(cache_bytes);
+    store->options.listeners.push_back(store->listener);
+    DB *db = nullptr;
+    Status status = DB::Open(store->options, folder, &db);
+    store->db.reset(db);
+    if (status.ok()) *opened = store.release();
+    return report(status);
+}
+
+void rocks_close(rocks_store *store) {
+    CancelAllBackgroundWork(store->db.get(), /* wait */ false);
+    delete store;
+}
+
+rocks_status rocks_checkpoint(rocks_store *store, const char *folder) {
+    if (Status status = resume(*store); !status.ok()) return report(status);
+    Checkpoint *created = nullptr;
+    if (Status status = Checkpoint::Create(store->db.get(), &created); !status.ok()) return report(status);
+    std::unique_ptr<Checkpoint> checkpoint(created);
+    std::lock_guard lock(store->files);
+    return report(checkpoint->CreateCheckpoint(folder, /* log_size_for_flush */ UINT64_MAX));
+}
+
+rocks_status rocks_compact(rocks_store *store) {
+    CompactRangeOptions options;
+    options.exclusive_manual_compaction = false;
+    options.allow_write_stall = true;
+    options.bottommost_level_compaction = BottommostLevelCompaction::kForce;
+    Status status = resume(*store);
+    if (status.ok()) status = store->db->CompactRange(options, nullptr, nullptr);
+    if (status.ok()) status = replace_manifest(*store);
+    if (status.ok()) status = wait_until_obsolete_files_are_gone(*store);
+    return report(status);
+}
+
+rocks_batch *rocks_batch_new(rocks_store *store) { return new rocks_batch(store); }
+
+rocks_status rocks_batch_put(rocks_batch *batch, rocks_key key, const void *value, size_t length) {
+    return report(batch->put(EncodedKey(key).slice(), Slice(static_cast<const char *>(value), length)));
+}
+
+rocks_status rocks_batch_commit(rocks_batch *batch) {
+    if (!batch->is_open) return {};
+    Status status = wait_for_compaction(*batch->store);
+    return report(status.ok() ? batch->ingest() : status);
+}
+
+void rocks_batch_free(rocks_batch *batch) { delete batch; }
+
+bool rocks_exchange(const char *one, const char *other) {
+    return renameat2(AT_FDCWD, one, AT_FDCWD, other, RENAME_EXCHANGE) == 0;
+}
