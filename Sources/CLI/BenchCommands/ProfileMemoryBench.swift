@@ -9,22 +9,20 @@ struct ProfileMemoryBench {
     let entries: Int
 
     func run() -> ProfileMemoryResult {
-        var profiles = Profiles(users: 2 * entries, merchants: 2 * entries)
+        var profiles = Profiles()
         let perUser = growth {
             for user in 0..<entries { pay(user: UInt64(user), merchant: 0, into: &profiles) }
         }
         let perMerchant = growth {
             for merchant in 0..<entries { pay(user: 0, merchant: UInt64(merchant), into: &profiles) }
         }
-        // Both generations: they lie in the map itself, whose first generation grows in steps.
-        let perTwoOrigins = growth {
-            for device in 1...UInt64(2 * entries) { pay(user: 0, merchant: 0, device: device, into: &profiles) }
+        let perOrigin = growth {
+            for device in 1...UInt64(entries) { pay(user: 0, merchant: 0, device: device, into: &profiles) }
         }
-        precondition(profiles.count == entries && profiles.merchantCount == entries, "no profile was evicted")
         return ProfileMemoryResult(
             userBytes: perUser, userBytesBound: UserProfile.byteCount + Profiles.overheadBytes,
             merchantBytes: perMerchant, merchantBytesBound: MerchantProfile.byteCount + Profiles.overheadBytes,
-            originBytes: perTwoOrigins / 2, transformerCacheBytesPerUser: Transformer.Configuration().stateByteCount)
+            originBytes: perOrigin, transformerCacheBytesPerUser: Transformer.Configuration().stateByteCount)
     }
 
     /// A profile has a fixed size from the first payment on, so two payments are enough.

@@ -1,6 +1,6 @@
 import CScoring
 
-/// A key of a `GenerationalMap`. Different keys have different bits.
+/// A key of a `Generation`. Only a few keys may have the same bits.
 public protocol MapKey: Equatable, Sendable {
     var bits: UInt128 { get }
 }
@@ -63,21 +63,6 @@ public struct Generation<Key: MapKey, Value: Sendable>: Sendable {
     @inlinable
     func prefetch(_ key: Key) {
         slots.withUnsafeBufferPointer { prefetchMemory(at: $0.baseAddress! + Int(hash(key) & mask)) }
-    }
-
-    /// Fetches the entry that is probably the key's, and returns its position. Reads only slots.
-    @inlinable
-    func prefetchEntry(_ key: Key) -> Int? {
-        let (hash, mask) = (hash(key), mask)
-        var slot = Int(hash & mask)
-        while slots[slot] != 0, (slots[slot] ^ hash) & ~mask != 0 { slot = (slot &+ 1) & Int(mask) }
-        guard slots[slot] != 0 else { return nil }
-        let position = Int(slots[slot] & mask) - 1
-        keys.withUnsafeBufferPointer { prefetchMemory(at: $0.baseAddress! + position) }
-        values.withUnsafeBufferPointer {
-            prefetchMemory(at: $0.baseAddress! + position, bytes: MemoryLayout<Value>.size)
-        }
-        return position
     }
 
     /// The key must be new.

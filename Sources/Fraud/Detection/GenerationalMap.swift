@@ -178,6 +178,13 @@ extension GenerationalMap {
         }
     }
 
+    /// The old generation first, so a key's present value comes last.
+    func forEachWrite(_ body: (Key, Value) -> Void) {
+        for generation in [old, young] {
+            for (key, value) in zip(generation.keys, generation.values) { body(key, value) }
+        }
+    }
+
     /// Changes all values, and removes those for which `stays` is false.
     mutating func keep(where stays: (inout Value) -> Bool) {
         func rest(of generation: Generation<Key, Value>) -> Generation<Key, Value> {
@@ -201,28 +208,5 @@ extension GenerationalMap {
             return rest
         }
         (young, old) = (without(young), without(old))
-    }
-}
-
-extension GenerationalMap where Value: Boxed {
-    /// Fetches the values of some keys. A value is three steps away: slot, entry, box. Each step is taken for all keys
-    /// before the next, so that they wait for memory together.
-    func prefetchValues(of keys: some Collection<Key>) {
-        for key in keys { prefetch(key) }
-        for key in keys { _ = young.prefetchEntry(key) ?? old.prefetchEntry(key) }
-        for key in keys where !young.prefetchBox(key) { _ = old.prefetchBox(key) }
-    }
-}
-
-extension Generation where Value: Boxed {
-    /// Reads the reference as an address, because to retain it would wait for the box. False without the key.
-    fileprivate func prefetchBox(_ key: Key) -> Bool {
-        assert(MemoryLayout<Value>.size == MemoryLayout<UnsafeRawPointer>.size, "the value is one reference")
-        guard let position = find(key).position else { return false }
-        let box = values.withUnsafeBytes {
-            $0.load(fromByteOffset: position * MemoryLayout<Value>.stride, as: UnsafeRawPointer.self)
-        }
-        prefetchMemory(at: box, bytes: 16 + Value.byteCount)
-        return true
     }
 }

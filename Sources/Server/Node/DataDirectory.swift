@@ -116,7 +116,7 @@ package struct DataDirectory: Sendable {
     /// Removes what an earlier attempt, or the remains of a node, would pass on to the new one.
     func beginRestore() throws {
         try FileSystem.replace(restoring, by: [])
-        for directory in [log, checkpoints] { remove(in: directory) { _ in true } }
+        for directory in [log, checkpoints] { remove(in: directory) { $0 != "." && $0 != ".." } }
         for file in [identity, register, maintenance, givenUp, damaged, path + "/installing"] {
             try FileSystem.remove(file)
         }
@@ -166,7 +166,7 @@ package struct DataDirectory: Sendable {
 
     private func remove(in directory: String, where isOld: (String) -> Bool) {
         for name in (try? FileSystem.names(in: directory)) ?? [] where isOld(name) {
-            try? FileSystem.remove("\(directory)/\(name)")
+            try? FileManager.default.removeItem(atPath: "\(directory)/\(name)")
         }
     }
 }

@@ -2,7 +2,7 @@ import Basics
 import Coordinator
 import Deliveries
 import Gateway
-import Ledger
+package import Ledger
 import PeerTransport
 import Raft
 import RaftLog
@@ -18,6 +18,16 @@ extension NodeConfiguration {
             transactionIDs: limits.transactionIDsRemembered, idempotencyKeys: limits.idempotencyKeysRemembered,
             users: limits.usersRemembered, merchants: limits.merchantsRemembered,
             labels: limits.labelsRemembered)
+    }
+
+    /// What a busy node needs beside its caches of the state: requests, the log's tail, batches for PostgreSQL, models.
+    private static let workingBytes = 640 << 20
+
+    /// A quarter of the rest is left for a backtest or a snapshot, and for the allocator.
+    package var stateStorage: StateStorage {
+        StateStorage(
+            directory: dataDirectory + "/state", configuration: capacities,
+            cacheBytes: (limits.memoryBytes - Self.workingBytes) / 4 * 3)
     }
 
     var transferLimits: TransferLimits {

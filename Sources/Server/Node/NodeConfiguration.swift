@@ -52,6 +52,8 @@ public struct NodeConfiguration: Sendable {
         public var scrubBytesPerSecond = 2 << 20
         /// Between two comparisons of a table.
         public var scrubRestSeconds = 30
+        /// The caches are sized so that the process stays within this.
+        public var memoryBytes = 1_536 << 20
         public var transactionIDsRemembered = 1_000_000
         public var idempotencyKeysRemembered = 200_000
         public var usersRemembered = 200_000
@@ -215,6 +217,7 @@ extension NodeConfiguration.Limits {
         try section.read("sweep_rows_per_second", into: &sweepRowsPerSecond, in: 10...1_000_000)
         try section.read("scrub_bytes_per_second", into: &scrubBytesPerSecond, in: (64 << 10)...(1 << 34))
         try section.read("scrub_rest_seconds", into: &scrubRestSeconds, in: 1...86_400)
+        try section.read("memory_bytes", into: &memoryBytes, in: (768 << 20)...(1 << 40))
         let remembered = 1_000...50_000_000
         try section.read("transaction_ids_remembered", into: &transactionIDsRemembered, in: remembered)
         try section.read("idempotency_keys_remembered", into: &idempotencyKeysRemembered, in: remembered)

@@ -50,7 +50,9 @@ final class NodeCore: Sendable {
         let (log, recovered) = try RaftLog.open(
             logOptions, onDurable: { listener.persisted($0) }, onFailure: { end.fail($0) })
         self.log = log
-        let fold = try Self.newestFold(directory, configuration, founding: identity.founding, logger)
+        var storage = configuration.stateStorage
+        storage.onFailure = { end.fail($0) }
+        let fold = try Self.newestFold(directory, configuration, storage, founding: identity.founding, logger)
         try Self.check(recovered, against: fold, logger)
 
         let pace = Pace(bytesPerSecond: configuration.limits.backgroundBytesPerSecond)
@@ -68,13 +70,15 @@ final class NodeCore: Sendable {
             loop: loop, log: log, recovered: recovered, membership: (fold.index, fold.membership), commit: fold.index,
             options: configuration.replicaOptions(as: identity.node, in: directory, pace: pace), logger: logger)
         listener.attach(replica)
+        var options = configuration.coordinatorOptions(as: identity.node)
+        options.storage = storage
         coordinator = Coordinator(
             replica: replica, store: store,
             checkpoints: CheckpointWriter(
                 directory: directory.checkpoints, clusterID: configuration.clusterID, last: fold.index,
                 logBase: recovered.baseIndex, pace: pace, logger: logger),
             sealer: sealer, blindIndex: blindIndex, fold: fold,
-            options: configuration.coordinatorOptions(as: identity.node), logger: logger,
+            options: options, logger: logger,
             onFailure: { end.fail($0) })
         let context = TransferContext(
             coordinator: coordinator, installation: installation, snapshotDirectory: directory.snapshots,
@@ -94,7 +98,8 @@ final class NodeCore: Sendable {
 
     /// The fold from the newest checkpoint that is whole.
     static func newestFold(
-        _ directory: DataDirectory, _ configuration: NodeConfiguration, founding: Membership, _ logger: Logger
+        _ directory: DataDirectory, _ configuration: NodeConfiguration, _ storage: StateStorage, founding: Membership,
+        _ logger: Logger
     ) throws -> CommittedFold {
         let (checkpoint, damaged) = try LedgerCheckpoint.newest(
             in: directory.checkpoints, clusterID: configuration.clusterID)
@@ -104,10 +109,10 @@ final class NodeCore: Sendable {
         }
         guard let checkpoint else {
             return CommittedFold(
-                state: LedgerState(configuration: configuration.capacities), term: .zero, membership: founding)
+                state: storage.emptyState(), term: .zero, membership: founding)
         }
         return CommittedFold(
-            state: try LedgerState(decoding: checkpoint.state, configuration: configuration.capacities),
+            state: try checkpoint.open(in: directory.checkpoints, storage),
             term: checkpoint.term, membership: checkpoint.membership)
     }
 

@@ -1,18 +1,20 @@
 package import Basics
+package import Detection
 import Dispatch
+import Glibc
 package import Ledger
 package import Logging
 package import Raft
 package import Security
 import Synchronization
 
-/// Writes checkpoints of the fold on its own thread and keeps track of the newest durable one.
+/// Writes the fold's records and checkpoints on its own thread, and keeps track of the newest durable checkpoint.
 package final class CheckpointWriter: Sendable {
     /// Two, so that one damaged checkpoint leaves another. The log is kept from the older one on.
     private static let kept = 2
 
     package let clusterID: String
-    private let directory: String
+    package let directory: String
     private let pace: Pace
     private let logger: Logger
     private let queue = DispatchQueue(label: "redoubt.checkpoint", qos: .utility)
@@ -25,6 +27,7 @@ package final class CheckpointWriter: Sendable {
         var pending = 0
         /// The size of the newest checkpoint.
         var bytes = 0
+        var failure: (error: any Error, at: ContinuousClock.Instant)?
     }
 
     /// - Parameters:
@@ -49,30 +52,49 @@ package final class CheckpointWriter: Sendable {
     package var newestBytes: Int { content.withLock { $0.bytes } }
     package var isIdle: Bool { content.withLock { $0.pending == 0 } }
 
-    /// To be called only while idle, because each checkpoint holds a whole state in memory.
+    package var newestIndex: LogIndex { content.withLock { $0.indexes.last ?? .zero } }
+    /// Why the last write has failed; nil if it has succeeded.
+    package var failure: (error: any Error, at: ContinuousClock.Instant)? { content.withLock { $0.failure } }
+
+    /// To be called only while idle, because each checkpoint holds a copy of the state.
     ///
     /// After a failed write the older checkpoint remains, so the log is kept and a
     /// restart folds more of it.
     package func write(_ fold: CommittedFold) {
-        // Another thread may have queued its work since the caller looked.
-        content.withLock { $0.pending += 1 }
-        let index = fold.index
         // Released once it is encoded: while it is held, the ledger copies every profile that it changes.
         let held = Monitor<CommittedFold?>(fold)
-        queue.async { [self] in
-            defer { content.withLock { $0.pending -= 1 } }
-            let checkpoint = held.withLock { $0.take()!.checkpoint(clusterID: clusterID, pace: pace) }
-            do {
-                try writeNow(checkpoint)
-            } catch {
-                logger.error("checkpoint failed", metadata: ["index": "\(index)", "error": "\(error)"])
-            }
+        inBackground("checkpoint failed") { [self] in
+            if let checkpoint = try held.withLock({ try prepare($0.take()!) }) { try writeNow(checkpoint) }
         }
     }
 
-    /// Queues a checkpoint and returns when it is durable. Skips one that is not newer than the newest on disk.
-    package func writeNext(_ fold: CommittedFold) async throws {
-        try await onQueue { [self] in _ = try writeNow(fold.checkpoint(clusterID: clusterID)) }
+    package func write(_ records: RecordWrite) {
+        inBackground("the state can't be written to its store") { try records.run() }
+    }
+
+    /// Nil if the newest checkpoint on disk is at least as new.
+    private func prepare(_ fold: consuming CommittedFold) throws -> LedgerCheckpoint? {
+        guard fold.index > newestIndex else { return nil }
+        return try LedgerCheckpoint(
+            savingRecordsOf: &fold.state, in: directory, clusterID: clusterID, term: fold.term,
+            membership: fold.membership, pace: pace)
+    }
+
+    private func inBackground(_ trouble: Logger.Message, _ work: @escaping @Sendable () throws -> Void) {
+        // Another thread may have queued its work since the caller looked.
+        content.withLock { $0.pending += 1 }
+        queue.async { [self] in
+            defer { content.withLock { $0.pending -= 1 } }
+            do {
+                try work()
+                content.withLock { $0.failure = nil }
+            } catch {
+                if failure == nil { logger.error(trouble, metadata: ["error": "\(error)"]) }
+                content.withLock { $0.failure = (error, .now) }
+                // The sequencer tries again as soon as this thread is idle.
+                sleep(1)
+            }
+        }
     }
 
     /// Writes the checkpoint of a snapshot that is being installed, and forgets the older ones, because the log will
@@ -84,12 +106,9 @@ package final class CheckpointWriter: Sendable {
         }
     }
 
-    /// Writes a checkpoint, and deletes all older ones. Returns when that is done.
-    func purge(keeping fold: consuming CommittedFold) async throws {
-        // Released once it is encoded, as in `write`.
-        let held = Monitor<CommittedFold?>(fold)
+    /// Deletes all checkpoints but the newest. Returns when that is done.
+    func removeOlder() async throws {
         try await onQueue { [self] in
-            try writeNow(held.withLock { $0.take()!.checkpoint(clusterID: clusterID, pace: pace) })
             content.withLock { $0.indexes = $0.indexes.suffix(1) }
             try LedgerCheckpoint.removeOld(in: directory, keeping: 1)
         }
@@ -177,7 +196,7 @@ package struct CommittedFold: Sendable {
 
     func checkpoint(clusterID: String, pace: Pace = .unlimited) -> LedgerCheckpoint {
         LedgerCheckpoint(
-            clusterID: clusterID, index: index, term: term, membership: membership, state: state.encode(pace: pace))
+            clusterID: clusterID, index: index, term: term, membership: membership, state: state.encodeHead(pace: pace))
     }
 }
 

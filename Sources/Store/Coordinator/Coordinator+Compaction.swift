@@ -1,3 +1,5 @@
+import Basics
+import Detection
 import Ledger
 import LedgerStore
 package import Raft
@@ -27,9 +29,34 @@ extension Coordinator {
 
     /// Replaces all checkpoints by one that covers the segments from before `beginPurge`.
     package func purgeCheckpoints() async throws {
+        try await compactRecords()
         let covered = LogIndex(try await change(PurgeChange.begin).index)
         while foldedIndex < covered { try await Task.sleep(for: .milliseconds(20)) }
-        try await checkpoints.purge(keeping: try await sequencer.committedFold())
+        try await writeCheckpoint()
+        try await checkpoints.removeOlder()
+    }
+
+    /// Leaves nothing in the store's files that the entries so far have removed. Waits for a backup that still reads it.
+    private func compactRecords() async throws {
+        guard clusterVersion >= .v0_4 else { return }
+        try await writeCheckpoint()
+        var records = try await sequencer.committedFold().state.records
+        records.settle()
+        let stored = exchange(&records, with: Records()).stored
+        while try await !onOwnThread("purge", { try stored.compact() }) {
+            try await Task.sleep(for: .milliseconds(100))
+        }
+    }
+
+    /// Returns when a checkpoint with all that is folded now is durable.
+    package func writeCheckpoint() async throws {
+        let start = ContinuousClock.now
+        let index = foldedIndex
+        sequencer.requestCheckpoint(after: checkpoints.newestIndex)
+        while checkpoints.newestIndex < index {
+            if let failure = checkpoints.failure, failure.at > start { throw failure.error }
+            try await Task.sleep(for: .milliseconds(10))
+        }
     }
 
     /// False while PostgreSQL, a member, a snapshot or the backup needs the entries.

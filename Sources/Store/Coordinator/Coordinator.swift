@@ -18,6 +18,8 @@ public final class Coordinator: Sendable {
         public var logBytesRetained: Int
         /// Bytes of log that are kept for a backup whose target is away.
         public var logBytesForBackup = 0
+        /// Nil keeps all records in memory.
+        package var storage: StateStorage?
         /// Whether the node takes part in the cluster's own training.
         public var trainsModels = true
         /// The smaller of the ledger's two limits: remembered transaction ids and remembered idempotency keys.

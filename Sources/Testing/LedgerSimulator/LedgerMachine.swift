@@ -1,5 +1,6 @@
 internal import Basics
 internal import Coordinator
+internal import Detection
 internal import Ledger
 internal import LedgerStore
 internal import Logging
@@ -345,6 +346,10 @@ extension LedgerMachine: LedgerDatabase {
 extension LedgerMachine: Checkpoints {
     var isIdle: Bool { process != nil }
     var newestBytes: Int { 0 }
+
+    func write(_ records: RecordWrite) {
+        do { try records.run() } catch { cluster.fail("records: \(node.id): \(error)") }
+    }
 
     func write(_ fold: CommittedFold) {
         let bytes = fold.state.encode()

@@ -14,21 +14,18 @@ struct Cell: Sendable, Equatable {
     var isEmpty: Bool { count == 0 && content == 0 }
 }
 
-/// Cells, sorted by group and slot. A group's hash selects a shard and a small page in it.
+/// A counter's cells before version 0.4, sorted by group and slot. A group's hash selects a shard and a small page in it.
 ///
 /// So a key needs no memory of its own, and its cells are neighbours. Growth and expiry touch one shard at a time, and a
 /// write after a checkpoint copies one page. Equal cells give equal bytes, however the pages fall.
 struct CellTable: Sendable {
-    /// Says enough of its cells to fetch no more memory than they take, and to skip them when others expire.
     private struct Page: Sendable {
         var cells: [Cell]
-        var count: Int32
         /// No cell has an earlier one.
         var firstTick: Int32
 
         init(_ cells: [Cell]) {
             self.cells = cells
-            count = Int32(cells.count)
             firstTick = cells.reduce(Int32.max) { min($0, $1.tick) }
         }
 
@@ -41,16 +38,8 @@ struct CellTable: Sendable {
             firstTick = first
             guard removed.count > before else { return }
             cells.removeAll(where: isMeant)
-            count = Int32(cells.count)
             // A new array, so that the memory of a busy key becomes free.
             if cells.capacity > 2 * cells.count + CellTable.pageLength { cells = cells.map(\.self) }
-        }
-
-        /// The array's header, its cells up to a limit, and the room for one more.
-        @inline(__always)
-        static func prefetch(_ page: UnsafePointer<Page>) {
-            let bytes = MemoryLayout<Cell>.stride * (min(Int(page.pointee.count), 30) + 2)
-            prefetchMemory(at: UnsafeRawPointer(page).load(as: UnsafeRawPointer.self), bytes: bytes)
         }
     }
 
@@ -81,29 +70,6 @@ struct CellTable: Sendable {
         Int((group &<< shardBits).multipliedFullWidth(by: UInt64(count)).high)
     }
 
-    /// A group's cells are three steps away. A caller takes each step for all its groups before the next, so that they wait
-    /// for memory together.
-    enum Step {
-        case shard, reference, page
-    }
-
-    /// Reads references as addresses: to retain one would wait for it.
-    @inline(__always)
-    func prefetch(_ group: UInt64, _ step: Step) {
-        shards.withUnsafeBufferPointer { shards in
-            let shard = shards.baseAddress! + shard(of: group)
-            if step == .shard { return prefetchMemory(at: shard) }
-            let place = page(of: group, among: shard.pointee.pageCount)
-            guard step == .page else {
-                // The array's header, and the element behind it. A wrong guess would cost only time.
-                let array = UnsafeRawPointer(shard).load(as: UnsafeRawPointer.self)
-                prefetchMemory(at: array)
-                return prefetchMemory(at: array + 32 + MemoryLayout<Page>.stride * place)
-            }
-            shard.pointee.pages.withUnsafeBufferPointer { Page.prefetch($0.baseAddress! + place) }
-        }
-    }
-
     /// The group's cells within these slots, oldest first.
     @inline(__always)
     func forEach(of group: UInt64, in slots: ClosedRange<Int64>, _ body: (Cell) -> Void) {
@@ -132,7 +98,6 @@ struct CellTable: Sendable {
             case (false, false): page.cells.insert(cell, at: place)
             case (false, true): break
             }
-            page.count = Int32(page.cells.count)
             if !cell.isEmpty { page.firstTick = min(page.firstTick, cell.tick) }
             return (before, (cell.isEmpty ? 0 : 1) - (exists ? 1 : 0), page.firstTick)
         }
@@ -160,9 +125,6 @@ struct CellTable: Sendable {
     mutating func remove(inShard shard: Int, through tick: Int32 = .max, where isMeant: (Cell) -> Bool) -> [Cell] {
         var removed: [Cell] = []
         shards[shard].pages.withUnsafeMutableBufferPointer { pages in
-            for place in 0..<min(pages.count, 32) where pages[place].firstTick <= tick {
-                Page.prefetch(pages.baseAddress! + place)
-            }
             for place in pages.indices where pages[place].firstTick <= tick {
                 pages[place].remove(into: &removed, where: isMeant)
             }

@@ -2,30 +2,27 @@
 /// no way of their own.
 extension Counter {
     /// - Parameter sign: -1 takes an event back that no longer passes the filter.
-    mutating func add(_ event: Contribution, sign: Int32 = 1, isNews: Bool = true) {
+    mutating func add(_ event: Contribution, sign: Int32 = 1, isNews: Bool = true, to records: inout Records) {
         guard event.effect != .nothing else { return }
-        if shape.hasExactTimes { return addExactTime(of: event, sign: sign, isNews: isNews) }
+        let key = event.effect == .resets ? resets(of: event.cellKey) : event.cellKey
+        let sum = Double(sign) * Double(bitPattern: event.value)
+        if shape.hasCellPerEvent {
+            return addEvent(key, at: event.timeMicroseconds, count: sign, sum: sum, isNews: isNews, &records)
+        }
         let (slot, rest) = event.timeMicroseconds.quotientAndRemainder(dividingBy: slotMicroseconds)
         let milliseconds = Int32(rest / 1_000)
         switch shape.measure {
-        case .count, .sum:
-            update(event.effect == .resets ? resets(of: event.key) : event.key, at: slot, isNews: isNews) { cell in
-                cell.add(sign)
-                let (before, change) = (cell.number, Double(sign) * Double(bitPattern: event.value))
-                // Rounding must not keep a cell whose events were all taken back.
-                let isSpent = cell.count == 0 && (before + change).magnitude <= 1e-9 * before.magnitude
-                cell.number = isSpent ? 0 : before + change
-            }
-        case .distinct: addDistinct(event, at: slot, sign: sign, isNews: isNews)
+        case .count, .sum: update(key, at: slot, isNews: isNews, &records) { $0.add(sign, sum: sum) }
+        case .distinct: addDistinct(event, at: slot, sign: sign, isNews: isNews, &records)
         case .sinceFirst, .sinceLast:
-            update(event.key, at: slot, isNews: isNews) { cell in
+            update(key, at: slot, isNews: isNews, &records) { cell in
                 let known = cell.count > 0 ? cell.span : (first: milliseconds, last: milliseconds)
                 cell.add(sign)
                 cell.span = cell.count > 0 ? (min(known.first, milliseconds), max(known.last, milliseconds)) : (0, 0)
             }
         case .last:
             // The count is the value's time within the slot, from 1.
-            update(event.key, at: slot, isNews: isNews) { cell in
+            update(key, at: slot, isNews: isNews, &records) { cell in
                 if milliseconds + (isNews ? 1 : 0) >= cell.count {
                     (cell.count, cell.content) = (milliseconds + 1, event.value)
                 }
@@ -34,48 +31,52 @@ extension Counter {
     }
 
     /// For the window that ends at this time. NaN if a time or a value is asked for and the window has no event.
-    package func value(of key: UInt64, at time: Int64) -> Double {
+    func value(of key: CellKey, at time: Int64, in records: borrowing Records) -> Double {
         switch shape.measure {
-        case .count: Double(total(of: key, at: time).count)
-        case .sum: total(of: key, at: time).sum
-        case .distinct: Double(distinct(of: key, in: window(endingAt: time)))
+        case .count: Double(total(of: key, at: time, records).count)
+        case .sum: total(of: key, at: time, records).sum
+        case .distinct: Double(distinct(of: key, in: window(endingAt: time), records))
         case .sinceFirst, .sinceLast:
-            shape.hasExactTimes ? exactSecondsSince(key, at: time) : secondsSince(key, at: time)
-        case .last: lastValue(of: key, at: time)
+            outermostTime(of: key, at: time, records).map { Double((time - $0) / 1_000) / 1_000 } ?? .nan
+        case .last: lastValue(of: key, at: time, records)
         }
     }
 
     // MARK: Counts and sums
 
-    private func resets(of key: UInt64) -> UInt64 { self.key(key, with: .max) }
+    private func resets(of key: CellKey) -> CellKey { self.key(key, with: .max) }
 
-    func total(of key: UInt64, at time: Int64) -> (count: Int, sum: Double) {
+    func total(of key: CellKey, at time: Int64, _ records: borrowing Records) -> Total {
         let window = window(endingAt: time)
-        var (first, count, sum) = (window.lowerBound, 0, 0.0)
-        if shape.resets { forEachCell(of: resets(of: key), in: window) { if $0.count > 0 { first = $0.slot + 1 } } }
-        guard first <= window.upperBound else { return (0, 0) }
-        forEachCell(of: key, in: first...window.upperBound) { cell in
-            if cell.count > 0 { (count, sum) = (count + Int(cell.count), sum + cell.number) }
+        if shape.resets {
+            let reset = timeOfEvent(of: resets(of: key), in: window, last: true, records)
+            let first = reset.map { $0 + 1 } ?? window.lowerBound
+            return first > time ? (0, 0) : totalOfEvents(of: key, in: first...time, records)
         }
-        return (count, sum)
+        var total: Total = (0, 0)
+        forEachCell(of: key, in: window, records) { $0.addUp(to: &total) }
+        return total
     }
 
     // MARK: Times and last values
 
-    private func secondsSince(_ key: UInt64, at time: Int64) -> Double {
+    /// The time of the window's first or last event.
+    private func outermostTime(of key: CellKey, at time: Int64, _ records: borrowing Records) -> Int64? {
+        let window = window(endingAt: time)
+        if shape.hasExactTimes { return timeOfEvent(of: key, in: window, last: shape.measure == .sinceLast, records) }
         var found: Int64?
-        forEachCell(of: key, in: window(endingAt: time)) { cell in
+        forEachCell(of: key, in: window, records) { cell in
             guard cell.count > 0, found == nil || shape.measure == .sinceLast else { return }
             let start = cell.slot * slotMicroseconds
             let (first, last) = (start + 1_000 * Int64(cell.span.first), start + 1_000 * Int64(cell.span.last))
             if first <= time { found = shape.measure == .sinceLast && last <= time ? last : first }
         }
-        return found.map { Double((time - $0) / 1_000) / 1_000 } ?? .nan
+        return found
     }
 
-    private func lastValue(of key: UInt64, at time: Int64) -> Double {
+    private func lastValue(of key: CellKey, at time: Int64, _ records: borrowing Records) -> Double {
         var found = Double.nan
-        forEachCell(of: key, in: window(endingAt: time)) { cell in
+        forEachCell(of: key, in: window(endingAt: time), records) { cell in
             if cell.slot * slotMicroseconds + 1_000 * (Int64(cell.count) - 1) <= time { found = cell.number }
         }
         return found
@@ -90,23 +91,25 @@ extension Counter {
 
     private static let epoch = slotsOfWindow + 1
 
-    private func distinct(of key: UInt64, in window: ClosedRange<Int64>) -> Int {
+    private func distinct(of key: CellKey, in window: ClosedRange<Int64>, _ records: borrowing Records) -> Int {
         let head = window.upperBound - window.upperBound % Self.epoch
         var count = 0
-        forEachCell(of: key, in: window) { count += Int($0.slot >= head ? $0.count : $0.tails) }
+        forEachCell(of: key, in: window, records) { count += Int($0.slot >= head ? $0.count : $0.tails) }
         return max(count, 0)
     }
 
-    private mutating func addDistinct(_ event: Contribution, at slot: Int64, sign: Int32, isNews: Bool) {
-        let (value, start) = (key(event.key, with: event.value), slot - slot % Self.epoch)
+    private mutating func addDistinct(
+        _ event: Contribution, at slot: Int64, sign: Int32, isNews: Bool, _ records: inout Records
+    ) {
+        let (value, start) = (key(event.cellKey, with: event.value), slot - slot % Self.epoch)
         // The value's slots in the epoch before, this one and the next, a bit for each.
         var slots = SIMD3<UInt64>.zero
-        forEachCell(of: value, in: max(0, start - Self.epoch)...start + 2 * Self.epoch - 1) { cell in
+        forEachCell(of: value, in: max(0, start - Self.epoch)...start + 2 * Self.epoch - 1, records) { cell in
             let (epoch, place) = (cell.slot - start + Self.epoch).quotientAndRemainder(dividingBy: Self.epoch)
             if cell.count > 0 { slots[Int(epoch)] |= 1 << place }
         }
         let before = Self.marks(slots)
-        update(value, at: slot, isNews: isNews) { cell in
+        update(value, at: slot, isNews: isNews, &records) { cell in
             cell.add(sign)
             slots[1] = slots[1] & ~(1 << (slot - start)) | (cell.count > 0 ? 1 << (slot - start) : 0)
         }
@@ -115,7 +118,7 @@ extension Counter {
             for change in stride(from: Int32(1), through: -1, by: -2) {
                 let place = change > 0 ? after[mark] : before[mark]
                 guard place >= 0 else { continue }
-                update(event.key, at: start + Int64(place), isNews: isNews) {
+                update(event.cellKey, at: start + Int64(place), isNews: isNews, &records) {
                     if mark == 0 { $0.tails &+= change } else { $0.add(change) }
                 }
             }
@@ -133,7 +136,22 @@ extension Counter {
 extension Cell {
     mutating func add(_ change: Int32) { count = Int32(clamping: Int(count) + Int(change)) }
 
-    fileprivate var number: Double {
+    mutating func add(_ change: Int32, sum: Double) {
+        add(change)
+        // Rounding must not keep a cell whose events were all taken back.
+        let isSpent = count == 0 && (number + sum).magnitude <= 1e-9 * number.magnitude
+        number = isSpent ? 0 : number + sum
+    }
+
+    /// Nothing while more events were taken back than have come.
+    var total: Counter.Total { count > 0 ? (Int(count), number) : (0, 0) }
+
+    func addUp(to sum: inout Counter.Total) {
+        sum.count += total.count
+        sum.sum += total.sum
+    }
+
+    var number: Double {
         get { Double(bitPattern: content) }
         set { content = newValue.bitPattern }
     }

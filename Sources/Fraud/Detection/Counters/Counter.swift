@@ -14,13 +14,13 @@ public struct CounterShape: Sendable, Equatable {
 
     public let measure: Measure
     public let windowMicroseconds: Int64
-    /// In cells.
+    /// In cells. Only versions before 0.4 have a limit.
     public var capacity = defaultCapacity
     /// The customer is the key or a part of it. An erasure finds such cells.
     public var isByUser = false
     /// Some events make it start again. It then has a cell for each event.
     public var resets = false
-    /// It gives a time, and events may be taken back: see `Counter+ExactTimes`.
+    /// It gives a time, and events may be taken back: see `Counter+Events`.
     var hasExactTimes = false
 
     var hasCellPerEvent: Bool { resets || hasExactTimes }
@@ -43,9 +43,20 @@ public struct Contribution: Sendable, Equatable {
     /// The bits of a number, or the hash of a distinct value.
     var value: UInt64 = 0
     var effect = Effect.counts
+    /// See `CellStore`. The entries of version 0.3 don't have it.
+    var owner: UInt64?
+
+    var cellKey: CellKey { CellKey(owner: owner ?? key, key: key) }
 }
 
-/// The memory of one counter: when it forgets, and how a leader takes changes back. `Counter+Measures` has the sums.
+/// A key of a counter, with the key of the record that has its cells.
+struct CellKey {
+    let owner: UInt64
+    let key: UInt64
+}
+
+/// The cells of one counter, and when it forgets them. `Counter+Measures` has the sums. From version 0.4 on the cells are
+/// in a `CellStore`. Before it they are in a `CellTable` of limited size, which needs an undo of its own.
 ///
 /// It reads no clock. Its time is that of the latest event, so a backtest forgets what the cluster forgot.
 public struct Counter: Sendable {
@@ -60,7 +71,7 @@ public struct Counter: Sendable {
     /// A window that ends in a slot begins so many slots earlier.
     let reach: Int64
     /// A group has 2^this slots: so many that most windows are within one, and so few that its page stays small.
-    private let periodBits: Int
+    let periodBits: Int
     private var table: CellTable
     private var marks = Marks()
     /// The cells as they were before each change; nil unless an undo is being made.
@@ -70,6 +81,7 @@ public struct Counter: Sendable {
         var tick: Int32 = 0
         var missingThrough: Int64 = -1
         var evicted: UInt64 = 0
+        var store: CellStore?
     }
 
     struct Undo: Sendable {
@@ -86,7 +98,25 @@ public struct Counter: Sendable {
         table = CellTable(shardBits: min(8, Int.bitWidth - (shape.capacity >> 14).leadingZeroBitCount))
     }
 
-    public var cellCount: Int { table.count }
+    /// Moves the cells from the table into the records.
+    mutating func move(to store: CellStore, _ records: inout Records) {
+        marks.store = store
+        marks.store?.inherit(exchange(&table, with: CellTable(shardBits: 0)), &records)
+    }
+
+    var store: CellStore? {
+        get { marks.store }
+        set { marks.store = newValue }
+    }
+
+    var isStored: Bool { marks.store != nil }
+
+    /// It had no room for events that are still within its window, and now would have.
+    var needsRefill: Bool {
+        isStored && marks.evicted > 0 && Self.tick(at: marks.missingThrough + shape.windowMicroseconds) >= marks.tick
+    }
+
+    public var cellCount: Int { marks.store.map { Int($0.count) } ?? table.count }
     /// The cells that had to make room before their time.
     public var evicted: UInt64 { marks.evicted }
     /// Events up to this time may be missing; negative if none is.
@@ -103,44 +133,61 @@ public struct Counter: Sendable {
 
     // MARK: Cells
 
-    func key(_ key: UInt64, with other: UInt64) -> UInt64 { shape.key(key, with: other) }
-    private func group(_ key: UInt64, period: Int64) -> UInt64 { shape.key(key, with: UInt64(period)) }
-
-    /// Those that an event is going to need: its key's, and its distinct value's.
-    @inline(__always)
-    func groups(of event: Contribution) -> SIMD2<UInt64> {
-        let period = (event.timeMicroseconds / slotMicroseconds) &>> periodBits
-        return SIMD2(
-            group(event.key, period: period),
-            shape.measure == .distinct ? group(key(event.key, with: event.value), period: period) : 0)
+    func key(_ key: CellKey, with other: UInt64) -> CellKey {
+        CellKey(owner: key.owner, key: shape.key(key.key, with: other))
     }
 
-    @inline(__always)
-    func prefetch(_ groups: SIMD2<UInt64>, _ step: CellTable.Step) {
-        if groups.x != 0 { table.prefetch(groups.x, step) }
-        if groups.y != 0 { table.prefetch(groups.y, step) }
+    func group(_ key: UInt64, period: Int64) -> UInt64 { shape.key(key, with: UInt64(period)) }
+
+    func periods(of slots: ClosedRange<Int64>) -> ClosedRange<Int64> {
+        (slots.lowerBound &>> periodBits)...(slots.upperBound &>> periodBits)
     }
 
     /// Oldest first.
     @inline(__always)
-    func forEachCell(of key: UInt64, in slots: ClosedRange<Int64>, _ body: (Cell) -> Void) {
-        for period in (slots.lowerBound &>> periodBits)...(slots.upperBound &>> periodBits) {
-            table.forEach(of: group(key, period: period), in: slots, body)
+    func forEachCell(
+        of key: CellKey, in slots: ClosedRange<Int64>, _ records: borrowing Records, _ body: (Cell) -> Void
+    ) {
+        for period in periods(of: slots) {
+            forEachCell(inGroup: group(key.key, period: period), key.owner, in: slots, records, body)
         }
+    }
+
+    @inline(__always)
+    func forEachCell(
+        inGroup group: UInt64, _ owner: UInt64, in slots: ClosedRange<Int64>, _ records: borrowing Records,
+        _ body: (Cell) -> Void
+    ) {
+        guard let store = marks.store else { return table.forEach(of: group, in: slots, body) }
+        store.forEach(of: group, owner, in: slots, records, body)
     }
 
     /// - Parameter isNews: false for stored history, which ages from its own time on. A late event ages from now on, so
     ///   that it meets the other late ones.
-    @inline(__always)
-    mutating func update(_ key: UInt64, at slot: Int64, isNews: Bool, _ change: (inout Cell) -> Void) {
-        let group = group(key, period: slot &>> periodBits)
-        let tick = max(Self.tick(at: (slot + 1) * slotMicroseconds), isNews ? marks.tick : 0)
-        let before = table.update(group, slot) { cell in
-            cell.tick = max(cell.tick, tick)
+    func tick(ofSlot slot: Int64, isNews: Bool) -> Int32 {
+        max(Self.tick(at: (slot + 1) * slotMicroseconds), isNews ? marks.tick : 0)
+    }
+
+    mutating func update(
+        _ key: CellKey, at slot: Int64, isNews: Bool, _ records: inout Records, _ change: (inout Cell) -> Void
+    ) {
+        let group = group(key.key, period: slot &>> periodBits)
+        update(Cell(group: group, slot: slot, tick: tick(ofSlot: slot, isNews: isNews)), key.owner, &records, change)
+    }
+
+    /// - Parameter blank: the cell's group and slot, and the least tick that it gets.
+    mutating func update(_ blank: Cell, _ owner: UInt64, _ records: inout Records, _ change: (inout Cell) -> Void) {
+        if let horizon = marks.store?.horizon {
+            marks.store?.update(blank, owner, &records, change)
+            if blank.tick < horizon { noteExpiry() }
+            return
+        }
+        let before = table.update(blank.group, blank.slot) { cell in
+            cell.tick = max(cell.tick, blank.tick)
             change(&cell)
         }
         journal?.append(before)
-        let shard = table.shard(of: group)
+        let shard = table.shard(of: blank.group)
         if table.count(inShard: shard) * table.shardCount > shape.capacity { makeRoom(inShard: shard) }
     }
 
@@ -155,11 +202,22 @@ public struct Counter: Sendable {
         guard isBehind(time) else { return }
         let now = Self.tick(at: time)
         let oldest = now - Self.tick(at: shape.windowMicroseconds + CounterShape.graceMicroseconds) - 1
+        defer { marks.tick = now }
+        guard !isStored else {
+            marks.store?.horizon = max(oldest, 0)
+            return noteExpiry()
+        }
         for tick in max(marks.tick + 1, now - Self.ticksOfDay + 1)...now
         where tick % Self.ticksOfDay < table.shardCount {
             forget(table.expire(inShard: Int(tick % Self.ticksOfDay), before: oldest))
         }
-        marks.tick = now
+    }
+
+    /// No cell that has expired is later than the horizon, or than the last cell.
+    private mutating func noteExpiry() {
+        guard let store = marks.store, store.firstTick < store.horizon else { return }
+        let lastSlot = min(store.lastSlot, Int64(store.horizon) * Self.tickMicroseconds / slotMicroseconds - 1)
+        marks.missingThrough = max(marks.missingThrough, (lastSlot + 1) * slotMicroseconds - 1)
     }
 
     /// Drops an eighth of the shard: the oldest cells, and of those the smallest, so that a busy key outlasts a flood.
@@ -211,10 +269,10 @@ extension Counter {
         writer.put(
             shape.measure, shape.windowMicroseconds, UInt32(shape.capacity), shape.isByUser, shape.hasCellPerEvent)
         writer.put(marks.tick, marks.missingThrough, marks.evicted)
-        table.encode(into: &writer, progress: progress)
+        if let store { store.encode(into: &writer) } else { table.encode(into: &writer, progress: progress) }
     }
 
-    init(from reader: inout ByteReader) throws(MalformedBytes) {
+    init(from reader: inout ByteReader, isStored: Bool) throws(MalformedBytes) {
         var shape = try CounterShape(
             measure: reader.next(), windowMicroseconds: reader.next(), capacity: Int(reader.read(UInt32.self)),
             isByUser: reader.next(), resets: reader.next())
@@ -226,20 +284,32 @@ extension Counter {
         else { throw MalformedBytes(offset: reader.offset, reason: "an impossible counter") }
         self.init(shape)
         self.marks = marks
+        guard !isStored else {
+            store = try CellStore(from: &reader)
+            return
+        }
         try table.decode(slotsUpTo: 2 * PaymentEvent.occurredAtRange.upperBound / slotMicroseconds, from: &reader)
     }
 }
 
 extension Contribution: ByteCodable {
     public static let minimumByteCount = 25
+    /// In the byte of the effect. The owner follows.
+    private static let hasOwner: UInt8 = 128
 
     public func encode(into writer: inout ByteWriter) {
         for number in [key, UInt64(timeMicroseconds), value] { writer.write(number) }
-        writer.write(effect.rawValue)
+        writer.write(effect.rawValue | (owner == nil ? 0 : Self.hasOwner))
+        owner?.encode(into: &writer)
     }
 
     public init(from reader: inout ByteReader) throws(MalformedBytes) {
-        try self.init(
-            key: reader.read(), timeMicroseconds: reader.readTime(), value: reader.read(), effect: reader.next())
+        try self.init(key: reader.read(), timeMicroseconds: reader.readTime(), value: reader.read())
+        let flags = try reader.read(UInt8.self)
+        guard let effect = Effect(rawValue: flags & ~Self.hasOwner) else {
+            throw MalformedBytes(offset: reader.offset - 1, reason: "an unknown effect")
+        }
+        self.effect = effect
+        if flags & Self.hasOwner != 0 { owner = try reader.read() }
     }
 }

@@ -89,18 +89,38 @@ public final class CounterDefinition: Sendable {
 
     /// - Parameter hashes: what other counters have found for this event.
     func contribution(of context: borrowing RuleContext, _ hashes: inout TextHashes) -> Contribution? {
-        guard var key = hash(parts.keys[0], context, &hashes) else { return nil }
-        if parts.keys.count > 1 {
-            guard let other = hash(parts.keys[1], context, &hashes) else { return nil }
-            key = shape.key(key, with: other)
-        }
-        var event = Contribution(key: key, timeMicroseconds: context.event.occurredAtMicroseconds, effect: .nothing)
+        guard let key = key(of: context, &hashes) else { return nil }
+        var event = Contribution(
+            key: key.key, timeMicroseconds: context.event.occurredAtMicroseconds, effect: .nothing, owner: key.owner)
         if holds(parts.reset, context) == true {
             event.effect = .resets
         } else if holds(parts.filter, context) != false, let value = value(context, &hashes) {
             (event.value, event.effect) = (value, .counts)
         }
         return event
+    }
+
+    /// Nil if the event lacks it.
+    @inline(__always)
+    func key(of context: borrowing RuleContext, _ hashes: inout TextHashes) -> CellKey? {
+        guard let first = hash(parts.keys[0], context, &hashes) else { return nil }
+        guard parts.keys.count > 1 else { return CellKey(owner: first, key: first) }
+        guard let second = hash(parts.keys[1], context, &hashes) else { return nil }
+        let pair = shape.key(first, with: second)
+        return CellKey(owner: shape.isByUser ? first : pair, key: pair)
+    }
+
+    /// The kind of the records that have its cells.
+    var ownerKind: RecordKey.Kind {
+        if shape.isByUser { return .user }
+        guard parts.keys.count == 1 else { return .value }
+        switch parts.keys[0].type {
+        case .key(let kind): return kind == .merchant ? .merchant : .device
+        case .text(let text):
+            if case .network = text.source { return .network }
+            return text.isPart(.ip) ? .ip : .value
+        default: return .value
+        }
     }
 
     /// What the rules get for a counter's value.

@@ -1,4 +1,4 @@
-import Basics
+package import Basics
 
 /// What the counters say of one event.
 public struct Counts: Sendable {
@@ -33,6 +33,7 @@ public struct Counters: Sendable {
 
     public struct Undo: Sendable {
         fileprivate var counters: [Counter.Undo]
+        fileprivate let records: Records.Savepoint
     }
 
     /// One for each entry.
@@ -41,37 +42,86 @@ public struct Counters: Sendable {
     /// An event's counts then depend on the decision about the one before it.
     public private(set) var readDecisions = false
 
-    public init() {}
+    /// Their cells, from version 0.4 on. `Profiles` keeps its own part of each record here too.
+    var records = Records()
+    /// The `CellStore.number` of the next new counter. Nil before version 0.4.
+    private var nextNumber: UInt32?
+    /// One definition for each key that has no profile, and so is not fetched with the profiles.
+    private var otherKeys: [CounterDefinition] = []
+
+    public init() { moveToRecords() }
+
+    package init(version: ClusterVersion) { if version >= .v0_4 { moveToRecords() } }
+
+    var areStored: Bool { nextNumber != nil }
 
     /// Counts for these rules from now on. Counters whose definitions stay the same keep their content.
     ///
     /// - Parameter filling: for new counters; nil if there is no history that they could lack.
     public mutating func adopt(_ rules: RuleProgram, lists: ValueLists = ValueLists(), filling: Filling? = nil) {
         let bound = rules.counters.map { $0.bound(to: lists, reusing: definitions) }
-        let kept = bound.map { definition in
-            entries.first { $0.identity == definition.identity }
-                ?? Entry(identity: definition.identity, counter: Counter(definition.shape), filling: filling)
-        }
+        let kept = bound.map { entry(for: $0, among: entries, filling: filling) }
         run(bound, kept)
+    }
+
+    /// The one that runs already, or a new one.
+    mutating func entry(for definition: CounterDefinition, among running: [Entry], filling: Filling?) -> Entry {
+        if let kept = running.first(where: { $0.identity == definition.identity && !$0.counter.needsRefill }) {
+            return kept
+        }
+        var counter = Counter(definition.shape)
+        if let store = newStore(for: definition) { counter.move(to: store, &records) }
+        return Entry(identity: definition.identity, counter: counter, filling: filling)
+    }
+
+    private mutating func newStore(for definition: CounterDefinition) -> CellStore? {
+        guard let number = nextNumber else { return nil }
+        nextNumber = number + 1
+        return CellStore(number: number, ownerKind: definition.ownerKind)
+    }
+
+    /// The upgrade to version 0.4.
+    mutating func moveToRecords() {
+        nextNumber = HourOverflow.number + 1
+        for (place, definition) in definitions.enumerated() {
+            if let store = newStore(for: definition) { entries[place].counter.move(to: store, &records) }
+        }
     }
 
     mutating func run(_ definitions: [CounterDefinition], _ entries: [Entry]) {
         self.definitions = definitions
         self.entries = entries
         readDecisions = definitions.contains { $0.reads.contains(.decision) }
+        var seen = Set<[UInt64]>()
+        otherKeys = definitions.filter { $0.ownerKind == .value && seen.insert($0.parts.keys.map(\.meaning)).inserted }
+    }
+
+    /// Adds the records that the event needs beside those of its profiles.
+    func addKeys(of event: PaymentEvent, to keys: inout [RecordKey]) {
+        guard !otherKeys.isEmpty else { return }
+        let context = RuleContext(event)
+        var hashes = TextHashes()
+        for definition in otherKeys {
+            if let key = definition.key(of: context, &hashes) { keys.append(RecordKey(.value, key.owner)) }
+        }
+    }
+
+    /// What a counter with a single key holds for the window that ends at this time.
+    package func value(at place: Int, of key: UInt64, at time: Int64) -> Double {
+        entries[place].counter.value(of: CellKey(owner: key, key: key), at: time, in: records)
     }
 
     /// Counts an event that is to be judged. `note(_:of:)` must follow if `readDecisions` is true.
     public mutating func take(_ event: PaymentEvent) -> Counts {
         var counts = Counts()
         counts.values = Array(repeating: .nan, count: entries.count)
-        forEachContribution(of: RuleContext(event)) { place, entry, definition, own in
+        forEachContribution(of: RuleContext(event)) { place, entry, definition, own, records in
             let time = own.timeMicroseconds
             let isDue = !definition.reads.contains(.decision)
-            if isDue, definition.includesPresent { entry.counter.add(own) }
-            counts.values[place] = entry.counter.value(of: own.key, at: time) / definition.scale
+            if isDue, definition.includesPresent { entry.counter.add(own, to: &records) }
+            counts.values[place] = entry.counter.value(of: own.cellKey, at: time, in: records) / definition.scale
             if !entry.isExact(at: time) { counts.inexact.append(place) }
-            if isDue, !definition.includesPresent { entry.counter.add(own) }
+            if isDue, !definition.includesPresent { entry.counter.add(own, to: &records) }
         }
         return counts
     }
@@ -82,7 +132,9 @@ public struct Counters: Sendable {
 
     /// Counts an event that was judged, with the same effect as `take` and `note`.
     public mutating func fold(_ event: PaymentEvent, _ ruling: Ruling) {
-        forEachContribution(of: RuleContext(PaymentFacts(event, ruling))) { _, entry, _, own in entry.counter.add(own) }
+        forEachContribution(of: RuleContext(PaymentFacts(event, ruling))) { _, entry, _, own, records in
+            entry.counter.add(own, to: &records)
+        }
     }
 
     public mutating func fold(_ label: LabelEvent) {
@@ -95,29 +147,18 @@ public struct Counters: Sendable {
         replace(RuleContext(outcome.before), by: RuleContext(outcome.after), in: bringsTexts ? [] : .outcome)
     }
 
-    /// Finds all keys first, so that the counters wait for their memory together.
     @inline(__always)
     private mutating func forEachContribution(
-        of context: @autoclosure () -> RuleContext, _ body: (Int, inout Entry, CounterDefinition, Contribution) -> Void
+        of context: @autoclosure () -> RuleContext,
+        _ body: (Int, inout Entry, CounterDefinition, Contribution, inout Records) -> Void
     ) {
         guard !entries.isEmpty else { return }
         let context = context()
-        withUnsafeTemporaryAllocation(of: (own: Contribution?, groups: SIMD2<UInt64>).self, capacity: entries.count) {
-            found in
-            entries.withUnsafeMutableBufferPointer { [definitions] entries in
-                var hashes = TextHashes()
-                for place in entries.indices {
-                    entries[place].counter.advance(to: context.event.occurredAtMicroseconds)
-                    let own = definitions[place].contribution(of: context, &hashes)
-                    found[place] = (own, own == nil ? .zero : entries[place].counter.groups(of: own!))
-                    entries[place].counter.prefetch(found[place].groups, .shard)
-                }
-                for place in entries.indices { entries[place].counter.prefetch(found[place].groups, .reference) }
-                for place in entries.indices { entries[place].counter.prefetch(found[place].groups, .page) }
-                for place in entries.indices {
-                    if let own = found[place].own { body(place, &entries[place], definitions[place], own) }
-                }
-            }
+        var hashes = TextHashes()
+        for (place, definition) in definitions.enumerated() {
+            entries[place].counter.advance(to: context.event.occurredAtMicroseconds)
+            guard let own = definition.contribution(of: context, &hashes) else { continue }
+            body(place, &entries[place], definition, own, &records)
         }
     }
 
@@ -126,8 +167,10 @@ public struct Counters: Sendable {
             let before = old.flatMap { definition.contribution(of: $0) }
             let after = definition.contribution(of: new)
             guard before != after else { continue }
-            if let before, definition.shape.measure != .last { entries[place].counter.add(before, sign: -1) }
-            if let after { entries[place].counter.add(after) }
+            if let before, definition.shape.measure != .last {
+                entries[place].counter.add(before, sign: -1, to: &records)
+            }
+            if let after { entries[place].counter.add(after, to: &records) }
         }
     }
 
@@ -137,20 +180,24 @@ public struct Counters: Sendable {
 
     // MARK: Undo
 
-    /// Notes what events, labels and outcomes change until `endUndo`.
-    public mutating func beginUndo() -> Undo { Undo(counters: entries.indices.map { entries[$0].counter.beginUndo() }) }
+    /// Notes what events, labels and outcomes change until `endUndo`. It covers all records, so the profiles in them too.
+    public mutating func beginUndo() -> Undo {
+        Undo(counters: entries.indices.map { entries[$0].counter.beginUndo() }, records: records.makeSavepoint())
+    }
 
     public mutating func endUndo(_ undo: inout Undo) {
         for place in entries.indices { entries[place].counter.endUndo(&undo.counters[place]) }
     }
 
     public mutating func undo(_ undo: Undo) {
+        records.rollBack(to: undo.records)
         for place in entries.indices { entries[place].counter.undo(undo.counters[place]) }
     }
 }
 
 extension Counters {
     func encode(into writer: inout ByteWriter, progress: (Int) -> Void) {
+        nextNumber?.encode(into: &writer)
         writer.write(UInt8(entries.count))
         for entry in entries {
             writer.put(entry.identity, entry.filling)
@@ -159,10 +206,12 @@ extension Counters {
     }
 
     /// `adopt` must follow: the definitions come from the rules.
-    init(from reader: inout ByteReader) throws(MalformedBytes) {
+    init(from reader: inout ByteReader, areStored: Bool) throws(MalformedBytes) {
+        if areStored { nextNumber = try reader.read() }
         for _ in 0..<(try reader.read(UInt8.self)) {
             let (identity, filling) = (try reader.read(UInt64.self), try reader.readOptional(Filling.self))
-            entries.append(Entry(identity: identity, counter: try Counter(from: &reader), filling: filling))
+            let counter = try Counter(from: &reader, isStored: areStored)
+            entries.append(Entry(identity: identity, counter: counter, filling: filling))
         }
     }
 }

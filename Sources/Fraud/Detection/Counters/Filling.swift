@@ -37,6 +37,9 @@ public struct FillStep: Sendable, Equatable {
 public struct FillPart: Sendable, Equatable {
     let identity: UInt64
     public let contributions: [Contribution]
+
+    /// False if it was made before version 0.4.
+    public var namesOwners: Bool { contributions.allSatisfy { $0.owner != nil } }
 }
 
 /// A stored event with all that was known of it when a counter began.
@@ -52,12 +55,14 @@ public struct SettledEvent: Sendable {
 public struct FillOrder: Sendable {
     public let filling: Filling
     fileprivate let definitions: [CounterDefinition]
+    fileprivate let namesOwners: Bool
 
     public var counterCount: Int { definitions.count }
 
     public func parts(of events: [SettledEvent]) -> [FillPart] {
         definitions.map { definition in
-            let all = events.compactMap { definition.contribution(of: $0.context) }
+            var all = events.compactMap { definition.contribution(of: $0.context) }
+            if !namesOwners { for index in all.indices { all[index].owner = nil } }
             return FillPart(identity: definition.identity, contributions: all.filter { $0.effect != .nothing })
         }
     }
@@ -68,7 +73,9 @@ extension Counters {
     public var nextFill: FillOrder? { entries.lazy.compactMap(\.filling).first.map(order) }
 
     public func order(at filling: Filling) -> FillOrder {
-        FillOrder(filling: filling, definitions: zip(entries, definitions).filter { $0.0.filling == filling }.map(\.1))
+        FillOrder(
+            filling: filling, definitions: zip(entries, definitions).filter { $0.0.filling == filling }.map(\.1),
+            namesOwners: areStored)
     }
 
     /// Leaves out counters that stand elsewhere, so a step counts once.
@@ -76,7 +83,9 @@ extension Counters {
         for part in parts {
             guard let place = entries.firstIndex(where: { $0.identity == part.identity && $0.filling == step.from })
             else { continue }
-            for event in part.contributions { entries[place].counter.add(event, isNews: false) }
+            let kind = definitions[place].ownerKind
+            records.prefetch(part.contributions.map { RecordKey(kind, $0.cellKey.owner) })
+            for event in part.contributions { entries[place].counter.add(event, isNews: false, to: &records) }
             entries[place].advance(through: step.through)
         }
     }

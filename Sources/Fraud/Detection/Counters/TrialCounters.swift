@@ -29,10 +29,12 @@ public struct TrialCounters: Sendable {
         pastIndexes = []
         for compiled in rules.counters {
             let definition = compiled.bound(to: lists, reusing: counters.definitions)
-            let entry =
-                running.first { $0.identity == definition.identity }
-                ?? Counters.Entry(identity: definition.identity, counter: Counter(definition.shape), filling: filling)
-            if entry.filling == nil, let same = own.firstIndex(where: { $0.identity == definition.identity }) {
+            let entry = counters.entry(for: definition, among: running, filling: filling)
+            // The cluster has filled a counter again that had no room before version 0.4. The trial's has not.
+            let isRefilled = { (index: Int) in entry.counter.isStored && entries[index].counter.needsRefill }
+            if entry.filling == nil, let same = own.firstIndex(where: { $0.identity == definition.identity }),
+                !isRefilled(same)
+            {
                 pastIndexes.append(same)
             } else {
                 pastIndexes.append(entries.count)

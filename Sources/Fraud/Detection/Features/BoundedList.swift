@@ -119,12 +119,3 @@ struct Box<Value: Sendable>: @unchecked Sendable {
         }
     }
 }
-
-/// A value that is nothing but a `Box`.
-protocol Boxed {
-    /// Of what is in the box.
-    static var byteCount: Int { get }
-}
-
-extension UserProfile: Boxed {}
-extension MerchantProfile: Boxed {}

@@ -9,6 +9,17 @@ extension ByteReader {
         return count
     }
 
+    /// See `ProfileWriter.writeVarint`.
+    mutating func readVarint() throws(MalformedBytes) -> UInt64 {
+        var number: UInt64 = 0
+        for shift in stride(from: 0, to: 64, by: 7) {
+            let byte = try read(UInt8.self)
+            number |= UInt64(byte & 0x7F) &<< shift
+            if byte < 0x80 { return number }
+        }
+        throw MalformedBytes(offset: offset, reason: "a number of more than ten bytes")
+    }
+
     mutating func readTime() throws(MalformedBytes) -> Int64 {
         let time = try read(Int64.self)
         guard PaymentEvent.occurredAtRange ~= time else {

@@ -3,6 +3,8 @@
 enum HourOverflow {
     static let shape = CounterShape(
         measure: .sum, windowMicroseconds: Limits.hourMicroseconds, capacity: 1_000_000, isByUser: true)
+    /// Its `CellStore.number`.
+    static let number: UInt32 = 0
     fileprivate static let reach = shape.windowMicroseconds + CounterShape.graceMicroseconds
 }
 
@@ -17,11 +19,15 @@ extension UserState {
     }
 
     /// Adds the overflow to the features of the hour. False if payments may still be missing.
-    func observe(_ overflow: borrowing Counter, _ event: borrowing PaymentEvent, into features: inout FeatureVector)
+    func observe(
+        _ overflow: borrowing Counter, in records: borrowing Records, _ event: borrowing PaymentEvent,
+        into features: inout FeatureVector
+    )
         -> Bool
     {
         let start = event.occurredAtMicroseconds - Limits.hourMicroseconds
-        let total = overflow.total(of: event.userKey, at: event.occurredAtMicroseconds)
+        let key = CellKey(owner: event.userKey, key: event.userKey)
+        let total = overflow.total(of: key, at: event.occurredAtMicroseconds, records)
         features[.count1h] += Float(total.count)
         features[.sum1h] += Float(total.sum)
         return start > max(overflow.missingThroughMicroseconds, lastAt - HourOverflow.reach)

@@ -24,4 +24,14 @@ struct ProfileWriter {
 
     mutating func write(_ number: Float) { write(number.bitPattern) }
     mutating func write(_ number: Double) { write(number.bitPattern) }
+
+    /// Seven bits in each of at most ten bytes, the lowest first. The highest bit says that more follow.
+    mutating func writeVarint(_ number: UInt64) {
+        var rest = number
+        while rest >= 0x80 {
+            write(UInt8(truncatingIfNeeded: rest) | 0x80)
+            rest >>= 7
+        }
+        write(UInt8(rest))
+    }
 }

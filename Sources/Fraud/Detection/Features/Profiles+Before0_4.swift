@@ -20,8 +20,7 @@ extension Profiles {
         var isCrowd = false
         var leaving: Contribution?
         if event.userKey != 0 {
-            let copiesUser = undoably && !patchUser(before: event, &undo)
-            let change = users.change(event.userKey, default: UserProfile(), undoably: copiesUser) { user in
+            let change = users.change(event.userKey, default: UserProfile(), undoably: undoably) { user in
                 isHigh = user.state.habits.isHigh(euros: euros)
                 leaving = user.state.overflow(by: event, euros: euros)
                 user.state.foldAttempt(event, isHigh: isHigh, token: token, version)
@@ -33,11 +32,11 @@ extension Profiles {
             var change = undoably ? origins.beginUndo() : nil
             isCrowd = origins.fold(
                 event, in: version, isVouchedFor: token.hasKnownDevice,
-                isProbe: { [amounts] in !mayTeach || amounts?.rank(euros: 3 * euros) ?? 0 >= 0.9 }, &change)
+                isProbe: { [amounts] in !mayTeach || amounts?.rank(euros: 3 * euros) ?? 0 >= 0.9 }, &counters.records,
+                &change)
             undo?.origins = change
         }
-        let copies = undoably && !patchMerchant(before: event, &undo)
-        let change = merchants.change(event.merchantKey, default: MerchantProfile(), undoably: copies) { merchant in
+        let change = merchants.change(event.merchantKey, default: MerchantProfile(), undoably: undoably) { merchant in
             merchant.state.foldAttempt(event, isHigh: isHigh)
             isNewPayee = merchant.count == 0
             waits.merchant = version >= .v0_3 && mayTeach && !merchant.state.isEstablished
@@ -80,7 +79,7 @@ extension Profiles {
         }
         guard changesFrauds, learns else { return undo }
         undo.origins = undoably ? origins.beginUndo() : nil
-        origins.fold(payment, isFraud: isFraud, in: version, &undo.origins)
+        origins.fold(payment, isFraud: isFraud, in: version, &counters.records, &undo.origins)
         return undo
     }
 

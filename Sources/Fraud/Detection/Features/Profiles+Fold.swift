@@ -28,13 +28,10 @@ public struct Lessons: Sendable {
 /// payment and its token. All that depends on the payment's `Course` or label can be revised exactly, so a fact has the
 /// same effect whether it comes with its payment or later.
 extension Profiles {
-    /// Reverts one fold.
+    /// Reverts one fold, except in the records. `Counters.Undo` covers those.
     public struct Undo: Sendable {
         var user: GenerationalMap<UInt64, UserProfile>.Undo?
         var merchant: GenerationalMap<UInt64, MerchantProfile>.Undo?
-        /// In the place of the two above, for profiles that were changed in place.
-        var userPatch: UserPatch?
-        var merchantPatch: MerchantPatch?
         var amount: AmountDistribution.Undo?
         var overflow: Counter.Undo?
         var origins: Origins.Undo?
@@ -83,8 +80,26 @@ extension Profiles {
         guard event.kind == .payment else { return }
         guard version >= .v0_4 else { return learnBefore0_4(event, waits, ruling.decision) }
         let facts = PaymentFacts(event, ruling)
-        if waits.user { users.amend(event.userKey) { $0.state.conclude(facts) } }
-        merchants.amend(event.merchantKey) { $0.state.move(event, from: event.courseBeforeDecision, to: facts.course) }
+        if waits.user { changeUser(event.userKey) { $0.state.conclude(facts) } }
+        changeMerchant(event.merchantKey) { $0.state.move(event, from: event.courseBeforeDecision, to: facts.course) }
+    }
+
+    @inline(__always)
+    mutating func changeUser(_ key: UInt64, _ change: (inout UserProfile) -> Void) {
+        records.update(RecordKey(.user, key)) { record in
+            var user = record.user.take() ?? UserProfile()
+            change(&user)
+            record.user = user
+        }
+    }
+
+    @inline(__always)
+    mutating func changeMerchant(_ key: UInt64, _ change: (inout MerchantProfile) -> Void) {
+        records.update(RecordKey(.merchant, key)) { record in
+            var merchant = record.merchant.take() ?? MerchantProfile()
+            change(&merchant)
+            record.merchant = merchant
+        }
     }
 
     private mutating func foldAttempt(_ event: PaymentEvent, _ token: Token, _ undo: inout Undo?) -> Waiting {
@@ -94,14 +109,12 @@ extension Profiles {
         let isCrowd = foldOrigins(event, token, &undo)
         var waits: Waiting = (event.userKey != 0, false)
         var isNewPayee = false
-        let copies = undo != nil && !patchMerchant(before: event, &undo)
-        let change = merchants.change(event.merchantKey, default: MerchantProfile(), undoably: copies) { merchant in
+        changeMerchant(event.merchantKey) { merchant in
             merchant.state.foldAttempt(event, isHigh: isHigh, isCrowd: isCrowd)
             isNewPayee = merchant.state.additions?.attempts == 1
             let day = Moment(event.occurredAtMicroseconds).day
             waits.merchant = !merchant.state.isEstablished || !merchant.state.days.holds(day)
         }
-        undo?.merchant = change
         if event.amountMinor > 0, !isCrowd {
             let change = amounts?.add(euros: event.amountEuros)
             undo?.amount = change
@@ -116,13 +129,11 @@ extension Profiles {
         var isHigh = false
         var leaving: Contribution?
         if event.userKey != 0 {
-            let copies = undo != nil && !patchUser(before: event, &undo)
-            let change = users.change(event.userKey, default: UserProfile(), undoably: copies) { user in
+            changeUser(event.userKey) { user in
                 isHigh = user.count >= UserProfile.highMinimumHistory && token.isAtLeast(UserProfile.highRatio)
                 leaving = user.state.overflow(by: event, euros: event.amountEuros)
                 user.state.foldAttempt(event, token)
             }
-            undo?.user = change
         }
         foldOverflow(leaving, at: event.occurredAtMicroseconds, &undo)
         return isHigh
@@ -135,31 +146,15 @@ extension Profiles {
         defer { undo?.origins = change }
         return origins.fold(
             event, in: version, isVouchedFor: token.hasKnownDevice,
-            isProbe: { [amounts] in amounts?.rank(euros: 3 * event.amountEuros) ?? 0 >= 0.9 }, &change)
-    }
-
-    /// False if no patch can undo the payment, as when the profile enters the young generation.
-    mutating func patchUser(before event: PaymentEvent, _ undo: inout Undo?) -> Bool {
-        guard let place = users.young.find(event.userKey).position,
-            let patch = UserPatch(&users.young.values[place].state, before: event)
-        else { return false }
-        undo?.userPatch = patch
-        return true
-    }
-
-    mutating func patchMerchant(before event: PaymentEvent, _ undo: inout Undo?) -> Bool {
-        guard let place = merchants.young.find(event.merchantKey).position,
-            let patch = MerchantPatch(&merchants.young.values[place].state, before: event)
-        else { return false }
-        undo?.merchantPatch = patch
-        return true
+            isProbe: { [amounts] in amounts?.rank(euros: 3 * event.amountEuros) ?? 0 >= 0.9 }, &counters.records,
+            &change)
     }
 
     mutating func foldOverflow(_ payment: Contribution?, at time: Int64, _ undo: inout Undo?) {
         guard payment != nil || overflow.isBehind(time) else { return }
         var changes = undo == nil ? nil : overflow.beginUndo()
         overflow.advance(to: time)
-        if let payment { overflow.add(payment) }
+        if let payment { overflow.add(payment, to: &counters.records) }
         if changes != nil { overflow.endUndo(&changes!) }
         undo?.overflow = changes
     }
@@ -190,20 +185,16 @@ extension Profiles {
         let changesFrauds = (before.verdict == .fraud) != (after.verdict == .fraud)
         var undo = Undo()
         guard payment.kind == .payment, changesCourse || before.verdict != after.verdict else { return undo }
-        let isExplained = users[payment.userKey]?.state.explainsFraud(before) ?? false
-        undo.merchant = merchants.change(payment.merchantKey, default: MerchantProfile(), undoably: undoably) {
-            $0.state.revise(from: before, to: after, isExplained: isExplained)
-        }
-        if changesCourse || changesFrauds || before.isHabit != after.isHabit, users[payment.userKey] != nil {
-            undo.user = users.change(payment.userKey, default: UserProfile(), undoably: undoably) {
-                $0.state.revise(from: before, to: after)
-            }
+        let explains = self[user: payment.userKey]?.state.explainsFraud(before)
+        changeMerchant(payment.merchantKey) { $0.state.revise(from: before, to: after, isExplained: explains ?? false) }
+        if changesCourse || changesFrauds || before.isHabit != after.isHabit, explains != nil {
+            changeUser(payment.userKey) { $0.state.revise(from: before, to: after) }
         }
         undo.origins = undoably ? origins.beginUndo() : nil
         if changesFrauds {
-            origins.fold(payment, isFraud: after.verdict == .fraud, in: version, &undo.origins)
+            origins.fold(payment, isFraud: after.verdict == .fraud, in: version, &counters.records, &undo.origins)
         } else if changesCourse, after.course == .declined {
-            origins.foldDecline(payment, &undo.origins)
+            origins.foldDecline(payment, &counters.records, &undo.origins)
         }
         return undo
     }
@@ -215,8 +206,6 @@ extension Profiles {
         if let changes = undo.origins { origins.undo(changes) }
         if let merchant = undo.merchant { merchants.undo(merchant) }
         if let user = undo.user { users.undo(user) }
-        if let patch = undo.merchantPatch { merchants.amend(patch.key) { patch.restore(&$0.state) } }
-        if let patch = undo.userPatch { users.amend(patch.key) { patch.restore(&$0.state) } }
         norms = undo.norms ?? norms
     }
 }

@@ -1,14 +1,15 @@
 public import Basics
 
-/// The profiles of a limited number of users, merchants and origins. `GenerationalMap` defines which are forgotten.
+/// The profiles of users, merchants and origins, and the counters.
 ///
-/// A user takes at most `UserProfile.byteCount` + `overheadBytes` bytes (2.8 KB), a merchant
-/// `MerchantProfile.byteCount` + `overheadBytes` (2 KB). A profile in both generations counts twice. `bench detect`
-/// measures the memory.
+/// From version 0.4 on they are in `records`, and none is forgotten. Before it their number is limited, and
+/// `GenerationalMap` defines which are forgotten. In memory a user takes at most `UserProfile.byteCount` +
+/// `overheadBytes` bytes (2.8 KB), a merchant `MerchantProfile.byteCount` + `overheadBytes` (2 KB).
 public struct Profiles: Sendable {
     /// The maximum of additional bytes per user or merchant: the header, the map's entry, and the allocator's rounding.
     public static let overheadBytes = 400
 
+    /// These two are empty from version 0.4 on.
     package internal(set) var users: GenerationalMap<UInt64, UserProfile>
     package internal(set) var merchants: GenerationalMap<UInt64, MerchantProfile>
     package internal(set) var amounts: AmountDistribution?
@@ -18,20 +19,41 @@ public struct Profiles: Sendable {
     var origins: Origins
     var norms = Norms()
     /// They have an undo of their own, and the caller folds them.
-    public var counters = Counters()
+    public var counters = Counters(version: .v0_1)
 
-    /// Both limits must be at least 2. That of users also holds for each kind of origin.
-    public init(users: Int, merchants: Int, version: ClusterVersion = .latest) {
+    /// A key's profile and its cells share one record.
+    public var records: Records {
+        _read { yield counters.records }
+        _modify { yield &counters.records }
+    }
+
+    /// The limits hold before version 0.4, and must be at least 2. That of users also holds for each kind of origin.
+    public init(users: Int = 2, merchants: Int = 2, version: ClusterVersion = .latest, in storage: RecordStorage? = nil)
+    {
         self.users = GenerationalMap(capacity: users)
         self.merchants = GenerationalMap(capacity: merchants)
         origins = Origins(capacity: users)
+        records = Records(in: storage)
         upgrade(to: version)
     }
 
     /// Begins to compute what this version brings.
     public mutating func upgrade(to version: ClusterVersion) {
         if version >= .v0_2, amounts == nil { amounts = AmountDistribution() }
+        if version >= .v0_4, self.version < .v0_4 { moveToRecords() }
         self.version = max(self.version, version)
+    }
+
+    private mutating func moveToRecords() {
+        exchange(&users, with: GenerationalMap(capacity: 2)).forEachWrite { key, user in
+            records.update(RecordKey(.user, key)) { $0.user = user }
+        }
+        exchange(&merchants, with: GenerationalMap(capacity: 2)).forEachWrite { key, merchant in
+            records.update(RecordKey(.merchant, key)) { $0.merchant = merchant }
+        }
+        origins.move(to: &counters.records)
+        overflow.move(to: CellStore(number: HourOverflow.number, ownerKind: .user), &counters.records)
+        counters.moveToRecords()
     }
 
     /// The cells of all counters.
@@ -39,34 +61,46 @@ public struct Profiles: Sendable {
 
     public init(capacity: Int) { self.init(users: capacity, merchants: capacity) }
 
-    /// Remembered users. A user in both generations counts twice.
+    /// The profiles that versions before 0.4 remember. One in both generations counts twice.
     public var count: Int { users.count }
     public var merchantCount: Int { merchants.count }
     public var originCount: Int { origins.count }
 
-    public subscript(user key: UInt64) -> UserProfile? { users[key] }
-    public subscript(merchant key: UInt64) -> MerchantProfile? { merchants[key] }
+    public subscript(user key: UInt64) -> UserProfile? {
+        version < .v0_4 ? users[key] : records.read(RecordKey(.user, key)) { $0.user }
+    }
 
-    /// To be called before each payment. Fetches the profiles of several payments at once.
+    public subscript(merchant key: UInt64) -> MerchantProfile? {
+        version < .v0_4 ? merchants[key] : records.read(RecordKey(.merchant, key)) { $0.merchant }
+    }
+
+    /// To be called before each payment. Fetches the records of many payments at once.
     public func prefetch(_ events: [PaymentEvent], from position: Int) {
-        guard position.isMultiple(of: 8) else { return }
-        let next = position..<min(position + 8, events.count)
-        for place in next { origins.prefetch(events[place]) }
-        users.prefetchValues(of: next.lazy.map { events[$0].userKey })
-        merchants.prefetchValues(of: next.lazy.map { events[$0].merchantKey })
-        for place in next { origins.prefetchEntries(events[place]) }
-        for place in next { events[place].texts?.prefetch() }
+        let count = 256
+        guard position.isMultiple(of: count) else { return }
+        records.prefetch(keys(of: events[position...].prefix(count)))
+    }
+
+    private func keys(of events: ArraySlice<PaymentEvent>) -> [RecordKey] {
+        var keys: [RecordKey] = []
+        for event in events {
+            keys.append(RecordKey(.user, event.userKey))
+            keys.append(RecordKey(.merchant, event.merchantKey))
+            Origins.forEach(of: event) { keys.append(RecordKey($0.kind, $1)) }
+            counters.addKeys(of: event, to: &keys)
+        }
+        return keys
     }
 
     /// What the profiles know about a payment before it is folded.
     public func observe(_ event: PaymentEvent) -> Observation {
-        observe(event, user: users[event.userKey], merchant: merchants[event.merchantKey])
+        observe(event, user: self[user: event.userKey], merchant: self[merchant: event.merchantKey])
     }
 
     /// Adds the event to the counters, and shows what was known before it, with the user's tokens. Returns its token.
     public mutating func stage(_ event: PaymentEvent, _ show: (Observation, TokenSequence) -> Void) -> Token {
-        let user = users[event.userKey]
-        var observation = observe(event, user: user, merchant: merchants[event.merchantKey])
+        let user = self[user: event.userKey]
+        var observation = observe(event, user: user, merchant: self[merchant: event.merchantKey])
         observation.counts = counters.take(event)
         show(observation, user?.sequence ?? TokenSequence())
         return observation.token
@@ -104,7 +138,7 @@ public struct Profiles: Sendable {
             novelty = user.state.observe(event, moment, euros: euros, into: &features)
             covers.day = user.state.remembersAll(after: moment.microseconds - Limits.dayMicroseconds)
             if !user.state.remembersAll(after: moment.microseconds - Limits.hourMicroseconds), version >= .v0_3 {
-                covers.hour = user.state.observe(overflow, event, into: &features)
+                covers.hour = user.state.observe(overflow, in: records, event, into: &features)
             }
         } else {
             UserState.observeStranger(event, euros: euros, into: &features)
@@ -114,7 +148,7 @@ public struct Profiles: Sendable {
         let token = Token(features, novelty)
         if version >= .v0_3 {
             repeatsAtOrigin = origins.observe(
-                event, isVouchedFor: token.hasKnownDevice, withoutRetries: withoutRetries, into: &features)
+                event, isVouchedFor: token.hasKnownDevice, withoutRetries: withoutRetries, records, into: &features)
             retries.observe(into: &features)
             features[.userLinkedFrauds] = user.map { linkedFrauds(of: $0, event) } ?? 0
             observeNorms(token, novelty, into: &features)
@@ -129,8 +163,8 @@ public struct Profiles: Sendable {
 
     private func linkedFrauds(of user: UserProfile, _ event: PaymentEvent) -> Float {
         user.state.habits.devices.withElements { devices in
-            devices.reduce(0) {
-                $1.key == event.deviceKey ? $0 : $0 + origins.frauds(onDevice: $1.key, at: event.occurredAtMicroseconds)
+            devices.lazy.filter { $0.key != event.deviceKey }.reduce(0) {
+                $0 + origins.frauds(onDevice: $1.key, at: event.occurredAtMicroseconds, records)
             }
         }
     }
@@ -171,17 +205,11 @@ public struct Profiles: Sendable {
         features[.isNight] = hour < 7 ? 1 : 0
         features[.channel] = Float(event.channel)
     }
-
-    public mutating func removeUsers(_ keys: [UInt64]) {
-        users.remove(keys)
-        overflow.removeUsers(keys)
-        origins.removeUsers(keys)
-        counters.removeUsers(keys)
-    }
 }
 
 extension Profiles {
-    /// Equal profiles have equal bytes. `progress` is called after each profile with the size of the writer's content.
+    /// All but the records. Equal profiles have equal bytes. `progress` is called after each profile with the size of the
+    /// writer's content.
     public func encode(into writer: inout ByteWriter, progress: (Int) -> Void = { _ in }) {
         users.encode(into: &writer, progress: progress)
         merchants.encode(into: &writer, progress: progress)
@@ -202,8 +230,10 @@ extension Profiles {
         self.merchants = try GenerationalMap(capacity: merchants, from: &reader)
         if version >= .v0_2 { amounts = try AmountDistribution(from: &reader) }
         guard version >= .v0_3 else { return }
-        (origins, norms) = try (Origins(capacity: users, from: &reader), reader.next())
-        (overflow, counters) = try (Counter(from: &reader), Counters(from: &reader))
+        origins = try Origins(capacity: users, areStored: version >= .v0_4, from: &reader)
+        norms = try reader.next()
+        overflow = try Counter(from: &reader, isStored: version >= .v0_4)
+        counters = try Counters(from: &reader, areStored: version >= .v0_4)
     }
 
     public init(capacity: Int, from reader: inout ByteReader) throws(MalformedBytes) {

@@ -138,13 +138,6 @@ public struct TokenSequence: Sendable, Equatable {
         digest = Self.digest(digest, appending: token)
     }
 
-    /// Reverts `append`, given the token that it has overwritten and the digest before it.
-    mutating func removeLast(restoring token: Token, digest: UInt64) {
-        count -= 1
-        ring[Int(truncatingIfNeeded: count) & 31] = token
-        self.digest = digest
-    }
-
     public static func == (one: Self, other: Self) -> Bool {
         guard one.count == other.count, one.digest == other.digest else { return false }
         return (0..<one.length).allSatisfy { one[$0] == other[$0] }

@@ -1,6 +1,6 @@
 import Basics
 
-/// The content of a `UserProfile`. It has a fixed size. `UserPatch` must restore all that a payment changes.
+/// The content of a `UserProfile`. It has a fixed size.
 ///
 /// Small readers are inlined, because a call from a method that changes the state copies all of it.
 struct UserState: Sendable {

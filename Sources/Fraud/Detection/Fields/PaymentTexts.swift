@@ -40,10 +40,6 @@ public final class PaymentTexts: Sendable, Equatable {
         }
     }
 
-    func prefetch() {
-        bytes.withUnsafeBytes { if let start = $0.baseAddress { prefetchMemory(at: start, bytes: 384) } }
-    }
-
     package var outcomeCode: String? { self[.outcomeCode].map { String(decoding: $0, as: UTF8.self) } }
 
     func with(outcomeCode code: String) -> PaymentTexts {

@@ -14,6 +14,7 @@ public enum Origin: Int, CaseIterable, Sendable {
 
     var firstFeature: Int { Int(Feature.devicePayments.rawValue) + rawValue * (Measure.linkedFrauds.rawValue + 1) }
     package var declineShare: Feature { Feature(rawValue: Feature.deviceDeclineShare.rawValue + UInt8(rawValue))! }
+    var kind: RecordKey.Kind { self == .device ? .device : self == .ip ? .ip : .network }
     var noun: String { self == .ip ? "IP address" : "\(self)" }
 }
 
@@ -101,6 +102,7 @@ struct OriginProfile: BitwiseCopyable, Sendable {
         max(pace.strangersOfWeek - pace.strangers, 0) / min(max(hours(at: time), 24), 168)
     }
 
+    var lastUseMicroseconds: Int64 { max(lastAt, lastFraudAt) }
     var declineShare: Float { payments == 0 ? 0 : min(Float(declines.count) / Float(payments), 1) }
 
     /// As it would be without the declined attempts that the event repeats.

@@ -1,13 +1,14 @@
 import Basics
 
-/// The profiles of devices, IP addresses and networks. Each kind has its own memory, so a flood of one evicts no other.
+/// The profiles of devices, IP addresses and networks. From version 0.4 on they are in `Records`. Before it, each kind
+/// has a memory of limited size.
 struct Origins: Sendable {
     private typealias Map = GenerationalMap<UInt64, OriginProfile>
 
     /// From this surge on, an origin's payments have no part in what is usual for a merchant or for the cluster.
     private static let crowd: Float = 8
 
-    /// By `Origin`.
+    /// By `Origin`. None from version 0.4 on.
     private var maps: [Map]
     /// All payments as if they had one origin. In a sale every origin has more strangers than usual.
     private var everybody = OriginProfile()
@@ -26,30 +27,56 @@ struct Origins: Sendable {
 
     var count: Int { maps.reduce(0) { $0 + $1.count } }
 
+    private var areStored: Bool { maps.isEmpty }
+
+    /// The upgrade to version 0.4.
+    mutating func move(to records: inout Records) {
+        for (origin, map) in zip(Origin.allCases, exchange(&maps, with: [])) {
+            map.forEachWrite { key, profile in records.update(RecordKey(origin.kind, key)) { $0.origin = Box(profile) }
+            }
+        }
+        defrauded.forEachWrite { records[fraudsOf: UInt32(truncatingIfNeeded: $0)] = $1 }
+        defrauded = GenerationalMap(capacity: 2)
+    }
+
     @inline(__always)
-    private static func forEach(of event: borrowing PaymentEvent, _ body: (Origin, UInt64) -> Void) {
+    static func forEach(of event: borrowing PaymentEvent, _ body: (Origin, UInt64) -> Void) {
         if event.deviceKey != 0 { body(.device, event.deviceKey) }
         guard event.ipKey != 0 else { return }
         body(.ip, event.ipKey)
         body(.network, event.networkKey)
     }
 
-    func prefetch(_ event: borrowing PaymentEvent) { Self.forEach(of: event) { maps[$0.rawValue].prefetch($1) } }
+    private func profile(_ origin: Origin, _ key: UInt64, _ records: borrowing Records) -> OriginProfile? {
+        areStored ? records.read(RecordKey(origin.kind, key)) { $0.origin?.value } : maps[origin.rawValue][key]
+    }
 
-    /// After `prefetch`.
-    func prefetchEntries(_ event: borrowing PaymentEvent) {
-        Self.forEach(of: event) {
-            _ = maps[$0.rawValue].young.prefetchEntry($1) ?? maps[$0.rawValue].old.prefetchEntry($1)
+    private mutating func change(
+        _ origin: Origin, _ key: UInt64, _ records: inout Records, _ undo: inout Undo?,
+        _ body: (inout OriginProfile) -> Void
+    ) {
+        guard areStored else {
+            let change = maps[origin.rawValue].change(key, default: OriginProfile(), undoably: undo != nil, body)
+            undo?.maps[origin.rawValue] = change
+            return
+        }
+        records.update(RecordKey(origin.kind, key)) { record in
+            var profile = record.origin.take() ?? Box(OriginProfile())
+            body(&profile.value)
+            record.origin = profile
         }
     }
 
     /// Known frauds on this device.
-    func frauds(onDevice key: UInt64, at time: Int64) -> Float { Float(maps[0][key]?.frauds(at: time) ?? 0) }
+    func frauds(onDevice key: UInt64, at time: Int64, _ records: borrowing Records) -> Float {
+        Float(profile(.device, key, records)?.frauds(at: time) ?? 0)
+    }
 
     /// - Parameter isVouchedFor: the customer is known to use the payment's device.
     /// - Returns: whether the event repeats declined attempts.
     func observe(
-        _ event: borrowing PaymentEvent, isVouchedFor: Bool, withoutRetries: Bool, into features: inout FeatureVector
+        _ event: borrowing PaymentEvent, isVouchedFor: Bool, withoutRetries: Bool, _ records: Records,
+        into features: inout FeatureVector
     ) -> Bool {
         var isRetry = false
         let (time, mark) = (event.timeUpToArrival, OriginProfile.mark(ofUser: event.userKey))
@@ -57,7 +84,7 @@ struct Origins: Sendable {
             func set(_ measure: Origin.Measure, _ value: Float) {
                 features[position: origin.firstFeature + measure.rawValue] = value
             }
-            var profile = maps[origin.rawValue][key] ?? OriginProfile()
+            var profile = profile(origin, key, records) ?? OriginProfile()
             if profile.declines.retries(before: event) > 0 { isRetry = true }
             if withoutRetries { profile = profile.withoutRetries(before: event) }
             let pace = profile.pace(at: time) + .of(stranger: !isVouchedFor && !profile.has(mark))
@@ -65,7 +92,8 @@ struct Origins: Sendable {
             profile.forEachUser { other in
                 guard other != mark else { return }
                 users += 1
-                if defrauded[UInt64(other)] ?? 0 > 0 { linked += 1 }
+                let frauds = areStored ? records[fraudsOf: other] : defrauded[UInt64(other)] ?? 0
+                if frauds > 0 { linked += 1 }
             }
             let frauds = Float(profile.frauds(at: time))
             set(.payments, Float(profile.payments))
@@ -105,14 +133,12 @@ struct Origins: Sendable {
     /// - Parameter isProbe: it is tiny. A crowd of those never becomes usual, however long it goes on.
     mutating func fold(
         _ event: borrowing PaymentEvent, in version: ClusterVersion, isVouchedFor: Bool, isProbe: () -> Bool,
-        _ undo: inout Undo?
-    )
-        -> Bool
-    {
+        _ records: inout Records, _ undo: inout Undo?
+    ) -> Bool {
         let (time, mark) = (event.timeUpToArrival, OriginProfile.mark(ofUser: event.userKey))
         var (isCrowd, isStranger) = (false, false)
         Self.forEach(of: event) { [everybody] origin, key in
-            let change = maps[origin.rawValue].change(key, default: OriginProfile(), undoably: undo != nil) { profile in
+            change(origin, key, &records, &undo) { profile in
                 let isStrangerHere = !isVouchedFor && !profile.has(mark)
                 if isStrangerHere, !isCrowd {
                     let pace = profile.pace(at: time) + .of(stranger: true)
@@ -124,39 +150,37 @@ struct Origins: Sendable {
                 profile.add(user: mark)
                 if version >= .v0_4 { profile.declines.addAttempt(event) }
             }
-            undo?.maps[origin.rawValue] = change
         }
         if isStranger { everybody.addAttempt(at: time, isStranger: true, becomesUsual: true) }
         return isCrowd
     }
 
     /// A decline was reported after its payment.
-    mutating func foldDecline(_ payment: PaymentEvent, _ undo: inout Undo?) {
+    mutating func foldDecline(_ payment: PaymentEvent, _ records: inout Records, _ undo: inout Undo?) {
         Self.forEach(of: payment) { origin, key in
-            guard maps[origin.rawValue][key] != nil else { return }
-            let change = maps[origin.rawValue].change(key, default: OriginProfile(), undoably: undo != nil) {
-                $0.declines.addDecline(payment)
-            }
-            undo?.maps[origin.rawValue] = change
+            guard profile(origin, key, records) != nil else { return }
+            change(origin, key, &records, &undo) { $0.declines.addDecline(payment) }
         }
     }
 
     /// The payment has become a known fraud, or has ceased to be one.
-    mutating func fold(_ payment: PaymentEvent, isFraud: Bool, in version: ClusterVersion, _ undo: inout Undo?) {
+    mutating func fold(
+        _ payment: PaymentEvent, isFraud: Bool, in version: ClusterVersion, _ records: inout Records,
+        _ undo: inout Undo?
+    ) {
         let mark = OriginProfile.mark(ofUser: payment.userKey)
         Self.forEach(of: payment) { origin, key in
-            let change = maps[origin.rawValue].change(key, default: OriginProfile(), undoably: undo != nil) {
+            change(origin, key, &records, &undo) {
                 // An erasure finds the profile by the mark.
                 if $0.payments == 0 { $0.add(user: mark) }
                 if isFraud { $0.addFraud(at: payment.occurredAtMicroseconds) } else { $0.removeFraud(in: version) }
             }
-            undo?.maps[origin.rawValue] = change
         }
         guard payment.userKey != 0 else { return }
-        let change = defrauded.change(UInt64(mark), default: 0, undoably: undo != nil) {
-            $0 = UInt32(clamping: Int($0) + (isFraud ? 1 : -1))
-        }
-        undo?.defrauded = change
+        func count(_ frauds: inout UInt32) { frauds = UInt32(clamping: Int(frauds) + (isFraud ? 1 : -1)) }
+        if areStored { return count(&records[fraudsOf: mark]) }
+        let counted = defrauded.change(UInt64(mark), default: 0, undoably: undo != nil, count)
+        undo?.defrauded = counted
     }
 
     mutating func undo(_ undo: Undo) {
@@ -165,7 +189,7 @@ struct Origins: Sendable {
         if let change = undo.defrauded { defrauded.undo(change) }
     }
 
-    /// With the profiles that have no other customer.
+    /// Before version 0.4. It also removes the profiles that have no other customer.
     mutating func removeUsers(_ keys: [UInt64]) {
         let marks = keys.map(OriginProfile.mark)
         for place in maps.indices { maps[place].keep { $0.remove(users: marks) } }
@@ -178,9 +202,9 @@ struct Origins: Sendable {
         defrauded.encode(into: &writer, progress: progress)
     }
 
-    init(capacity: Int, from reader: inout ByteReader) throws(MalformedBytes) {
+    init(capacity: Int, areStored: Bool, from reader: inout ByteReader) throws(MalformedBytes) {
         maps = []
-        for _ in Origin.allCases { maps.append(try Map(capacity: capacity, from: &reader)) }
+        for _ in Origin.allCases where !areStored { maps.append(try Map(capacity: capacity, from: &reader)) }
         (everybody, defrauded) = try (reader.next(), GenerationalMap(capacity: capacity, from: &reader))
     }
 }

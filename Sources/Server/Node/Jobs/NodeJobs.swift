@@ -29,6 +29,7 @@ struct NodeJobs: NodePart {
                 { await SealingKeyWatch(core: core).run() },
                 { await CounterFiller(core: core).run() },
                 { await SweepLoop(core: core).run() },
+                { await SweepLoop(core: core).sweepRecords() },
                 { await purger.keepPurging() },
                 { await purger.keepReporting() },
             ]),

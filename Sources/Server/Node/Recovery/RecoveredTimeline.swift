@@ -1,5 +1,6 @@
 import Basics
 import Coordinator
+import Detection
 import Foundation
 import Identity
 import Ledger
@@ -65,7 +66,8 @@ struct RecoveredTimeline: Codable {
             let membership = found.outlines.last?.membership
         else { return }
 
-        let fold = try NodeCore.newestFold(directory, configuration, founding: identity.founding, logger)
+        let fold = try NodeCore.newestFold(
+            directory, configuration, configuration.stateStorage, founding: identity.founding, logger)
         if fold.index < LogIndex(base) {
             try NodeCore.check(found, against: fold, logger)
             var state = fold.state
@@ -73,8 +75,8 @@ struct RecoveredTimeline: Codable {
             try await moveDatabase(of: configuration, log, state.timeline, keys, logger)
             state.beginRecovery(after: LogIndex(base), timeline: id)
             try LedgerCheckpoint(
-                clusterID: identity.clusterID, index: state.applied, term: Term(term), membership: membership,
-                state: state.encode()
+                savingRecordsOf: &state, in: directory.checkpoints, clusterID: identity.clusterID, term: Term(term),
+                membership: membership
             ).write(in: directory.checkpoints)
         }
         try LedgerCheckpoint.removeOld(in: directory.checkpoints, keeping: 1)
@@ -90,6 +92,7 @@ struct RecoveredTimeline: Codable {
         while state.applied < last {
             for next in try log.entries(from: state.applied.next, through: last, maxBytes: 8 << 20) {
                 try state.fold(next.kind, next.payload, at: next.index, sealer: sealer)
+                try state.records.flushIfFull()
             }
         }
     }

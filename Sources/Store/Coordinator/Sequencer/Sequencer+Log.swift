@@ -9,8 +9,8 @@ import Synchronization
 /// Follows committed entries and changes of leadership.
 extension Sequencer {
     func foldCommitted() throws {
-        while folded < committed {
-            let entries = try consensus.entries(from: folded.next, through: committed, maxBytes: 8 << 20)
+        while folded < committed, !speculations.isEmpty || makeRoom() {
+            let entries = try consensus.entries(from: folded.next, through: committed, maxBytes: 1 << 20)
             precondition(entries.first?.index == folded.next, "the log gives the entry after the last folded one")
             for entry in entries {
                 try fold(entry)
@@ -20,7 +20,7 @@ extension Sequencer {
             if folded < committed { try publish() }
         }
         try publish()
-        checkpointIfDue()
+        saveIfDue()
     }
 
     private func fold(_ entry: LogEntry) throws {
@@ -86,14 +86,6 @@ extension Sequencer {
         publishedIndex.store(folded.rawValue, ordering: .releasing)
     }
 
-    /// Writes one checkpoint at a time, because each copies a whole state. One that is due meanwhile remains due.
-    func checkpointIfDue(isUrgent: Bool = false) {
-        guard checkpoints.isIdle,
-            schedule.isDue(at: folded, newestBytes: checkpoints.newestBytes, isUrgent: isUrgent)
-        else { return }
-        checkpoints.write(committedFold)
-    }
-
     /// The fold up to the last committed entry, without speculations.
     package var committedFold: CommittedFold {
         var committed = state
@@ -125,12 +117,8 @@ extension Sequencer {
         case (.leader, true):
             if case .leading(status.term) = leadership { return }
             resign()
-            // All entries of earlier leaders are committed by now, and this term has only its no-op. So the fold equals
-            // the log, and the next entry is the one that this node proposes next.
-            try foldCommitted()
-            leadership = .leading(status.term)
-            notices.changed(to: status.term)
-            logger.info("leading", metadata: ["term": "\(status.term)", "folded": "\(folded)"])
+            leadership = .catchingUp(status.term)
+            try catchUp()
         case (.leader, false):
             resign()
             leadership = .elected
@@ -140,6 +128,17 @@ extension Sequencer {
             for proposal in waiting { proposal.reply(.refused(.notLeader)) }
             waiting.removeAll()
         }
+    }
+
+    /// Folds what is committed, as far as the cache has room.
+    func catchUp() throws {
+        try foldCommitted()
+        guard case .catchingUp(let term) = leadership, folded >= committed else { return }
+        // All entries of earlier leaders are committed by now, and this term has only its no-op. So the fold equals
+        // the log, and the next entry is the one that this node proposes next.
+        leadership = .leading(term)
+        notices.changed(to: term)
+        logger.info("leading", metadata: ["term": "\(term)", "folded": "\(folded)"])
     }
 
     private func resign() {

@@ -14,7 +14,7 @@ extension Sequencer {
         while !waiting.isEmpty, speculations.count < limits.entriesAhead {
             if consensus.logBytes > limits.logBytes {
                 // The log may be waiting for a checkpoint before it can be compacted.
-                checkpointIfDue(isUrgent: true)
+                saveIfDue(isUrgent: true)
                 for proposal in waiting { proposal.reply(.refused(.overloaded)) }
                 waiting.removeAll()
                 return
@@ -68,7 +68,7 @@ extension Sequencer {
     }
 
     /// Whether new proposals must wait.
-    func isHeld() -> Bool { isHeldByPostgres() || clock.standing == .unknown }
+    func isHeld() -> Bool { isHeldByPostgres() || clock.standing == .unknown || !makeRoom() }
 
     /// A slow PostgreSQL holds up new proposals. One that is away does not; then only the size of the log limits them.
     private func isHeldByPostgres() -> Bool {

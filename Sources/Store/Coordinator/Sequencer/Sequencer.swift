@@ -119,6 +119,8 @@ package final class Sequencer: @unchecked Sendable {
         case follower
         /// Elected, but the entries of earlier leaders are not all committed, so nothing can be scored yet.
         case elected
+        /// They are committed, but not all folded.
+        case catchingUp(Term)
         case leading(Term)
     }
 
@@ -169,6 +171,7 @@ package final class Sequencer: @unchecked Sendable {
     var epoch: UInt64 = 1
     var unapplied = UnappliedRecords()
     var schedule: CheckpointSchedule
+    var isCheckpointWanted = false
     let judge: Judge
 
     /// - Parameter onFailure: called when the fold can't continue. The node must end.
@@ -345,18 +348,22 @@ package final class Sequencer: @unchecked Sendable {
             }
             // The answers of a commit release this node's next batch, which would otherwise miss the next entry.
             for input in inbox.withLock({ $0.takeFirstProposals() }) { try handle(input) }
+            if folded < committed { try catchUp() } else if waitsForWriter { saveIfDue() }
             try takeWaiting()
         } catch {
             onFailure(error)
             shutDown(unhandled: inputs)
             return nil
         }
+        let isBusy = waitsForWriter || folded < committed
         guard case .leading = leadership else {
-            return folded > foldedBefore ? (limits.foldMilliseconds, (true, false)) : (60_000, (false, false))
+            return folded > foldedBefore
+                ? (limits.foldMilliseconds, (true, false)) : (isBusy ? 5 : 60_000, (false, false))
         }
         let isAhead = speculations.count >= limits.entriesAhead
         // Entries of lists wait for their end, and proposals may wait for PostgreSQL or for the time.
-        return (waiting.isEmpty ? 500 : millisecondsToGather() ?? (isAhead || isHeld() ? 20 : 0), (false, isAhead))
+        let pause = waiting.isEmpty ? 500 : millisecondsToGather() ?? (isAhead || isHeld() ? 20 : 0)
+        return (isBusy ? min(pause, 5) : pause, (false, isAhead))
     }
 
     private func handle(_ input: Input) throws {
@@ -364,7 +371,7 @@ package final class Sequencer: @unchecked Sendable {
         case .status(let status): try adopt(status)
         case .committed(let index):
             committed = max(committed, index)
-            try foldCommitted()
+            try catchUp()
         case .proposal(let proposal):
             if case .follower = leadership {
                 proposal.reply(.refused(.notLeader))

@@ -1,4 +1,5 @@
 package import Basics
+package import Detection
 package import Ledger
 package import LedgerStore
 package import Raft
@@ -89,7 +90,10 @@ extension LedgerStore: LedgerDatabase {
 package protocol Checkpoints: Sendable {
     var isIdle: Bool { get }
     var newestBytes: Int { get }
+    /// The fold's records are sealed.
     func write(_ fold: CommittedFold)
+    /// Makes room in memory between two checkpoints. A write that has failed comes again.
+    func write(_ records: RecordWrite)
 }
 
 extension CheckpointWriter: Checkpoints {}

@@ -20,7 +20,7 @@ extension LedgerState {
                 outcomes.append(outcome)
                 guard let new else { continue }
                 if let label = new.label {
-                    state.take(label, try bodies.event(of: label, at: position), &undo)
+                    state.take(label, try bodies.event(of: label, at: position), at: time, &undo)
                     known.note(label)
                 }
                 known.payments[new.id]?.alert = new.standing

@@ -1,3 +1,4 @@
+import Detection
 import Raft
 public import Security
 
@@ -18,8 +19,9 @@ extension LedgerState {
             to: &changed, ChangeEntry(author: author, timeMicroseconds: time, sealer: leader.sealer))
         guard outcome.effect == .changed else { return Taken(outcome) }
         var undo = beginUndo()
-        // A copy only if they change: no payment is taken while a change waits for its commit.
-        undo.allProfiles = profiles
+        var before = profiles
+        before.records = Records()
+        undo.allProfiles = (before, records.makeSavepoint())
         (control, timeMicroseconds) = (changed, time)
         change.apply(to: &profiles)
         adoptCounters()

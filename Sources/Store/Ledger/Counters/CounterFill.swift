@@ -20,9 +20,10 @@ public struct CounterFill: Change {
 
     public func resealed(by resealer: Resealer) -> Self { self }
 
-    /// It must not bring an erased customer back.
+    /// It must not bring an erased customer back, and must not have been prepared before the upgrade to version 0.4.
     public func apply(to state: inout ControlState, _ entry: ChangeEntry) -> ChangeEffect {
-        erasures == state.privacy.erasureCount ? .changed : .refused
+        guard state.clusterVersion < .v0_4 || parts.allSatisfy(\.namesOwners) else { return .refused }
+        return erasures == state.privacy.erasureCount ? .changed : .refused
     }
 
     public func apply(to profiles: inout Profiles) { profiles.counters.fill(step, with: parts) }

@@ -20,8 +20,8 @@ extension LedgerState {
     /// Only the database knows which were.
     public func mayBeDeleted(among records: [ProposedRecord]) -> Set<TransactionID> {
         guard mayRestoreDeleted else { return [] }
-        let named: [TransactionID] = records.flatMap(\.references).compactMap { keys[$0]?.first }
-        return Set(records.map(\.id).filter { ids[$0] != nil } + named)
+        let named: [TransactionID] = records.flatMap(\.references).compactMap { knownKey($0)?.first }
+        return Set(records.map(\.id).filter { fingerprint(of: $0) != nil } + named)
     }
 
     /// The leader's part: drops what was taken before, and judges each payment by all payments and labels before it.
@@ -37,15 +37,16 @@ extension LedgerState {
     ) throws(LedgerError) -> Taken<ImportOutcome> {
         let time = max(nowMicroseconds, timeMicroseconds)
         judge.adopt(control.registry)
+        prefetch(batch.records.lazy.map(\.indexed))
         var draft = ImportDraft(bodyReader(sealer, at: time, merchantNames: judge.merchantNames))
         for step in ImportStep.all(payments: batch.records.count, labels: batch.labels) {
             switch step {
             case .payment(let place):
                 let record = batch.records[place]
-                let named = record.references.compactMap { keys[$0] ?? known.keys[$0] }
+                let named = record.references.compactMap { knownKey($0) ?? known.keys[$0] }
                 try draft.add(
                     record, batch.courses[place],
-                    known: deleted.contains(record.id) ? nil : ids[record.id] ?? known.ids[record.id],
+                    known: deleted.contains(record.id) ? nil : fingerprint(of: record.id) ?? known.ids[record.id],
                     holder: named.first { $0.first != record.id && !deleted.contains($0.first) })
             case .label(let place):
                 let label = batch.labels[place].label
@@ -72,10 +73,8 @@ extension LedgerState {
             switch step {
             case .payment(let place):
                 let record = draft.records[place]
-                undo.ids.append(insert(record.id, record.fingerprint, .pending(undo.ordinal)))
-                for key in record.references {
-                    undo.keys.append(insert(key, of: record.id, record.fingerprint, .pending(undo.ordinal)))
-                }
+                insertID(of: record.indexed, .pending(undo.ordinal), &undo.index)
+                insertReferences(of: record.indexed, .pending(undo.ordinal), &undo.index)
                 let own = LedgerImport.acceptance(of: record.occurredAtMicroseconds, at: time)
                 if control.clusterVersion >= .v0_4 {
                     scoring.change(to: Ruling.Mode(importing: draft.courses[place]), &self)
@@ -123,15 +122,17 @@ extension LedgerState {
     mutating func fold(_ batch: LedgerImport, _ time: Int64, at index: LogIndex, sealer: Sealer) throws(LedgerError) {
         let events = try bodyReader(sealer, at: time).events(of: [LedgerGroup(key: nil, records: batch.records)])
         let labelEvents = try bodyReader(sealer, at: time).events(of: batch.labels.map(\.label))
-        if !mayRestoreDeleted, let record = batch.records.first(where: { ids[$0.id] != nil }) {
+        var inserted = IndexUndo()
+        prefetch(batch.records.lazy.map(\.indexed))
+        if !mayRestoreDeleted, let record = batch.records.first(where: { fingerprint(of: $0.id) != nil }) {
             throw .repeatedID(index: index, id: record.id)
         }
         for step in ImportStep.all(payments: batch.records.count, labels: batch.labels) {
             switch step {
             case .payment(let place):
                 let record = batch.records[place]
-                _ = insert(record.id, record.fingerprint, .settled(index))
-                for key in record.references { _ = insert(key, of: record.id, record.fingerprint, .settled(index)) }
+                insertID(of: record.indexed, .settled(index), &inserted)
+                insertReferences(of: record.indexed, .settled(index), &inserted)
                 fold(events, at: place, record)
             case .label(let place):
                 let label = batch.labels[place].label

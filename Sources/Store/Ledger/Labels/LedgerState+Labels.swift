@@ -25,7 +25,7 @@ extension LedgerState {
                 outcomes.append(outcome)
                 for new in own {
                     let event: LabelEvent? = new.body.isEmpty ? nil : try bodies.event(of: new, at: position)
-                    state.take(new, event, &undo)
+                    state.take(new, event, at: time, &undo)
                     known.note(new)
                     news.append(new)
                 }
@@ -40,7 +40,7 @@ extension LedgerState {
     private func outcome(
         of label: ProposedLabel, _ known: KnownPayments, timeMicroseconds time: Int64
     ) -> (LabelOutcome, [LedgerLabel]) {
-        if let outcome = takenLabels[label.number] { return (outcome, []) }
+        if let outcome = outcome(ofLabel: label.number) { return (outcome, []) }
         guard let payment = known.payments[label.id] else { return (.unknownTransaction, []) }
         guard label.verdict != nil else {
             guard let new = withdrawal(of: label.id, payment, by: label.source, number: label.number, at: time) else {
@@ -75,13 +75,13 @@ extension LedgerState {
         return min(max(time, latest?.labelledAtMicroseconds ?? .min, range.lowerBound), range.upperBound)
     }
 
-    mutating func take(_ label: LedgerLabel, _ event: LabelEvent?, _ undo: inout LedgerUndo) {
+    mutating func take(_ label: LedgerLabel, _ event: LabelEvent?, at time: Int64, _ undo: inout LedgerUndo) {
         if let event {
             take(event, &undo)
             control.watches.count(event, of: label.judged)
         }
         undo.verdicts.append(remember(label, .pending(undo.ordinal)))
-        if let number = label.number { undo.takenLabels.append(takenLabels.set(number, label.outcome)) }
+        insertNumber(of: label, at: time, &undo.index)
         control.reports.note(label)
     }
 
@@ -106,9 +106,10 @@ extension LedgerState {
             fold(event)
             control.watches.count(event, of: label.judged)
         }
+        var inserted = IndexUndo()
         for label in labels {
             _ = remember(label, .settled(index))
-            if let number = label.number { _ = takenLabels.set(number, label.outcome) }
+            insertNumber(of: label, at: time, &inserted)
             control.reports.note(label)
         }
     }

@@ -17,7 +17,7 @@ extension LedgerState {
             known: completing(known), version: control.clusterVersion, sealer: sealer, sealingKey: control.rotation?.key
         )
         for key in reports.referenceKeys(sealer.blindIndex) {
-            draft.holders[key] = (keys[key] ?? references.keys[key])?.first
+            draft.holders[key] = (knownKey(key) ?? references.keys[key])?.first
         }
         var results: [ReportResult] = []
         for (position, report) in reports.enumerated() { results.append(try draft.add(report, at: position)) }
@@ -28,7 +28,7 @@ extension LedgerState {
                 undo.profiles.append(state.profiles.fold(event))
                 state.control.watches.count(event, new.predictions)
                 undo.outcomes.append(state.remember(new, .pending(undo.ordinal)))
-                if let change = state.insertReference(of: new, .pending(undo.ordinal)) { undo.keys.append(change) }
+                state.insertReference(of: new, event, .pending(undo.ordinal), &undo.index)
             }
             state.timeMicroseconds = time
             return !news.isEmpty
@@ -37,11 +37,12 @@ extension LedgerState {
     }
 
     mutating func fold(_ news: [LedgerOutcome], _ time: Int64, at index: LogIndex, sealer: Sealer) throws(LedgerError) {
+        var inserted = IndexUndo()
         for (new, event) in zip(news, try events(of: news, time, sealer)) {
             profiles.fold(event)
             control.watches.count(event, new.predictions)
             _ = remember(new, .settled(index))
-            _ = insertReference(of: new, .settled(index))
+            insertReference(of: new, event, .settled(index), &inserted)
         }
     }
 
@@ -53,11 +54,15 @@ extension LedgerState {
         return events
     }
 
-    private mutating func insertReference(of new: LedgerOutcome, _ mark: EntryMark)
-        -> GenerationalMap<IdempotencyKey, KnownKey>.Undo?
-    {
-        guard let amendment = new.amendment, let key = amendment.reference else { return nil }
-        return insert(key, of: new.report.id, amendment.fingerprint, mark)
+    private mutating func insertReference(
+        of new: LedgerOutcome, _ event: OutcomeEvent, _ mark: EntryMark, _ undo: inout IndexUndo
+    ) {
+        guard let amendment = new.amendment else { return }
+        let payment = IndexedPayment(
+            id: new.report.id, fingerprint: amendment.fingerprint, userKey: new.userKey,
+            occurredAtMicroseconds: event.after.event.occurredAtMicroseconds,
+            references: ReferenceKeys(amendment.reference))
+        insertReferences(of: payment, mark, &undo)
     }
 }
 

@@ -40,9 +40,7 @@ extension LedgerState {
             }
             var drafts: [Admission.Draft] = []
             drafts.reserveCapacity(groups.count)
-            for group in groups {
-                for record in group.records { state.ids.map.prefetch(record.id) }
-            }
+            state.prefetch(groups.lazy.flatMap(\.records).map(\.indexed))
             for (position, group) in groups.enumerated() {
                 drafts.append(try admission.take(group, at: position, into: &state, &undo))
             }
@@ -80,10 +78,12 @@ private struct Admission {
     struct Savepoint {
         let ids, keys: (stamps: EvictionStamps, changes: Int)
         let transactionCount: UInt64
+        let records: Records.Savepoint
 
-        init(_ state: borrowing LedgerState, _ undo: borrowing LedgerUndo) {
-            ids = (state.ids.stamps, undo.ids.count)
-            keys = (state.keys.stamps, undo.keys.count)
+        init(_ state: inout LedgerState, _ undo: borrowing LedgerUndo) {
+            records = state.records.makeSavepoint()
+            ids = (state.ids.stamps, undo.index.ids.count)
+            keys = (state.keys.stamps, undo.index.keys.count)
             transactionCount = state.control.transactionCount
         }
     }
@@ -101,7 +101,7 @@ private struct Admission {
         if let stream = group.stream { return try take(stream, group, at: position, into: &state, &undo) }
         if let key = group.key, let answer = answer(to: key, group.keyFingerprint, state) { return .answered(answer) }
 
-        let start = Savepoint(state, undo)
+        let start = Savepoint(&state, undo)
         let standings = group.records.map { admit($0, into: &state, &undo) }
         if let refusal = refuseReuse(in: group, standings, backTo: start, &state, &undo) { return .answered(refusal) }
         try open(group, standings, at: position)
@@ -110,7 +110,7 @@ private struct Admission {
                 key: $0, fingerprint: group.keyFingerprint, first: group.records[0].id, count: group.records.count)
         }
         if let key {
-            undo.keys.append(state.insert(key, time, .pending(undo.ordinal)))
+            state.insert(key, at: time, .pending(undo.ordinal), &undo.index)
             known.note(key.key, state)
         }
         return .taken(standings, key: key)
@@ -121,7 +121,7 @@ private struct Admission {
         _ undo: inout LedgerUndo
     ) throws(LedgerError) -> Draft {
         if let refusal = state.control.streams.refusal(of: stream.range) { return .answered(.streamRefused(refusal)) }
-        let start = Savepoint(state, undo)
+        let start = Savepoint(&state, undo)
         var standings: [Standing] = []
         standings.reserveCapacity(group.records.count)
         let erased = state.control.privacy.unread.ends(in: stream.range)
@@ -152,10 +152,11 @@ private struct Admission {
         _ undo: inout LedgerUndo
     ) -> GroupOutcome? {
         guard let conflict = standings.first(where: { $0 == .idReused || $0 == .referenceReused }) else { return nil }
-        state.ids.undo(undo.ids[start.ids.changes...], restoring: start.ids.stamps)
-        state.keys.undo(undo.keys[start.keys.changes...], restoring: start.keys.stamps)
-        undo.ids.removeSubrange(start.ids.changes...)
-        undo.keys.removeSubrange(start.keys.changes...)
+        state.ids.undo(undo.index.ids[start.ids.changes...], restoring: start.ids.stamps)
+        state.keys.undo(undo.index.keys[start.keys.changes...], restoring: start.keys.stamps)
+        undo.index.ids.removeSubrange(start.ids.changes...)
+        undo.index.keys.removeSubrange(start.keys.changes...)
+        state.records.rollBack(to: start.records)
         state.control.transactionCount = start.transactionCount
         for (record, standing) in zip(group.records, standings) where standing == .new {
             known.note(record.id, nil)
@@ -183,11 +184,9 @@ private struct Admission {
             guard let before = known.key(reference, state) else { continue }
             return before.fingerprint == record.fingerprint ? .duplicateOf(before.first) : .referenceReused
         }
-        for reference in record.references {
-            undo.keys.append(state.insert(reference, of: record.id, record.fingerprint, .pending(undo.ordinal)))
-            known.note(reference, state)
-        }
-        undo.ids.append(state.insert(record.id, record.fingerprint, .pending(undo.ordinal)))
+        state.insertReferences(of: record.indexed, .pending(undo.ordinal), &undo.index)
+        for reference in record.references { known.note(reference, state) }
+        state.insertID(of: record.indexed, .pending(undo.ordinal), &undo.index)
         known.note(record.id, record.fingerprint)
         return .new
     }

@@ -68,7 +68,7 @@ extension PrivacyChange: Change {
             if privacy.erasures.contains(where: { $0.request == request }) { return .unchanged }
             if privacy.hold(of: keys) != nil { return .held }
             let notBackedUp = state.backups.log == nil ? 0 : Int(privacy.erasureCount) - Int(privacy.erasuresBackedUp)
-            let waiting = max(notBackedUp, privacy.unread.count(given: state.streams))
+            let waiting = max(notBackedUp, privacy.unswept.count, privacy.unread.count(given: state.streams))
             return unread != nil && waiting >= PrivacyState.erasuresKept ? .tooManyErasures : nil
         case .erasuresBackedUp(let number): return number > privacy.erasuresBackedUp ? nil : .unchanged
         }
@@ -93,6 +93,7 @@ extension PrivacyChange: Change {
             state.privacy.removeHolds(of: keys)
             state.privacy.deletions += 1
             state.purges.due += 1
+            if state.clusterVersion >= .v0_4 { state.privacy.unsweptCount += 1 }
             let erasure = Erasure(
                 number: state.privacy.erasureCount + 1, request: request, userKeys: keys, payments: payments,
                 purge: state.purges.due, author: author, timeMicroseconds: time)

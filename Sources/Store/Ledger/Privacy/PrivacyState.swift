@@ -15,10 +15,14 @@ public struct PrivacyState: Sendable, Equatable {
     /// The number of entries that have deleted payments.
     public internal(set) var deletions: UInt64 = 0
     var unread = UnreadErasures()
+    /// The number of the newest erasures whose customers a `RecordSweep` has yet to remove. From version 0.4 on.
+    var unsweptCount: UInt32 = 0
 
     public init() {}
 
     public var erasureCount: UInt64 { erasures.last?.number ?? 0 }
+    /// Oldest first.
+    public var unswept: ArraySlice<Erasure> { erasures.suffix(Int(unsweptCount)) }
     public var heldUsers: [UInt64] { holds.flatMap(\.userKeys) }
 
     public func hold(of userKeys: [UInt64]) -> LegalHold? {

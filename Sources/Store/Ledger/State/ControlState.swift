@@ -9,7 +9,7 @@ public struct ControlState: Sendable, Equatable {
     public static let kinds: [any Change.Type] = [
         RegistryChange.self, AccessChange.self, KeyChange.self, PrivacyChange.self, PurgeChange.self, StreamChange.self,
         ChangeList<DeliveryChange>.self, ChangeList<BackupNote>.self, TrainingNote.self, VersionChange.self,
-        CounterFill.self, BlockSetting.self,
+        CounterFill.self, BlockSetting.self, RecordSweep.self,
     ]
 
     /// What all nodes keep to.
@@ -73,8 +73,12 @@ public struct ControlState: Sendable, Equatable {
             Part(.v0_4, \.registry.ownRates), Part(.v0_4, \.registry.ratesMark),
             Part(.v0_4, \.registry.alertRanking), Part(.v0_4, \.budgets.active.ranking),
             Part(.v0_4, \.budgets.shadow.ranking), Part(.v0_4, \.watches.all),
+            Part(.v0_4, \.privacy.unsweptCount),
         ]
     }
+
+    /// The last purge that nodes can make. That of an erasure waits until the records are swept.
+    public var possiblePurge: UInt64 { privacy.unswept.first.map { $0.purge - 1 } ?? purges.due }
 
     /// How this model does; nil: it is not kept.
     public func report(of model: ModelID) -> ModelReport? { reports[model] }

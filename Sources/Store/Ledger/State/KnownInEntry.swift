@@ -12,8 +12,9 @@ struct KnownInEntry {
     init(_ groups: [ProposedGroup], lookedUp: KnownDuplicates, _ state: borrowing LedgerState) {
         known = lookedUp
         mayForget =
-            !state.ids.map.hasRoom(for: groups.reduce(0) { $0 + $1.records.count })
-            || !state.keys.map.hasRoom(for: groups.reduce(0) { $0 + $1.allKeys.count })
+            !state.hasRecords
+            && (!state.ids.map.hasRoom(for: groups.reduce(0) { $0 + $1.records.count })
+                || !state.keys.map.hasRoom(for: groups.reduce(0) { $0 + $1.allKeys.count }))
         guard mayForget else { return }
         for group in groups {
             for key in group.allKeys { if let before = state.keys[key] { known.keys[key] = before } }
@@ -23,8 +24,12 @@ struct KnownInEntry {
         }
     }
 
-    func fingerprint(of id: TransactionID, _ state: borrowing LedgerState) -> UInt64? { state.ids[id] ?? known.ids[id] }
-    func key(_ key: IdempotencyKey, _ state: borrowing LedgerState) -> KnownKey? { state.keys[key] ?? known.keys[key] }
+    func fingerprint(of id: TransactionID, _ state: borrowing LedgerState) -> UInt64? {
+        state.fingerprint(of: id) ?? known.ids[id]
+    }
+    func key(_ key: IdempotencyKey, _ state: borrowing LedgerState) -> KnownKey? {
+        state.knownKey(key) ?? known.keys[key]
+    }
 
     /// For a reference that was new, and whose group is refused.
     mutating func takeBack(_ key: IdempotencyKey) { if mayForget { known.keys[key] = nil } }

@@ -21,7 +21,7 @@ public struct LedgerCheckpoint: Sendable, Equatable {
     public let term: Term
     /// The newest at or below `index`.
     public let membership: Membership
-    /// What `LedgerState.encode` gave; of a file that was read, the file's own bytes, not copied.
+    /// What `LedgerState.encodeHead` gave; of a file that was read, the file's own bytes, not copied.
     public let state: ArraySlice<UInt8>
 
     public init(clusterID: String, index: LogIndex, term: Term, membership: Membership, state: [UInt8]) {
@@ -82,14 +82,14 @@ public struct LedgerCheckpoint: Sendable, Equatable {
 
     /// Deletes all checkpoints but the newest `count`, and what interrupted writes left. Not while one is being
     /// written.
-    public static func removeOld(in directory: String, keeping count: Int) throws(FileError) {
+    public static func removeOld(in directory: String, keeping count: Int) throws {
         let names = try FileSystem.names(in: directory)
         let leftovers = names.filter {
             $0.hasSuffix(FileWriter.temporarySuffix) && isFileName($0.dropLast(FileWriter.temporarySuffix.count))
         }
-        for name in names.filter({ isFileName($0) }).sorted().dropLast(count) + leftovers {
-            try FileSystem.remove("\(directory)/\(name)")
-        }
+        let files = names.filter { isFileName($0) }.sorted()
+        for name in files.dropLast(count) + leftovers { try FileSystem.remove("\(directory)/\(name)") }
+        if let newest = files.last { try removeUnusedFolders(in: directory, through: newest) }
     }
 
     // MARK: Reading

@@ -1,5 +1,5 @@
 public import Basics
-import Detection
+public import Detection
 import Raft
 public import Security
 
@@ -9,15 +9,20 @@ public struct InvalidLedgerState: Error, Equatable, Sendable, CustomStringConver
     public var description: String { "not a ledger state that can be used: \(reason)" }
 }
 
+/// From version 0.4 on, the state has a head and records. The head begins with the summaries of the records, so it stands
+/// for the whole state. It has nothing that depends on the sizes of a node's caches.
 extension LedgerState {
-    /// The whole state: equal states give equal bytes. Nothing may be pending.
-    package func encode(pace: Pace = .unlimited) -> [UInt8] {
+    /// The head with all records, which must fit into memory. Equal states give equal bytes.
+    package func encode() -> [UInt8] {
+        var writer = ByteWriter()
+        if hasRecords { records.encode(into: &writer) }
+        return encodeHead() + writer.bytes
+    }
+
+    /// Before version 0.4 this is the whole state. Nothing may be pending.
+    package func encodeHead(pace: Pace = .unlimited) -> [UInt8] {
         precondition(pendingCount == 0, "a state with pending proposals belongs to no index")
-        let laterBytes = profiles.cellCount * 32 + profiles.originCount * 108 + outcomes.count * 64
-        var writer = ByteWriter(
-            reservingCapacity: 256 + ids.count * 24 + keys.count * 56 + verdicts.count * 17 + takenLabels.count * 9
-                + standings.count * 64 + profiles.count * UserProfile.byteCount + profiles.merchantCount
-                * MerchantProfile.byteCount + laterBytes)
+        var writer = ByteWriter(reservingCapacity: hasRecords ? 0 : byteCountBefore0_4)
         var paidBytes = 0
         func payFor(_ writtenBytes: Int) {
             // A fraction of a millisecond: payments may wait for this processor.
@@ -28,16 +33,22 @@ extension LedgerState {
         }
         writer.write(UInt8(control.clusterVersion.version(of: .state)))
         if control.clusterVersion > .v0_1 { control.clusterVersion.encode(into: &writer) }
-        for capacity in configuration.capacities { writer.write(UInt64(capacity)) }
+        if hasRecords {
+            ShardSummary.encode(records.summaries, into: &writer)
+        } else {
+            for capacity in configuration.capacities { writer.write(UInt64(capacity)) }
+        }
         writer.write(applied.rawValue)
         writer.write(timeMicroseconds)
         writer.write(control.transactionCount)
-        for stamps in [ids.stamps, keys.stamps, verdicts.stamps, standings.stamps] { stamps.encode(into: &writer) }
+        for stamps in [ids.stamps, keys.stamps] + (hasRecords ? [] : [verdicts.stamps, standings.stamps]) {
+            stamps.encode(into: &writer)
+        }
         ids.encode(into: &writer, progress: payFor)
         keys.encode(into: &writer, progress: payFor)
-        verdicts.encode(into: &writer, progress: payFor)
+        if !hasRecords { verdicts.encode(into: &writer, progress: payFor) }
         takenLabels.encode(into: &writer, progress: payFor)
-        standings.encode(into: &writer, progress: payFor)
+        if !hasRecords { standings.encode(into: &writer, progress: payFor) }
         profiles.encode(into: &writer, progress: payFor)
         control.registry.encode(into: &writer)
         control.reports.encode(into: &writer)
@@ -48,29 +59,84 @@ extension LedgerState {
         writer.write(ids.stamps.evictedBeforeMicroseconds)
         for part in ControlState.parts where part.since <= control.clusterVersion { part.encode(control, &writer) }
         guard control.clusterVersion > .v0_2 else { return writer.bytes }
-        outcomes.stamps.encode(into: &writer)
-        outcomes.encode(into: &writer, progress: payFor)
+        if !hasRecords {
+            outcomes.stamps.encode(into: &writer)
+            outcomes.encode(into: &writer, progress: payFor)
+        }
         writer.put(answers[0], answers[1])
         return writer.bytes
     }
 
-    /// SHA-256 of `encode()`.
-    public func digest() -> SHA256Digest { SHA256Digest(of: encode()) }
+    private var byteCountBefore0_4: Int {
+        let payments = ids.count * 24 + keys.count * 56 + outcomes.count * 64
+        let labels = verdicts.count * 17 + takenLabels.count * 9 + standings.count * 64
+        let parties = profiles.count * UserProfile.byteCount + profiles.merchantCount * MerchantProfile.byteCount
+        return 256 + payments + labels + parties + profiles.cellCount * 32 + profiles.originCount * 108
+    }
 
-    /// Reads what `encode` wrote under the same configuration.
-    public init(decoding bytes: ArraySlice<UInt8>, configuration: LedgerConfiguration) throws(InvalidLedgerState) {
+    /// SHA-256 of the head.
+    public func digest() -> SHA256Digest { SHA256Digest(of: encodeHead()) }
+
+    /// Reads what `encode` wrote, or a head whose records are given. Before version 0.4 the configuration must be the same.
+    public init(
+        decoding bytes: ArraySlice<UInt8>, configuration: LedgerConfiguration, records: Records = Records()
+    ) throws(InvalidLedgerState) {
+        var records = records
+        let head = try Self.reading(bytes) { reader throws(MalformedBytes) in
+            let head = try Head(from: &reader, configuration: configuration)
+            if head.state.hasRecords { try records.decode(from: &reader) }
+            try reader.expectEnd()
+            return head
+        }
+        self = try head.state(with: records)
+    }
+
+    /// A state that still lacks its records.
+    public struct Head: Sendable {
+        fileprivate var state: LedgerState
+        /// Nil before version 0.4.
+        public let summaries: [ShardSummary]?
+        public var timeMicroseconds: Int64 { state.timeMicroseconds }
+
+        /// Does not look at records that follow the head.
+        public init(decoding bytes: ArraySlice<UInt8>, configuration: LedgerConfiguration) throws(InvalidLedgerState) {
+            self = try LedgerState.reading(bytes) { reader throws(MalformedBytes) in
+                try Head(from: &reader, configuration: configuration)
+            }
+        }
+
+        fileprivate init(from reader: inout ByteReader, configuration: LedgerConfiguration) throws(MalformedBytes) {
+            state = LedgerState(configuration: configuration)
+            try state.decodeVersion(from: &reader)
+            summaries = state.hasRecords ? try ShardSummary.decodeAll(from: &reader) : nil
+            try state.decodeContent(from: &reader)
+        }
+
+        public func state(with records: Records) throws(InvalidLedgerState) -> LedgerState {
+            var whole = state
+            whole.records = records
+            whole.records.clock = timeMicroseconds
+            guard whole.records.adopt(summaries ?? state.records.summaries) else {
+                throw InvalidLedgerState(reason: "its records are missing, or do not fit their digests")
+            }
+            return whole
+        }
+    }
+
+    private static func reading<Value>(
+        _ bytes: ArraySlice<UInt8>, _ read: (inout ByteReader) throws(MalformedBytes) -> Value
+    ) throws(InvalidLedgerState) -> Value {
         do throws(MalformedBytes) {
-            self = try bytes.withUnsafeBufferPointer { bytes throws(MalformedBytes) in
+            return try bytes.withUnsafeBufferPointer { bytes throws(MalformedBytes) in
                 var reader = ByteReader(UnsafeRawBufferPointer(bytes))
-                return try LedgerState(from: &reader, configuration: configuration)
+                return try read(&reader)
             }
         } catch {
             throw InvalidLedgerState(reason: error.description)
         }
     }
 
-    private init(from reader: inout ByteReader, configuration: LedgerConfiguration) throws(MalformedBytes) {
-        self.init(configuration: configuration)
+    private mutating func decodeVersion(from reader: inout ByteReader) throws(MalformedBytes) {
         let version = Int(try reader.read(UInt8.self))
         if version > ClusterVersion.v0_1.version(of: .state) {
             control.clusterVersion = try ClusterVersion(from: &reader)
@@ -78,18 +144,29 @@ extension LedgerState {
         guard version == control.clusterVersion.version(of: .state) else {
             throw MalformedBytes(offset: 0, reason: "version \(version) is unknown")
         }
-        for capacity in configuration.capacities {
+        for capacity in configuration.capacities where !hasRecords {
             let written = try reader.read(UInt64.self)
             guard written == UInt64(capacity) else {
                 throw MalformedBytes(
                     offset: reader.offset, reason: "made with a capacity of \(written), configured are \(capacity)")
             }
         }
-        applied = LogIndex(try reader.read())
-        timeMicroseconds = try reader.read()
-        control.transactionCount = try reader.read()
+    }
+
+    private mutating func decodeMaps(from reader: inout ByteReader) throws(MalformedBytes) {
         ids.stamps = try EvictionStamps(from: &reader)
         keys.stamps = try EvictionStamps(from: &reader)
+        if hasRecords {
+            // These three no longer grow, and may come from another configuration.
+            try ids.decode(capacity: .max, from: &reader)
+            try keys.decode(capacity: .max, from: &reader)
+            takenLabels = try GenerationalMap(capacity: .max, from: &reader)
+            // These three only bridge the time until PostgreSQL has an entry.
+            verdicts.stamps = EvictionStamps(forgottenThrough: applied)
+            standings.stamps = verdicts.stamps
+            outcomes.stamps = verdicts.stamps
+            return
+        }
         verdicts.stamps = try EvictionStamps(from: &reader)
         standings.stamps = try EvictionStamps(from: &reader)
         try ids.decode(capacity: configuration.transactionIDs, from: &reader)
@@ -97,6 +174,13 @@ extension LedgerState {
         try verdicts.decode(capacity: configuration.labels, from: &reader)
         takenLabels = try GenerationalMap(capacity: configuration.labels, from: &reader)
         try standings.decode(capacity: configuration.labels, from: &reader)
+    }
+
+    private mutating func decodeContent(from reader: inout ByteReader) throws(MalformedBytes) {
+        applied = LogIndex(try reader.read())
+        timeMicroseconds = try reader.read()
+        control.transactionCount = try reader.read()
+        try decodeMaps(from: &reader)
         profiles = try Profiles(
             users: configuration.users, merchants: configuration.merchants, version: control.clusterVersion,
             from: &reader)
@@ -111,13 +195,12 @@ extension LedgerState {
         for part in ControlState.parts where part.since <= control.clusterVersion {
             do { try part.decode(&control, &reader) } catch { throw error as! MalformedBytes }
         }
-        if control.clusterVersion > .v0_2 {
+        if control.clusterVersion == .v0_3 {
             outcomes.stamps = try EvictionStamps(from: &reader)
             try outcomes.decode(capacity: configuration.labels, from: &reader)
-            answers = [try reader.next(), try reader.next()]
         }
+        if control.clusterVersion > .v0_2 { answers = [try reader.next(), try reader.next()] }
         adoptCounters()
-        try reader.expectEnd()
     }
 }
 
@@ -149,7 +232,7 @@ extension KnownKey: ByteCodable {
     }
 }
 
-/// How much the replicated state remembers. Part of the cluster's agreement: all nodes must have the same numbers.
+/// How much of the state is in memory. Versions before 0.4 forget the rest, so all their nodes need the same numbers.
 public struct LedgerConfiguration: Codable, Sendable, Equatable {
     /// Transaction ids kept to recognise repetitions; half of them in each of two generations. About 90 bytes each.
     public var transactionIDs: Int

@@ -104,12 +104,12 @@ extension LedgerState {
     ///
     /// - Parameter forgotten: see `ForgottenIDs`.
     public func needsLookUp(_ group: ProposedGroup, forgottenBefore forgotten: Int64 = .max) -> Bool {
-        if keys.stamps.evicted.index != .zero, group.allKeys.contains(where: { keys[$0] == nil }) { return true }
+        if keys.stamps.evicted.index != .zero, group.allKeys.contains(where: { knownKey($0) == nil }) { return true }
         guard ids.stamps.evicted.index != .zero else { return false }
-        if group.mayBeKnown { return group.records.contains { ids[$0.id] == nil } }
+        if group.mayBeKnown { return group.records.contains { fingerprint(of: $0.id) == nil } }
         guard group.stream != nil else { return false }
         let latest = forgotten / 1_000 + Self.clockToleranceMilliseconds
-        return group.records.contains { $0.id.milliseconds <= latest && ids[$0.id] == nil }
+        return group.records.contains { $0.id.milliseconds <= latest && fingerprint(of: $0.id) == nil }
     }
 
     /// Whether a database's answer still covers all that was forgotten. To be asked right before `take`: in the
@@ -142,7 +142,7 @@ extension LedgerState {
         // Memory keeps the ids of deleted payments.
         return payments.allSatisfy {
             known.payments[$0] != nil
-                || ((ids[$0] == nil || control.privacy.deletions > 0) && idsForgotten <= known.through)
+                || ((fingerprint(of: $0) == nil || control.privacy.deletions > 0) && idsForgotten <= known.through)
         }
     }
 }

@@ -3,11 +3,11 @@ public import Detection
 public import Raft
 public import Security
 
-/// What every node folds out of the log: which transactions, keys and labels were taken lately, the profiles of users
-/// and merchants, and what payments are judged by.
+/// What every node folds out of the log: which transactions, keys and labels were taken, the profiles and
+/// counters, and what payments are judged by.
 ///
-/// Equal on all nodes at the same index, to the byte (`encode`). Not for sharing between threads: a copy shares its
-/// storage, and the first write after copying copies whole memories.
+/// Equal on all nodes at the same index, to the byte (`encode`). What grows with the business is in `Records`. A copy is
+/// cheap, and may go to another thread.
 ///
 /// Entries reach it on one of two ways, each in log order without gaps:
 /// - a follower, or a node replaying its log, calls `fold` for each `command` entry that is committed and `advance` for
@@ -22,8 +22,10 @@ public struct LedgerState: Sendable {
     /// The last entry folded or confirmed.
     public internal(set) var applied = LogIndex.zero
     /// Time of the last entry that moves it, a leader's proposals included. Verifications don't.
-    public internal(set) var timeMicroseconds: Int64 = 0
-    /// With the fingerprints of their content.
+    public internal(set) var timeMicroseconds: Int64 = 0 {
+        didSet { records.clock = timeMicroseconds }
+    }
+    /// With the fingerprints of their content. For this map, `keys` and `takenLabels`, see `LedgerState+Index`.
     var ids: StampedMap<TransactionID, UInt64>
     /// Idempotency-Keys and references.
     var keys: StampedMap<IdempotencyKey, KnownKey>
@@ -55,7 +57,7 @@ public struct LedgerState: Sendable {
     var pending: [Pending] = []
     private var nextOrdinal: UInt64 = 0
 
-    public init(configuration: LedgerConfiguration = LedgerConfiguration()) {
+    public init(configuration: LedgerConfiguration = LedgerConfiguration(), in storage: RecordStorage? = nil) {
         self.configuration = configuration
         ids = StampedMap(capacity: configuration.transactionIDs)
         keys = StampedMap(capacity: configuration.idempotencyKeys)
@@ -63,7 +65,13 @@ public struct LedgerState: Sendable {
         takenLabels = GenerationalMap(capacity: configuration.labels)
         standings = StampedMap(capacity: configuration.labels)
         outcomes = StampedMap(capacity: configuration.labels)
-        profiles = Profiles(users: configuration.users, merchants: configuration.merchants, version: .v0_1)
+        profiles = Profiles(users: configuration.users, merchants: configuration.merchants, version: .v0_1, in: storage)
+    }
+
+    /// For those who seal, write and copy them. Only entries change their content.
+    public var records: Records {
+        _read { yield profiles.records }
+        _modify { yield &profiles.records }
     }
 
     public subscript<Part>(dynamicMember part: KeyPath<ControlState, Part>) -> Part { control[keyPath: part] }
@@ -95,14 +103,15 @@ public struct LedgerState: Sendable {
         outcomes.stamps.settle(oldest.ordinal, at: index)
         if let revision = oldest.revision { changes.note(revision, at: index) }
         if let request = oldest.request { self[answersTo: request].settle(request.value, at: index) }
+        if pending.isEmpty { records.releaseSavepoints() }
         applied = index
     }
 
     /// Takes back the newest pending proposal, exactly.
     public mutating func undo(_ undo: LedgerUndo) {
         precondition(pendingCount > 0 && undo.ordinal == nextOrdinal - 1, "an undo out of order")
-        rollBack(undo)
         pending.removeLast()
+        rollBack(undo)
         nextOrdinal = undo.ordinal
     }
 
@@ -192,9 +201,12 @@ public struct LedgerState: Sendable {
         // All that can fail comes before the first change that `refuse` does not take back.
         let events = try bodies.read(groups)
         let (streams, count, stamps) = (control.streams, control.transactionCount, ids.stamps)
-        var inserted: [GenerationalMap<TransactionID, UInt64>.Undo] = []
+        var inserted = IndexUndo()
+        let savepoint = self.records.makeSavepoint()
         func refuse(_ error: LedgerError) -> LedgerError {
-            ids.undo(inserted[...], restoring: stamps)
+            ids.undo(inserted.ids[...], restoring: stamps)
+            self.records.rollBack(to: savepoint)
+            self.records.releaseSavepoints()
             (control.streams, control.transactionCount) = (streams, count)
             return error
         }
@@ -204,18 +216,17 @@ public struct LedgerState: Sendable {
             }
             control.streams.advance(source)
         }
-        for record in records { ids.map.prefetch(record.id) }
+        prefetch(records.lazy.map(\.indexed))
         for record in records {
-            guard ids[record.id] == nil else { throw refuse(.repeatedID(index: index, id: record.id)) }
-            inserted.append(insert(record.id, record.fingerprint, .settled(index)))
+            guard fingerprint(of: record.id) == nil else { throw refuse(.repeatedID(index: index, id: record.id)) }
+            insertID(of: record.indexed, .settled(index), &inserted)
+        }
+        self.records.releaseSavepoints()
+        for group in groups {
+            for record in group.records { insertReferences(of: record.indexed, .settled(index), &inserted) }
+            if let key = group.key { insert(key, at: time, .settled(index), &inserted) }
         }
         for position in events.indices { fold(events, at: position, records[position]) }
-        for group in groups {
-            for record in group.records {
-                for key in record.references { _ = insert(key, of: record.id, record.fingerprint, .settled(index)) }
-            }
-            if let key = group.key { _ = insert(key, time, .settled(index)) }
-        }
         control.reports.note(records, models)
         control.watches.count(records, events, by: models, at: time)
         control.countHits(of: records)
@@ -224,42 +235,26 @@ public struct LedgerState: Sendable {
         return bodies.opened
     }
 
-    mutating func insert(
-        _ id: TransactionID, _ fingerprint: UInt64, _ mark: EntryMark
-    ) -> GenerationalMap<TransactionID, UInt64>.Undo {
-        control.transactionCount += 1
-        return ids.set(id, fingerprint, mark, at: timeMicroseconds)
-    }
-
-    mutating func insert(_ key: LedgerKey, _ time: Int64, _ mark: EntryMark)
-        -> GenerationalMap<IdempotencyKey, KnownKey>.Undo
-    {
-        let known = KnownKey(
-            first: key.first, count: key.count, fingerprint: key.fingerprint, acceptedAtMicroseconds: time)
-        return keys.set(key.key, known, mark, at: timeMicroseconds)
-    }
-
-    mutating func insert(_ reference: IdempotencyKey, of id: TransactionID, _ fingerprint: UInt64, _ mark: EntryMark)
-        -> GenerationalMap<IdempotencyKey, KnownKey>.Undo
-    {
-        insert(LedgerKey(key: reference, fingerprint: fingerprint, first: id, count: 1), 0, mark)
-    }
-
     func beginUndo() -> LedgerUndo {
         LedgerUndo(ordinal: nextOrdinal, timeMicroseconds: timeMicroseconds, control: control)
     }
 
     private mutating func rollBack(_ undo: LedgerUndo) {
         for change in undo.profiles.reversed() { profiles.undo(change) }
-        for change in undo.takenLabels.reversed() { takenLabels.undo(change) }
+        for change in undo.index.labels.reversed() { takenLabels.undo(change) }
         if let counters = undo.counters { profiles.counters.undo(counters) }
         outcomes.undo(undo.outcomes, of: undo.ordinal)
         standings.undo(undo.standings, of: undo.ordinal)
         verdicts.undo(undo.verdicts, of: undo.ordinal)
-        keys.undo(undo.keys, of: undo.ordinal)
-        ids.undo(undo.ids, of: undo.ordinal)
+        keys.undo(undo.index.keys, of: undo.ordinal)
+        ids.undo(undo.index.ids, of: undo.ordinal)
         if let (request, removed) = undo.answer { self[answersTo: request].undo(restoring: removed) }
-        if let profiles = undo.allProfiles { self.profiles = profiles }
+        if case (var before, let savepoint)? = undo.allProfiles {
+            swap(&before.records, &records)
+            before.records.rollBack(to: savepoint)
+            profiles = before
+        }
+        if pending.isEmpty { records.releaseSavepoints() }
         (control, timeMicroseconds) = (undo.control, undo.timeMicroseconds)
     }
 }

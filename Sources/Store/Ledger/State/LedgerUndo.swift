@@ -8,15 +8,14 @@ public struct LedgerUndo: Sendable {
     /// These two as they were before.
     let timeMicroseconds: Int64
     package let control: ControlState
-    var ids: [GenerationalMap<TransactionID, UInt64>.Undo] = []
-    var keys: [GenerationalMap<IdempotencyKey, KnownKey>.Undo] = []
+    var index = IndexUndo()
     var verdicts: [GenerationalMap<TransactionID, Recent<RecentLabel>>.Undo] = []
-    var takenLabels: [GenerationalMap<UInt64, LabelOutcome>.Undo] = []
     var standings: [GenerationalMap<TransactionID, Recent<AlertStanding>>.Undo] = []
     var outcomes: [GenerationalMap<TransactionID, Recent<OutcomeReport>>.Undo] = []
     var profiles: [Profiles.Undo] = []
     var counters: Counters.Undo?
-    var allProfiles: Profiles?
+    /// For a change, which may do anything to the profiles. The copy has no records.
+    var allProfiles: (profiles: Profiles, records: Records.Savepoint)?
     /// For the `BodyHandover`, once the entry is committed.
     package var opened: OpenedBodies?
     var answer: (request: RequestNumber, removed: [Answers.Kept])?

@@ -165,6 +165,13 @@ struct EvictionStamps: Equatable {
 
     init() {}
 
+    /// For an empty map that knows nothing of the entries up to here.
+    init(forgottenThrough index: LogIndex) {
+        young = InsertionStamp(settled: index)
+        old = young
+        evicted = young
+    }
+
     init(from reader: inout ByteReader) throws(MalformedBytes) {
         young = InsertionStamp(settled: LogIndex(try reader.read()))
         old = InsertionStamp(settled: LogIndex(try reader.read()))

@@ -64,9 +64,7 @@ package struct SnapshotSender: TransferPart {
     private func newestCheckpoint() async throws -> LedgerCheckpoint {
         let checkpoints = coordinator.checkpoints
         if let checkpoint = try await checkpoints.newest() { return checkpoint }
-        let fold = try await coordinator.sequencer.committedFold()
-        guard fold.index > .zero else { throw NothingToSnapshot() }
-        try await checkpoints.writeNext(fold)
+        try await coordinator.writeCheckpoint()
         guard let checkpoint = try await checkpoints.newest() else { throw NothingToSnapshot() }
         return checkpoint
     }

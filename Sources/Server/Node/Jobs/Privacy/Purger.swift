@@ -70,11 +70,11 @@ final class Purger: NodePart {
         func done(_ state: ControlState) -> UInt64 {
             purged.withLock { $0.number } ?? state.purges.report(of: node.number).purge
         }
-        if pending == nil, coordinator.known({ done($0) < $0.purges.due }) {
+        if pending == nil, coordinator.known({ done($0) < $0.possiblePurge }) {
             let state = try await coordinator.control()
-            guard done(state) < state.purges.due else { return }
+            guard done(state) < state.possiblePurge else { return }
             pending = Purge(
-                number: state.purges.due, isAfterResealing: done(state) < state.rotation?.end?.purge ?? 0,
+                number: state.possiblePurge, isAfterResealing: done(state) < state.rotation?.end?.purge ?? 0,
                 last: coordinator.beginPurge())
         }
         guard let purge = pending else { return }

@@ -9,4 +9,10 @@ struct SweepLoop: NodePart {
         var sweeper = Sweeper(coordinator, rowsPerSecond: configuration.limits.sweepRowsPerSecond)
         await repeating("resealing and retention wait") { while try await sweeper.step() {} }
     }
+
+    /// The same for the state's records.
+    func sweepRecords() async {
+        var sweeper = RecordSweeper(coordinator)
+        await repeating("the sweep of the state waits") { try await sweeper.step() }
+    }
 }

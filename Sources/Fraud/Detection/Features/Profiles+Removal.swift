@@ -1,0 +1,117 @@
+import Basics
+
+/// Says what has ended in the records of profiles and counters. It is small, so a search can take it to another thread.
+public struct RecordExpiry: Sendable {
+    /// By the number of each counter that exists.
+    fileprivate let horizons: [UInt32: Int32]
+    fileprivate let erasedMarks: [UInt32]
+    /// Profiles that were last used before this time have expired.
+    fileprivate let cutoffMicroseconds: Int64
+
+    /// What a sweep would do to a record.
+    public struct Finding {
+        public let hasExpiredCells: Bool
+        public let hasErasedUser: Bool
+        public let hasExpiredProfile: Bool
+        /// See `Records.subscript(bytes:)`.
+        public let bytes: [UInt8]
+    }
+
+    public func examine(_ encoded: UnsafeRawBufferPointer) throws -> Finding {
+        let record = try Record(decoding: encoded)
+        return Finding(
+            hasExpiredCells: record.cells.contains(where: hasExpired), hasErasedUser: hasErasedUser(record),
+            hasExpiredProfile: hasExpiredProfile(record), bytes: record.bytes)
+    }
+
+    fileprivate func hasExpired(_ stored: StoredCell) -> Bool { stored.cell.tick < horizons[stored.counter] ?? .max }
+
+    fileprivate func hasErasedUser(_ record: Record) -> Bool {
+        var isThere = false
+        record.origin?.value.forEachUser { if erasedMarks.contains($0) { isThere = true } }
+        return isThere
+    }
+
+    fileprivate func hasExpiredProfile(_ record: Record) -> Bool {
+        let lastUse =
+            record.user?.lastOccurredAtMicroseconds ?? record.merchant?.lastOccurredAtMicroseconds
+            ?? record.origin?.value.lastUseMicroseconds
+        return lastUse ?? .max < cutoffMicroseconds
+    }
+}
+
+/// How profiles and cells end: by an erasure, by retention, or with their windows.
+extension Profiles {
+    /// From version 0.4 on, the customers' marks stay in the profiles of origins until a sweep has found them.
+    public mutating func removeUsers(_ keys: [UInt64]) {
+        guard version < .v0_4 else { return keys.forEach { erase(user: $0) } }
+        users.remove(keys)
+        overflow.removeUsers(keys)
+        origins.removeUsers(keys)
+        counters.removeUsers(keys)
+    }
+
+    private mutating func erase(user: UInt64) {
+        let own = RecordKey(.user, user)
+        var keys = [own]
+        do {
+            try records[shard: own.shard].scan(from: RecordKey(.cells, user)) { key, _ in
+                guard key.kind == .cells, key.high == user else { return false }
+                keys.append(key)
+                return true
+            }
+        } catch {
+            records.stored.storage?.fail(error)
+        }
+        for key in keys { removeCells(of: key) { _ in true } }
+        records.update(own) { $0.user = nil }
+        records.noteErasure(of: own)
+        forEachCellStore { $0.eraseInherited(ofUser: user, &$1) }
+
+        let mark = OriginProfile.mark(ofUser: user)
+        guard records[fraudsOf: mark] > 0 else { return }
+        records[fraudsOf: mark] = 0
+        records.noteErasure(of: Records.key(ofDefrauded: mark))
+    }
+
+    /// - Parameter cutoff: profiles that were last used before this time have expired.
+    public func expiry(erasedUsers: [UInt64], cutoff: Int64) -> RecordExpiry {
+        let stores = ([overflow] + counters.entries.map(\.counter)).compactMap(\.store)
+        return RecordExpiry(
+            horizons: Dictionary(stores.map { ($0.number, $0.horizon) }, uniquingKeysWith: min),
+            erasedMarks: erasedUsers.map(OriginProfile.mark), cutoffMicroseconds: cutoff)
+    }
+
+    /// Removes a record's expired cells and erased customers. An origin without another customer loses its profile.
+    public mutating func trim(_ key: RecordKey, _ expiry: RecordExpiry) {
+        removeCells(of: key, where: expiry.hasExpired)
+        guard records.read(key, { expiry.hasErasedUser($0) }) else { return }
+        records.update(key) { if $0.origin?.value.remove(users: expiry.erasedMarks) == false { $0.origin = nil } }
+        records.noteErasure(of: key)
+    }
+
+    /// Removes a record's profile, unless it was used again meanwhile.
+    public mutating func expire(_ key: RecordKey, _ expiry: RecordExpiry) {
+        guard records.read(key, { expiry.hasExpiredProfile($0) }) else { return }
+        records.update(key) { $0 = Record(cells: $0.cells) }
+        let mark = OriginProfile.mark(ofUser: key.high)
+        if key.kind == .user, records[fraudsOf: mark] > 0 { records[fraudsOf: mark] = 0 }
+    }
+
+    private mutating func removeCells(of key: RecordKey, where isMeant: (StoredCell) -> Bool) {
+        let removed = records.read(key) { $0.cells.filter(isMeant) }
+        guard !removed.isEmpty else { return }
+        records.update(key) { $0.cells.removeAll(where: isMeant) }
+        forEachCellStore { store, _ in store.count -= Int64(removed.positions(of: store.number).count) }
+    }
+
+    private mutating func forEachCellStore(_ change: (inout CellStore, inout Records) -> Void) {
+        func visit(_ counter: inout Counter, _ records: inout Records) {
+            guard var store = counter.store else { return }
+            change(&store, &records)
+            counter.store = store
+        }
+        visit(&overflow, &counters.records)
+        for place in counters.entries.indices { visit(&counters.entries[place].counter, &counters.records) }
+    }
+}

@@ -1,0 +1,50 @@
+import Dispatch
+
+/// An amount of records in memory: their bytes, and their number by kind.
+public struct CacheSize: Sendable {
+    public internal(set) var bytes = 0
+    var counts = InlineArray<16, Int>(repeating: 0)
+
+    init() {}
+
+    /// A limit. Kinds without a count are limited only by the bytes.
+    public init(bytes: Int, counts limits: [RecordKey.Kind: Int] = [:]) {
+        self.bytes = bytes
+        counts = InlineArray(repeating: .max)
+        for (kind, count) in limits { counts[Int(kind.rawValue)] = count }
+    }
+
+    static func + (one: CacheSize, other: CacheSize) -> CacheSize {
+        var sum = one
+        sum.bytes += other.bytes
+        for kind in sum.counts.indices { sum.counts[kind] += other.counts[kind] }
+        return sum
+    }
+
+    func exceeds(_ limit: CacheSize) -> Bool {
+        bytes > limit.bytes || counts.indices.contains { counts[$0] > limit.counts[$0] }
+    }
+}
+
+/// The records that have changed between two writes to the store.
+///
+/// Each shard has a table of its own. So neither growth nor the first change after a copy touches all of them at once.
+struct RecordLayer: Sendable {
+    private static let noTables = [RecordTable](repeating: RecordTable(), count: Records.shardCount)
+
+    var tables = noTables
+    var size = CacheSize()
+    /// By shard and position. Nil until the layer is in the store.
+    var checksums: [[RecordChecksum]]?
+
+    var isEmpty: Bool { size.bytes == 0 }
+
+    /// Freeing a large layer takes tens of milliseconds, for which no payment should wait.
+    consuming func freeInBackground() {
+        guard size.bytes > 4 << 20 else { return }
+        let tables = tables
+        DispatchQueue.global(qos: .utility).asyncAfter(deadline: .now() + .milliseconds(10)) {
+            withExtendedLifetime(tables) {}
+        }
+    }
+}

@@ -1,0 +1,140 @@
+import Basics
+
+/// One shard of the records at one moment, as bytes: for digests, copies and sweeps. All calls may wait for the disk.
+public struct RecordShard: Sendable {
+    public typealias Visitor = (RecordKey, UnsafeRawBufferPointer) throws -> Bool
+
+    public let index: Int
+    /// The changes that the store lacks, newest first.
+    let unwritten: [RecordTable]
+    let erasures: UInt32
+    let stored: StoredRecords
+
+    /// Where the newest value of a key is in `unwritten`.
+    struct Change {
+        let key: RecordKey
+        let table: Int
+        let position: Int
+    }
+
+    /// In the order of the keys.
+    var changes: [Change] {
+        var changes: [Change] = []
+        for table in unwritten.indices {
+            for (position, key) in unwritten[table].keys.enumerated()
+            where table == 0 || unwritten[0].find(key).position == nil {
+                changes.append(Change(key: key, table: table, position: position))
+            }
+        }
+        return changes.sorted { ($0.key.kind.rawValue, $0.key.bits) < ($1.key.kind.rawValue, $1.key.bits) }
+    }
+
+    private func withBytes<Result>(
+        of change: Change, in buffer: inout ByteWriter, _ body: (UnsafeRawBufferPointer) throws -> Result
+    ) rethrows -> Result {
+        buffer.removeAll()
+        unwritten[change.table].values[change.position].record.encode(into: &buffer)
+        return try buffer.bytes.withUnsafeBytes(body)
+    }
+
+    public var summary: ShardSummary { summarise { _, _, _, _ in } }
+
+    /// Shows each change on the way: its bytes, its checksum, and whether the store has other bytes.
+    func summarise(_ visit: (Change, UnsafeRawBufferPointer, RecordChecksum, Bool) throws -> Void) rethrows
+        -> ShardSummary
+    {
+        let changes = changes
+        var before = changes.map { unwritten[$0.table].values[$0.position].stored }
+        let unknown = changes.indices.filter { before[$0] == nil }
+        stored.read(unknown.map { changes[$0].key }) {
+            before[unknown[$0]] = RecordChecksum(changes[unknown[$0]].key, $1)
+        }
+
+        var summary = stored.summaries[index]
+        summary.erasures = erasures
+        var buffer = ByteWriter()
+        for (change, before) in zip(changes, before) {
+            try withBytes(of: change, in: &buffer) { bytes in
+                let old = before ?? RecordChecksum()
+                let new = RecordChecksum(change.key, bytes)
+                summary.replace(old, by: new)
+                try visit(change, bytes, new, new != old)
+            }
+        }
+        return summary
+    }
+
+    /// Shows the records from this key on in their order, until `next` returns false.
+    public func scan(from first: RecordKey? = nil, next: Visitor) throws {
+        let prefix = UInt16(index) << 8
+        let start = first?.storeKey ?? StoreKey(prefix: prefix)
+        var rest = changes.drop { $0.key.storeKey < start }
+        var buffer = ByteWriter()
+        var goesOn = true
+        /// Returns whether this key was among them.
+        func showChanges(through last: StoreKey) throws -> Bool {
+            while goesOn, let change = rest.first, change.key.storeKey <= last {
+                rest.removeFirst()
+                goesOn = try withBytes(of: change, in: &buffer) { try $0.isEmpty || next(change.key, $0) }
+                if change.key.storeKey == last { return true }
+            }
+            return false
+        }
+        let end = StoreKey(prefix: prefix | (ChangeJournal.kind - 1))
+        try stored.scan(start...end) { storeKey, bytes in
+            if try !showChanges(through: storeKey), goesOn, let key = RecordKey(storeKey) {
+                goesOn = try next(key, bytes)
+            }
+            return goesOn
+        }
+        _ = try showChanges(through: end)
+    }
+
+    /// The encoded records of these ascending keys. An absent record has no bytes.
+    public func read(_ keys: [RecordKey]) throws -> [[UInt8]] {
+        var found = [[UInt8]](repeating: [], count: keys.count)
+        stored.read(keys) { found[$0] = Array($1) }
+        try stored.storage?.check()
+        for (position, key) in keys.enumerated() {
+            guard let changed = unwritten.lazy.compactMap({ $0[key] }).first else { continue }
+            var writer = ByteWriter()
+            changed.record.encode(into: &writer)
+            found[position] = writer.bytes
+        }
+        return found
+    }
+
+    /// All keys whose records may differ from those of an earlier state of this log, in their order. Nil if the journal
+    /// does not reach back so far, or if an erasure has changed the shard since.
+    ///
+    /// - Parameters:
+    ///   - earlier: the shard's summary in that state.
+    ///   - time: the log's time in that state.
+    public func changedKeys(since earlier: ShardSummary, at time: Int64) throws -> [RecordKey]? {
+        guard earlier.erasures == erasures, var keys = try stored.journal.keys(inShard: index, since: time, stored)
+        else { return nil }
+        for change in changes {
+            let changedAt = unwritten[change.table].values[change.position].changedAt
+            // Records that were copied have no time, and nothing says what was removed before.
+            guard changedAt > 0 else { return nil }
+            if changedAt >= time { keys.insert(change.key) }
+        }
+        return keys.sorted()
+    }
+
+    /// Reads all that the store has of the shard, and treats a difference from its summary as damage.
+    ///
+    /// - Parameter progress: gets the size of each record.
+    public func scrub(progress: (Int) throws -> Void) throws {
+        var found = ShardSummary()
+        try RecordShard(index: index, unwritten: [], erasures: erasures, stored: stored).scan { key, bytes in
+            found.add(key, bytes)
+            try progress(bytes.count)
+            return true
+        }
+        guard !found.hasSameRecords(as: stored.summaries[index]) else { return }
+        try stored.reportingDamage {
+            throw FileError.damaged(path: "the state's store", reason: "shard \(index) does not fit its digest")
+        }
+    }
+}

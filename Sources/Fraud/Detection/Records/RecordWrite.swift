@@ -1,0 +1,73 @@
+import Basics
+import Synchronization
+
+/// Writes a sealed layer to the store in one batch, with the shards' new summaries and the pages of the journal.
+public final class RecordWrite: Sendable {
+    struct Result {
+        let stored: StoredRecords
+        let checksums: [[RecordChecksum]]
+    }
+
+    private let layer: RecordLayer
+    private let erasures: [UInt32]
+    private let clock: Int64
+    private let base: StoredRecords
+    private let written = Mutex<Result?>(nil)
+
+    init(_ layer: RecordLayer, erasures: [UInt32], clock: Int64, onto base: StoredRecords) {
+        self.layer = layer
+        self.erasures = erasures
+        self.clock = clock
+        self.base = base
+    }
+
+    /// Nil until `run` has succeeded.
+    var result: Result? { written.withLock { $0 } }
+
+    /// Blocks, on one thread at a time. May be repeated after a failure, and does nothing after a success.
+    public func run() throws {
+        guard result == nil, let storage = base.storage else { return }
+        let store = try base.store ?? storage.makeStore()
+        var summaries = base.summaries
+        var checksums = layer.tables.map { [RecordChecksum](repeating: RecordChecksum(), count: $0.count) }
+        var journal = base.journal
+        if clock > 0 {
+            journal.addWrite(
+                at: clock, keyCount: layer.tables.reduce(0) { $0 + $1.count },
+                recordCount: summaries.reduce(0) { $0 + $1.count })
+        }
+        try base.reportingDamage {
+            try store.write { put in
+                for (index, table) in layer.tables.enumerated() {
+                    let shard = RecordShard(index: index, unwritten: [table], erasures: erasures[index], stored: base)
+                    summaries[index] = try shard.summarise { change, bytes, checksum, differs in
+                        checksums[index][change.position] = checksum
+                        if differs { try put(change.key.storeKey, bytes) }
+                    }
+                    try writePages(ofShard: index, &journal, put)
+                }
+                var contents = ByteWriter()
+                ShardSummary.encode(summaries, into: &contents)
+                journal.encode(into: &contents)
+                try contents.bytes.withUnsafeBytes { try put(StoredRecords.contentsKey, $0) }
+                try storage.check()
+            }
+        }
+        let result = Result(stored: StoredRecords(storage, store, summaries, journal), checksums: checksums)
+        written.withLock { $0 = result }
+    }
+
+    /// After an erasure a shard loses all its pages, because they name the erased keys.
+    private func writePages(ofShard shard: Int, _ journal: inout ChangeJournal, _ put: KeyValueStore.Put) throws {
+        let table = layer.tables[shard]
+        let isUndated = clock <= 0 || table.values.contains { $0.changedAt <= 0 }
+        let restarts = isUndated || erasures[shard] != base.summaries[shard].erasures
+        for number in base.journal.numbers.prefix(while: { restarts || $0 < journal.numbers.lowerBound }) {
+            try put(ChangeJournal.key(ofPage: number, inShard: shard), UnsafeRawBufferPointer(start: nil, count: 0))
+        }
+        if restarts { return journal.restart(shard: shard, at: clock) }
+        guard table.count > 0 else { return }
+        let key = ChangeJournal.key(ofPage: journal.numbers.upperBound - 1, inShard: shard)
+        try ChangeJournal.page(of: table, at: clock).withUnsafeBytes { try put(key, $0) }
+    }
+}

@@ -1,0 +1,232 @@
+public import Basics
+
+/// The part of the state that grows with the business: a map from keys to records, on disk, with memory as a cache.
+///
+/// It is a value. What a key holds depends only on the changes that were made, never on where the record is. A read
+/// looks into these places, and takes the first that has the key:
+///
+/// 1. The young layer, which takes all changes.
+/// 2. Sealed layers. The newest may be on its way to the store. The others stay while the cache has room.
+/// 3. A view of the store, as it was after the last write.
+///
+/// Sealed layers and views never change, so a copy is cheap, and another thread can read or change it. Only one of the
+/// copies may go on writing to the store. Without a `RecordStorage` all records stay in the young layer.
+public struct Records: Sendable {
+    public static let shardCount = 256
+    /// A key that is not in memory is searched in each layer.
+    private static let maximumSealedLayers = 3
+
+    private var young = RecordLayer()
+    /// Newest first.
+    private var sealed: [RecordLayer] = []
+    public private(set) var stored: StoredRecords
+    /// The write of the newest sealed layer, until `settle` has seen it succeed.
+    public private(set) var pendingWrite: RecordWrite?
+    /// `ShardSummary.erasures` of each shard.
+    private var erasures: [UInt32]
+    /// The log's time, which dates changes for `RecordShard.changedKeys`. With zero, no such journal is kept.
+    public var clock: Int64 = 0
+
+    /// What the young layer had before each change; nil without a savepoint.
+    private var undoLog: [(key: RecordKey, before: CachedRecord?)]?
+    private var savepoint: UInt64 = 0
+
+    /// No records. The store is made when it is first needed.
+    public init(in storage: RecordStorage? = nil) { self.init(StoredRecords(emptyIn: storage)) }
+
+    /// The records of a store that others have written.
+    public init(opening store: any KeyValueStore, in storage: RecordStorage) throws {
+        self.init(try StoredRecords(opening: store, in: storage))
+    }
+
+    private init(_ stored: StoredRecords) {
+        self.stored = stored
+        erasures = stored.summaries.map(\.erasures)
+    }
+
+    // MARK: Reading
+
+    /// Waits for the disk unless the record is in memory or was prefetched.
+    @inline(__always)
+    func read<Part>(_ key: RecordKey, _ part: (borrowing Record) -> Part) -> Part {
+        let shard = key.shard
+        guard let position = young.tables[shard].find(key).position else { return part(unchanged(key).record) }
+        return part(young.tables[shard].values[position].record)
+    }
+
+    @inline(never)
+    private func unchanged(_ key: RecordKey) -> CachedRecord {
+        let shard = key.shard
+        for layer in sealed.indices {
+            guard let position = sealed[layer].tables[shard].find(key).position else { continue }
+            return CachedRecord(
+                record: sealed[layer].tables[shard].values[position].record,
+                stored: sealed[layer].checksums?[shard][position])
+        }
+        return stored[key]
+    }
+
+    /// Reads those that are not in memory from the store, all at once.
+    public func prefetch(_ keys: @autoclosure () -> [RecordKey]) {
+        guard stored.store != nil else { return }
+        var missing = keys()
+        for layer in [young] + sealed {
+            for key in missing { layer.tables[key.shard].prefetch(key) }
+            missing.removeAll { layer.tables[$0.shard].find($0).position != nil }
+        }
+        stored.prefetch(missing)
+    }
+
+    /// One shard as it is now. It keeps none of the others in memory.
+    public subscript(shard index: Int) -> RecordShard {
+        let unwritten = [young.tables[index]] + (pendingWrite == nil ? [] : [sealed[0].tables[index]])
+        return RecordShard(index: index, unwritten: unwritten, erasures: erasures[index], stored: stored)
+    }
+
+    /// Equal for equal records. Costs as much as has changed since the last write.
+    public var summaries: [ShardSummary] { (0..<Self.shardCount).map { self[shard: $0].summary } }
+
+    // MARK: Changing
+
+    @inline(__always)
+    mutating func update<Result>(_ key: RecordKey, _ change: (inout Record) -> Result) -> Result {
+        func measure(_ record: inout Record) -> (result: Result, growth: Int) {
+            let before = record.memoryBytes
+            let result = change(&record)
+            return (result, record.memoryBytes - before)
+        }
+        let position = positionForChange(of: key)
+        let (result, growth) = measure(&young.tables[key.shard].values[position].record)
+        young.size.bytes += growth
+        return result
+    }
+
+    /// Brings the record into the young layer, and keeps what undoes the change.
+    private mutating func positionForChange(of key: RecordKey) -> Int {
+        let shard = key.shard
+        if let position = young.tables[shard].find(key).position {
+            if undoLog != nil, young.tables[shard].values[position].savepoint != savepoint {
+                undoLog?.append((key, young.tables[shard].values[position]))
+                young.tables[shard].values[position].savepoint = savepoint
+            }
+            young.tables[shard].values[position].changedAt = clock
+            return position
+        }
+        var cached = unchanged(key)
+        cached.changedAt = clock
+        cached.savepoint = savepoint
+        undoLog?.append((key, nil))
+        young.size.bytes += cached.record.memoryBytes
+        young.size.counts[Int(key.kind.rawValue)] += 1
+        young.tables[shard].append(key, cached)
+        return young.tables[shard].count - 1
+    }
+
+    /// The content of a record whose kind has a format of its own. No bytes are no record.
+    public subscript(bytes key: RecordKey) -> [UInt8] {
+        get { read(key) { $0.bytes } }
+        set { update(key) { $0.bytes = newValue } }
+    }
+
+    /// Nil without a record. Malformed bytes are a failed read.
+    public func decoded<Value: ByteCodable>(_ key: RecordKey) -> Value? {
+        let bytes = self[bytes: key]
+        do {
+            return bytes.isEmpty ? nil : try Value(decoding: bytes)
+        } catch {
+            stored.storage?.fail(error)
+            return nil
+        }
+    }
+
+    /// Replaces a whole record by bytes from `RecordShard.scan`. No bytes remove it.
+    public mutating func replace(_ key: RecordKey, by encoded: UnsafeRawBufferPointer) throws(MalformedBytes) {
+        let record = try Record(decoding: encoded)
+        update(key) { $0 = record }
+    }
+
+    /// An erasure has changed this record, so no copy of its shard's past may stay.
+    public mutating func noteErasure(of key: RecordKey) { erasures[key.shard] &+= 1 }
+
+    /// For records that were copied from those with these summaries. False, without a change, if they differ.
+    public mutating func adopt(_ expected: [ShardSummary]) -> Bool {
+        guard summaries.elementsEqual(expected, by: { $0.hasSameRecords(as: $1) }) else { return false }
+        erasures = expected.map(\.erasures)
+        return true
+    }
+
+    // MARK: Undo
+
+    public struct Savepoint: Sendable {
+        fileprivate let changes: Int
+        fileprivate let size: CacheSize
+        fileprivate let erasures: [UInt32]
+    }
+
+    /// Later changes can be undone until `releaseSavepoints`. Savepoints may be nested.
+    public mutating func makeSavepoint() -> Savepoint {
+        if undoLog == nil { undoLog = [] }
+        savepoint += 1
+        return Savepoint(changes: undoLog?.count ?? 0, size: young.size, erasures: erasures)
+    }
+
+    public mutating func rollBack(to point: Savepoint) {
+        precondition(undoLog != nil, "the savepoint was released")
+        while undoLog?.count ?? 0 > point.changes, let (key, before) = undoLog?.popLast() {
+            if let before, let position = young.tables[key.shard].find(key).position {
+                young.tables[key.shard].values[position] = before
+            } else {
+                young.tables[key.shard].removeLast()
+            }
+        }
+        young.size = point.size
+        erasures = point.erasures
+    }
+
+    public mutating func releaseSavepoints() { undoLog = nil }
+
+    // MARK: Writing
+
+    public var hasStorage: Bool { stored.storage != nil }
+    public var cachedBytes: Int { sealed.reduce(young.size.bytes) { $0 + $1.size.bytes } }
+
+    /// Whether the young layer must be sealed. It has half of the cache, and the one that is being written has the rest.
+    public var isFull: Bool { stored.storage.map { (young.size + young.size).exceeds($0.cacheSize) } ?? false }
+
+    /// Makes the changes so far the `pendingWrite`, which any thread may run. None may be pending yet.
+    public mutating func seal() {
+        precondition(pendingWrite == nil && undoLog == nil, "only one layer is written at a time, and none is undone")
+        guard hasStorage, !young.isEmpty || erasures != stored.summaries.map(\.erasures) else { return }
+        pendingWrite = RecordWrite(young, erasures: erasures, clock: clock, onto: stored)
+        sealed.insert(exchange(&young, with: RecordLayer()), at: 0)
+    }
+
+    /// Goes on from a write that has succeeded, and drops the layers that have no room. To be called regularly.
+    public mutating func settle() {
+        if let written = pendingWrite?.result {
+            stored = written.stored
+            sealed[0].checksums = written.checksums
+            pendingWrite = nil
+        }
+        while sealed.last?.checksums != nil, let limit = stored.storage?.cacheSize,
+            sealed.count > Self.maximumSealedLayers || sealed.reduce(young.size, { $0 + $1.size }).exceeds(limit)
+        {
+            sealed.removeLast().freeInBackground()
+        }
+    }
+
+    /// Writes all changes to the store on this thread.
+    public mutating func flush() throws {
+        try pendingWrite?.run()
+        settle()
+        seal()
+        try pendingWrite?.run()
+        settle()
+    }
+
+    /// Keeps a replay within its cache. To be called between events. Also throws if a record could not be read.
+    public mutating func flushIfFull() throws {
+        try stored.storage?.check()
+        if isFull { try flush() } else { settle() }
+    }
+}

@@ -1,0 +1,163 @@
+public import Basics
+import Dispatch
+import Synchronization
+
+/// Where records go that have no room in memory.
+///
+/// Features and counters read records in many places, and none could go on without one. So a read does not throw. It
+/// calls `onFailure`, in which a node ends. If that returns, the read finds nothing, and `check` and all later writes
+/// throw.
+public final class RecordStorage: Sendable {
+    let cacheSize: CacheSize
+    let makeStore: @Sendable () throws -> any KeyValueStore
+    private let onFailure: @Sendable (any Error) -> Void
+    private let failure = Mutex<(any Error)?>(nil)
+
+    /// - Parameter makeStore: makes an empty one.
+    public init(
+        cacheSize: CacheSize, onFailure: @escaping @Sendable (any Error) -> Void = { _ in },
+        makeStore: @escaping @Sendable () throws -> any KeyValueStore
+    ) {
+        self.cacheSize = cacheSize
+        self.onFailure = onFailure
+        self.makeStore = makeStore
+    }
+
+    /// Throws the error of the first read that has failed.
+    public func check() throws { if let error = failure.withLock({ $0 }) { throw error } }
+
+    func fail(_ error: any Error) {
+        failure.withLock { $0 = $0 ?? error }
+        onFailure(error)
+    }
+}
+
+/// The records in a store after one write. They never change, so all threads share what was read of them lately.
+public final class StoredRecords: Sendable {
+    /// The key under which the store has its summaries and its journal's table of contents.
+    static let contentsKey = StoreKey(prefix: .max, high: .max)
+    /// So many keys are worth a thread.
+    private static let keysOfReader = 256
+
+    public let storage: RecordStorage?
+    /// Nil before the first write.
+    public let store: (any KeyValueStore)?
+    public let summaries: [ShardSummary]
+    let journal: ChangeJournal
+    private let view: (any KeyValueView)?
+    private let fetched = Mutex(FetchedRecords())
+
+    init(
+        _ storage: RecordStorage?, _ store: (any KeyValueStore)?, _ summaries: [ShardSummary], _ journal: ChangeJournal
+    ) {
+        self.storage = storage
+        self.store = store
+        self.summaries = summaries
+        self.journal = journal
+        view = store?.view()
+    }
+
+    convenience init(emptyIn storage: RecordStorage?) {
+        self.init(storage, nil, Array(repeating: ShardSummary(), count: Records.shardCount), ChangeJournal())
+    }
+
+    convenience init(opening store: any KeyValueStore, in storage: RecordStorage) throws {
+        var contents: [UInt8] = []
+        try store.view().read([Self.contentsKey]) { contents = Array($1) }
+        let (summaries, journal) = try contents.withUnsafeBytes { bytes in
+            var reader = ByteReader(bytes)
+            return (try ShardSummary.decodeAll(from: &reader), try ChangeJournal(from: &reader))
+        }
+        self.init(storage, store, summaries, journal)
+    }
+
+    /// Removes all that these records have replaced from the store's files. False while older ones are still being read.
+    public func compact() throws -> Bool {
+        guard let store, let view else { return true }
+        return try reportingDamage { try store.compact(through: view) }
+    }
+
+    // MARK: Reading
+
+    subscript(key: RecordKey) -> CachedRecord {
+        guard view != nil else { return CachedRecord() }
+        return fetched.withLock { $0.use(key, limit: fetchedBytes) } ?? fetch([key])[0]
+    }
+
+    /// Threads share many keys, so that they wait for the disk together.
+    func prefetch(_ keys: [RecordKey]) {
+        let missing = fetched.withLock { fetched in keys.filter { fetched.use($0, limit: fetchedBytes) == nil } }
+        let sorted = missing.map(\.storeKey).sorted()
+        let distinct = sorted.indices.compactMap {
+            $0 > 0 && sorted[$0 - 1] == sorted[$0] ? nil : RecordKey(sorted[$0])
+        }
+        let readers = (distinct.count + Self.keysOfReader - 1) / Self.keysOfReader
+        DispatchQueue.concurrentPerform(iterations: readers) { reader in
+            _ = fetch(Array(distinct[(reader * Self.keysOfReader)...].prefix(Self.keysOfReader)))
+        }
+    }
+
+    private var fetchedBytes: Int { min((storage?.cacheSize.bytes ?? 0) / 16, 8 << 20) }
+
+    private func fetch(_ keys: [RecordKey]) -> [CachedRecord] {
+        var records = [CachedRecord](repeating: CachedRecord(), count: keys.count)
+        read(keys) { index, bytes in
+            records[index] = CachedRecord(
+                record: try Record(decoding: bytes), stored: RecordChecksum(keys[index], bytes))
+        }
+        fetched.withLock { for (key, record) in zip(keys, records) { $0.add(key, record, limit: fetchedBytes) } }
+        return records
+    }
+
+    /// The keys must ascend.
+    func read(_ keys: [RecordKey], found: (Int, UnsafeRawBufferPointer) throws -> Void) {
+        guard !keys.isEmpty else { return }
+        do { try view?.read(keys.map(\.storeKey)[...], found: found) } catch { storage?.fail(error) }
+    }
+
+    func scan(_ keys: ClosedRange<StoreKey>, next: (StoreKey, UnsafeRawBufferPointer) throws -> Bool) throws {
+        // The caller's errors say nothing about the store.
+        var last: Result<Bool, any Error> = .success(true)
+        try reportingDamage {
+            try view?.scan(keys) { key, bytes in
+                last = Result { try next(key, bytes) }
+                return (try? last.get()) ?? false
+            }
+        }
+        _ = try last.get()
+    }
+
+    /// Other errors, such as a full disk, may pass.
+    func reportingDamage<Value>(_ work: () throws -> Value) throws -> Value {
+        do {
+            return try work()
+        } catch {
+            if case FileError.damaged = error { storage?.fail(error) }
+            throw error
+        }
+    }
+}
+
+/// The results of the latest reads, absent keys included, in two generations of at most `limit` bytes.
+private struct FetchedRecords {
+    private var young = RecordTable()
+    private var old = RecordTable()
+    private var youngBytes = 0
+
+    mutating func use(_ key: RecordKey, limit: Int) -> CachedRecord? {
+        if let found = young[key] { return found }
+        guard let found = old[key] else { return nil }
+        add(key, found, limit: limit)
+        return found
+    }
+
+    mutating func add(_ key: RecordKey, _ cached: CachedRecord, limit: Int) {
+        guard young.find(key).position == nil else { return }
+        if youngBytes > limit {
+            old = exchange(&young, with: RecordTable(reserving: young.count))
+            youngBytes = 0
+        }
+        young.append(key, cached)
+        youngBytes += cached.record.memoryBytes
+    }
+}

@@ -1,0 +1,46 @@
+import Detection
+import Ledger
+package import Raft
+
+/// Hands changed records and checkpoints to their writer, one at a time.
+///
+/// Only committed changes may reach the store, so records are sealed between two of the leader's entries. While the
+/// cache is full and the write before has not ended, the sequencer neither takes proposals nor folds entries.
+extension Sequencer {
+    /// What is due meanwhile remains due.
+    func saveIfDue(isUrgent: Bool = false) {
+        let isIdle = checkpoints.isIdle
+        state.records.settle()
+        guard isIdle else { return }
+        if let failed = state.records.pendingWrite { return checkpoints.write(failed) }
+        let seals = state.records.hasStorage
+        guard state.pendingCount == 0 || !seals else { return }
+        let isUrgent = exchange(&isCheckpointWanted, with: false) || isUrgent
+        if schedule.isDue(at: folded, newestBytes: checkpoints.newestBytes, isUrgent: isUrgent) {
+            if seals { state.records.seal() }
+            checkpoints.write(committedFold)
+        } else if state.records.isFull {
+            state.records.seal()
+            if let write = state.records.pendingWrite { checkpoints.write(write) }
+        }
+    }
+
+    /// False if the records must be written first.
+    func makeRoom() -> Bool {
+        if state.records.isFull { saveIfDue() }
+        return !state.records.isFull
+    }
+
+    /// Whether the thread must look at the writer again without an input.
+    var waitsForWriter: Bool { isCheckpointWanted || state.records.pendingWrite != nil || state.records.isFull }
+
+    /// Has a checkpoint written as soon as possible, unless the newest one on disk has all that is folded.
+    package func requestCheckpoint(after newest: LogIndex) {
+        enter(
+            .call { sequencer in
+                guard let sequencer else { return }
+                sequencer.schedule = CheckpointSchedule(last: newest, bytesBetween: sequencer.limits.bytesPerCheckpoint)
+                sequencer.isCheckpointWanted = true
+            })
+    }
+}

@@ -1,0 +1,109 @@
+import Basics
+import Detection
+
+/// A payment as the index takes it.
+struct IndexedPayment {
+    let id: TransactionID
+    let fingerprint: UInt64
+    let userKey: UInt64
+    let occurredAtMicroseconds: Int64
+    let references: ReferenceKeys
+
+    func entry(deletions: UInt64) -> IndexEntry {
+        let day = IndexEntry.Payment.day(of: occurredAtMicroseconds)
+        return IndexEntry(
+            content: fingerprint, lifetime: .payment(.init(userKey: userKey, day: day, deletions: deletions)))
+    }
+}
+
+extension ProposedRecord {
+    var indexed: IndexedPayment {
+        IndexedPayment(
+            id: id, fingerprint: fingerprint, userKey: userKey, occurredAtMicroseconds: occurredAtMicroseconds,
+            references: references)
+    }
+}
+
+extension LedgerRecord {
+    var indexed: IndexedPayment {
+        IndexedPayment(
+            id: id, fingerprint: fingerprint, userKey: userKey, occurredAtMicroseconds: occurredAtMicroseconds,
+            references: references)
+    }
+}
+
+/// Undoes insertions into the bounded maps of versions before 0.4.
+struct IndexUndo: Sendable {
+    var ids: [GenerationalMap<TransactionID, UInt64>.Undo] = []
+    var keys: [GenerationalMap<IdempotencyKey, KnownKey>.Undo] = []
+    var labels: [GenerationalMap<UInt64, LabelOutcome>.Undo] = []
+}
+
+/// The index of ids, references, Idempotency-Keys and labels' numbers.
+///
+/// From version 0.4 on it is in the records and forgets nothing. Earlier versions keep the latest in bounded maps, and
+/// the leader looks the others up in PostgreSQL. After the upgrade those maps stay as they are, and so do the look-ups,
+/// until the records have all stored payments.
+extension LedgerState {
+    var hasRecords: Bool { control.clusterVersion >= .v0_4 }
+
+    func fingerprint(of id: TransactionID) -> UInt64? { records[entry: RecordKey(id)]?.content ?? ids[id] }
+
+    func knownKey(_ key: IdempotencyKey) -> KnownKey? {
+        guard let entry = records[entry: RecordKey(key)], let payments = entry.payments else { return keys[key] }
+        let time: Int64 = if case .since(let start) = entry.lifetime { start } else { 0 }
+        return KnownKey(
+            first: payments.first, count: Int(payments.count), fingerprint: entry.content, acceptedAtMicroseconds: time)
+    }
+
+    func outcome(ofLabel number: UInt64) -> LabelOutcome? {
+        guard let entry = records[entry: RecordKey(.labelNumber, number)] else { return takenLabels[number] }
+        return LabelOutcome(rawValue: UInt8(clamping: entry.content))
+    }
+
+    func prefetch(_ payments: some Sequence<IndexedPayment>) {
+        records.prefetch(
+            payments.reduce(into: []) { keys, payment in
+                keys.append(RecordKey(payment.id))
+                for reference in payment.references { keys.append(RecordKey(reference)) }
+            })
+    }
+
+    mutating func insertID(of payment: IndexedPayment, _ mark: EntryMark, _ undo: inout IndexUndo) {
+        control.transactionCount += 1
+        guard hasRecords else {
+            return undo.ids.append(ids.set(payment.id, payment.fingerprint, mark, at: timeMicroseconds))
+        }
+        records[entry: RecordKey(payment.id)] = payment.entry(deletions: control.privacy.deletions)
+    }
+
+    mutating func insertReferences(of payment: IndexedPayment, _ mark: EntryMark, _ undo: inout IndexUndo) {
+        for reference in payment.references {
+            guard hasRecords else {
+                let key = LedgerKey(key: reference, fingerprint: payment.fingerprint, first: payment.id, count: 1)
+                insert(key, at: 0, mark, &undo)
+                continue
+            }
+            var entry = payment.entry(deletions: control.privacy.deletions)
+            entry.payments = (payment.id, 1)
+            records[entry: RecordKey(reference)] = entry
+        }
+    }
+
+    mutating func insert(_ key: LedgerKey, at time: Int64, _ mark: EntryMark, _ undo: inout IndexUndo) {
+        guard hasRecords else {
+            let known = KnownKey(
+                first: key.first, count: key.count, fingerprint: key.fingerprint, acceptedAtMicroseconds: time)
+            return undo.keys.append(keys.set(key.key, known, mark, at: timeMicroseconds))
+        }
+        records[entry: RecordKey(key.key)] = IndexEntry(
+            content: key.fingerprint, lifetime: .since(time), payments: (key.first, UInt32(key.count)))
+    }
+
+    mutating func insertNumber(of label: LedgerLabel, at time: Int64, _ undo: inout IndexUndo) {
+        guard let number = label.number else { return }
+        guard hasRecords else { return undo.labels.append(takenLabels.set(number, label.outcome)) }
+        records[entry: RecordKey(.labelNumber, number)] = IndexEntry(
+            content: UInt64(label.outcome.rawValue), lifetime: .since(time))
+    }
+}

@@ -1,0 +1,50 @@
+import Basics
+public import Detection
+import DiskStore
+
+/// Where a process keeps the records of its states, and how much memory each may take.
+///
+/// Each state gets a store of its own in `directory`, which ends with it. A checkpoint's folder has hard links to the
+/// store's files, and a state that begins at a checkpoint links them back. So neither copies anything.
+public struct StateStorage: Sendable {
+    public let directory: String
+    public let configuration: LedgerConfiguration
+    /// For records in memory and the store's own cache together.
+    public var cacheBytes: Int
+    /// See `RecordStorage`.
+    public var onFailure: @Sendable (any Error) -> Void = { _ in }
+
+    public init(directory: String, configuration: LedgerConfiguration, cacheBytes: Int) {
+        self.directory = directory
+        self.configuration = configuration
+        self.cacheBytes = cacheBytes
+    }
+
+    /// For a state beside the node's own, such as a backtest's. Its failures don't end the node.
+    public var secondary: StateStorage {
+        StateStorage(directory: directory, configuration: configuration, cacheBytes: cacheBytes / 6)
+    }
+
+    private var storeCacheBytes: Int { cacheBytes / 4 }
+
+    public func makeRecordStorage() -> RecordStorage {
+        let size = CacheSize(
+            bytes: cacheBytes - storeCacheBytes,
+            counts: [
+                .user: configuration.users, .merchant: configuration.merchants, .id: configuration.transactionIDs,
+                .key: configuration.idempotencyKeys,
+            ])
+        return RecordStorage(cacheSize: size, onFailure: onFailure) {
+            try DiskStore(in: directory, cacheBytes: storeCacheBytes)
+        }
+    }
+
+    public func emptyState() -> LedgerState { LedgerState(configuration: configuration, in: makeRecordStorage()) }
+
+    /// A working copy of the records that were saved in this folder. None if there is no such folder.
+    public func records(savedIn folder: String) throws -> Records {
+        guard FileSystem.exists(folder) else { return Records(in: makeRecordStorage()) }
+        let store = try DiskStore(in: directory, copying: folder, cacheBytes: storeCacheBytes)
+        return try Records(opening: store, in: makeRecordStorage())
+    }
+}
