@@ -93,7 +93,7 @@ groups:
           summary: Most payments at node {{ $labels.node }} have one device or private IP address.
           description: "`redoubt cluster status` says what to do."
       - alert: RedoubtDiskFull
-        expr: max_over_time(redoubt_problem{kind=~"log_disk|database"}[1m]) == 1
+        expr: max_over_time(redoubt_problem{kind=~"log_disk|state|database"}[1m]) == 1
         for: 2m
         labels: { severity: critical }
         annotations:

@@ -60,7 +60,8 @@ public struct ClusterStatus: Codable, Equatable, Sendable {
     public struct Problem: Codable, Equatable, Sendable {
         /// Later versions may add some.
         public static let kinds = [
-            "log_disk", "database", "clock", "content", "unchecked", "lock", "log_time", "one_device", "one_ip",
+            "log_disk", "state", "database", "clock", "content", "unchecked", "lock", "log_time", "one_device",
+            "one_ip",
         ]
 
         public var kind, detail: String

@@ -4588,7 +4588,7 @@ components:
             type: object
             required: [kind, detail, takes_out_of_service]
             properties:
-              kind: { type: string, examples: [log_disk, database, clock, content, unchecked, lock, log_time, one_device, one_ip] }
+              kind: { type: string, examples: [log_disk, state, database, clock, content, unchecked, lock, log_time, one_device, one_ip] }
               detail: { type: string }
               takes_out_of_service: { type: boolean, description: The node is not ready and does not lead. }
         repair: { $ref: "#/components/schemas/Repair" }
@@ -4930,8 +4930,8 @@ components:
         only_for_models: { type: boolean, description: The active rules don't have it. They may have another one of the same name. }
         window_seconds: { type: integer }
         cells: { type: integer, description: In use. A cell holds a key's events of one slot of time. }
-        capacity: { type: integer, description: In cells. }
-        evicted: { type: integer, description: Cells that were dropped early to make room. }
+        capacity: { type: integer, description: In cells. It is a limit only before cluster version 0.4. }
+        evicted: { type: integer, description: Cells that were dropped early to make room before cluster version 0.4. }
         filling: { type: boolean, description: It still reads the transactions that were stored before it. }
         exact: { type: boolean, description: It has all events of a window that ends now. }
         missing_through: { type: string, format: date-time, description: Events up to this time may be missing; absent if none is. }

@@ -38,7 +38,7 @@ extension Replica {
 
     /// A node may lead while none of them holds.
     public enum ReasonNotToLead: Sendable {
-        case maintenance, stopping, clock, content
+        case maintenance, stopping, clock, content, state
     }
 
     /// The member may also be at this address: see `PeerTransport.suggest`.

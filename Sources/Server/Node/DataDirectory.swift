@@ -27,6 +27,8 @@ package struct DataDirectory: Sendable {
     private var givenUp: String { path + "/given-up" }
     /// This file exists while the node's tables are known to be damaged. It says how.
     var damaged: String { path + "/damaged" }
+    /// This file exists from the finding of damage in the state's store until a start has a sound state. It says how.
+    private var stateDamaged: String { path + "/state-damaged" }
     /// This file exists from the first change of a restore to its end.
     private var restoring: String { path + "/restoring" }
 
@@ -55,6 +57,15 @@ package struct DataDirectory: Sendable {
         try? FileManager.default.moveItem(atPath: path, toPath: path + ".damaged")
     }
 
+    var stateDamage: String? {
+        FileManager.default.contents(atPath: stateDamaged).map { String(decoding: $0, as: UTF8.self) }
+    }
+
+    func setStateDamage(_ damage: String?) throws {
+        guard let damage else { return try FileSystem.removeDurably(stateDamaged) }
+        try FileSystem.replace(stateDamaged, by: Array(damage.utf8))
+    }
+
     // MARK: Lives
 
     /// Moves the log and the checkpoints of this life aside, under a name with the time. They are not read again, and
@@ -62,7 +73,7 @@ package struct DataDirectory: Sendable {
     func setLifeAside() throws {
         let aside = "\(path)/former-\(Int(Date().timeIntervalSince1970))"
         try Self.make(aside)
-        for part in ["log", "checkpoints", "identity", "installing", "members", "given-up"] {
+        for part in ["log", "checkpoints", "identity", "installing", "members", "state-damaged", "given-up"] {
             let from = "\(path)/\(part)"
             guard FileSystem.exists(from) else { continue }
             try FileManager.default.moveItem(atPath: from, toPath: "\(aside)/\(part)")
@@ -117,7 +128,7 @@ package struct DataDirectory: Sendable {
     func beginRestore() throws {
         try FileSystem.replace(restoring, by: [])
         for directory in [log, checkpoints] { remove(in: directory) { $0 != "." && $0 != ".." } }
-        for file in [identity, register, maintenance, givenUp, damaged, path + "/installing"] {
+        for file in [identity, register, maintenance, givenUp, damaged, stateDamaged, path + "/installing"] {
             try FileSystem.remove(file)
         }
     }

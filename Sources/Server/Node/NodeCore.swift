@@ -50,9 +50,9 @@ final class NodeCore: Sendable {
         let (log, recovered) = try RaftLog.open(
             logOptions, onDurable: { listener.persisted($0) }, onFailure: { end.fail($0) })
         self.log = log
-        var storage = configuration.stateStorage
-        storage.onFailure = { end.fail($0) }
-        let fold = try Self.newestFold(directory, configuration, storage, founding: identity.founding, logger)
+        let recovery = StateRecovery(configuration, end: end)
+        let fold = try recovery.newestFold(founding: identity.founding)
+        try recovery.finish(with: fold, logBase: recovered.baseIndex, history: history)
         try Self.check(recovered, against: fold, logger)
 
         let pace = Pace(bytesPerSecond: configuration.limits.backgroundBytesPerSecond)
@@ -71,7 +71,7 @@ final class NodeCore: Sendable {
             options: configuration.replicaOptions(as: identity.node, in: directory, pace: pace), logger: logger)
         listener.attach(replica)
         var options = configuration.coordinatorOptions(as: identity.node)
-        options.storage = storage
+        options.storage = recovery.storage
         coordinator = Coordinator(
             replica: replica, store: store,
             checkpoints: CheckpointWriter(
@@ -94,26 +94,6 @@ final class NodeCore: Sendable {
             access.recallRevocations(in: entries)
             recalled = entries.last?.index ?? recovered.lastIndex
         }
-    }
-
-    /// The fold from the newest checkpoint that is whole.
-    static func newestFold(
-        _ directory: DataDirectory, _ configuration: NodeConfiguration, _ storage: StateStorage, founding: Membership,
-        _ logger: Logger
-    ) throws -> CommittedFold {
-        let (checkpoint, damaged) = try LedgerCheckpoint.newest(
-            in: directory.checkpoints, clusterID: configuration.clusterID)
-        for damage in damaged {
-            logger.error("unreadable checkpoint, set aside", metadata: ["error": "\(damage)"])
-            directory.setAside(damage)
-        }
-        guard let checkpoint else {
-            return CommittedFold(
-                state: storage.emptyState(), term: .zero, membership: founding)
-        }
-        return CommittedFold(
-            state: try checkpoint.open(in: directory.checkpoints, storage),
-            term: checkpoint.term, membership: checkpoint.membership)
     }
 
     static func check(_ recovered: RecoveredLog, against fold: CommittedFold, _ logger: Logger) throws {
@@ -152,6 +132,7 @@ final class NodeCore: Sendable {
     func stop() async {
         backtests.stop()
         suggestions.stop()
+        await coordinator.checkpointBeforeStop()
         coordinator.stop()
         await replica.stop()
     }

@@ -52,6 +52,11 @@ struct ProcessEnd: Sendable {
         } catch {
             fail(error)
         }
+        restart()
+    }
+
+    /// Replaces the process by a new one with the same arguments.
+    func restart() -> Never {
         // Sockets that stay open across the exec would block the new program's ports.
         let descriptors = (try? FileManager.default.contentsOfDirectory(atPath: "/proc/self/fd")) ?? []
         for descriptor in descriptors.compactMap(Int32.init) where descriptor > STDERR_FILENO {

@@ -28,6 +28,7 @@ package final class CheckpointWriter: Sendable {
         /// The size of the newest checkpoint.
         var bytes = 0
         var failure: (error: any Error, at: ContinuousClock.Instant)?
+        var stateProblem: String?
     }
 
     /// - Parameters:
@@ -69,8 +70,19 @@ package final class CheckpointWriter: Sendable {
     }
 
     package func write(_ records: RecordWrite) {
-        inBackground("the state can't be written to its store") { try records.run() }
+        inBackground("the state can't be written to its store") { [self] in
+            do {
+                try records.run()
+                content.withLock { $0.stateProblem = nil }
+            } catch {
+                content.withLock { $0.stateProblem = "the state can't be written: \(error)" }
+                throw error
+            }
+        }
     }
+
+    /// Nil unless changed records wait in memory because their write has failed.
+    package var stateProblem: String? { content.withLock { $0.stateProblem } }
 
     /// Nil if the newest checkpoint on disk is at least as new.
     private func prepare(_ fold: consuming CommittedFold) throws -> LedgerCheckpoint? {
@@ -144,6 +156,7 @@ package final class CheckpointWriter: Sendable {
         content.withLock { content in
             content.indexes = (content.indexes + [index]).suffix(Self.kept)
             content.bytes = checkpoint.state.count
+            content.stateProblem = nil
         }
         try LedgerCheckpoint.removeOld(in: directory, keeping: Self.kept)
         logger.info("checkpoint written", metadata: ["index": "\(index)"])
@@ -155,7 +168,8 @@ package final class CheckpointWriter: Sendable {
 /// newest checkpoint has, so that writing checkpoints never costs more than writing the log.
 package struct CheckpointSchedule {
     private let bytesBetween: Int
-    private var bytes = 0
+    /// Of the log since the last checkpoint.
+    private(set) var bytes = 0
     private(set) var last: LogIndex
 
     package init(last: LogIndex, bytesBetween: Int) {

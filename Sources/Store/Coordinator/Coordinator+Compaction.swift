@@ -48,13 +48,23 @@ extension Coordinator {
         }
     }
 
+    /// Spares the next start a long replay. Before version 0.4 the checkpoint would take longer than that.
+    package func checkpointBeforeStop() async {
+        guard clusterVersion >= .v0_4, let bytes = try? await sequencer.bytesSinceCheckpoint(), bytes > 4 << 20 else {
+            return
+        }
+        // The writer logs a failure, and the log has all entries.
+        try? await writeCheckpoint(within: .seconds(5))
+    }
+
     /// Returns when a checkpoint with all that is folded now is durable.
-    package func writeCheckpoint() async throws {
+    package func writeCheckpoint(within limit: Duration? = nil) async throws {
         let start = ContinuousClock.now
         let index = foldedIndex
         sequencer.requestCheckpoint(after: checkpoints.newestIndex)
         while checkpoints.newestIndex < index {
             if let failure = checkpoints.failure, failure.at > start { throw failure.error }
+            if let limit, .now > start + limit { throw CancellationError() }
             try await Task.sleep(for: .milliseconds(10))
         }
     }

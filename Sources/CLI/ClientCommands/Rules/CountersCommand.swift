@@ -4,7 +4,7 @@ import ArgumentParser
 struct CountersCommand: AdministrationCommand {
     static let configuration = CommandConfiguration(
         commandName: "counters",
-        abstract: "Show the counters of rules and models: how full they are, and whether exact.")
+        abstract: "Show the counters of rules and models: how large they are, and whether exact.")
 
     @OptionGroup var administration: AdministrationOptions
 

@@ -121,20 +121,4 @@ public struct RecordShard: Sendable {
         }
         return keys.sorted()
     }
-
-    /// Reads all that the store has of the shard, and treats a difference from its summary as damage.
-    ///
-    /// - Parameter progress: gets the size of each record.
-    public func scrub(progress: (Int) throws -> Void) throws {
-        var found = ShardSummary()
-        try RecordShard(index: index, unwritten: [], erasures: erasures, stored: stored).scan { key, bytes in
-            found.add(key, bytes)
-            try progress(bytes.count)
-            return true
-        }
-        guard !found.hasSameRecords(as: stored.summaries[index]) else { return }
-        try stored.reportingDamage {
-            throw FileError.damaged(path: "the state's store", reason: "shard \(index) does not fit its digest")
-        }
-    }
 }

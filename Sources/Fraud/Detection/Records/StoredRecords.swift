@@ -77,6 +77,23 @@ public final class StoredRecords: Sendable {
         return try reportingDamage { try store.compact(through: view) }
     }
 
+    /// Reads a whole shard, and treats a difference from its summary as damage.
+    package func scrub(shard index: Int, pace: Pace = .unlimited) throws {
+        var found = ShardSummary()
+        var unpaid = 0
+        try RecordShard(index: index, unwritten: [], erasures: 0, stored: self).scan { key, bytes in
+            found.add(key, bytes)
+            unpaid += bytes.count
+            if unpaid >= 256 << 10 { pace.spend(exchange(&unpaid, with: 0)) }
+            return true
+        }
+        pace.spend(unpaid)
+        guard !found.hasSameRecords(as: summaries[index]) else { return }
+        try reportingDamage {
+            throw FileError.damaged(path: "the state's store", reason: "shard \(index) does not fit its digest")
+        }
+    }
+
     // MARK: Reading
 
     subscript(key: RecordKey) -> CachedRecord {

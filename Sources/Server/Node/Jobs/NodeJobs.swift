@@ -22,6 +22,7 @@ struct NodeJobs: NodePart {
         let jobs: [(any Service)?] = [
             Job(loops: [{ await checkEverySecond() }]),
             Job(loops: [{ await scrubber.run() }, { await core.transfer.pace.run() }]),
+            Job(loops: [{ await StateWatch(core: core).keepScrubbing() }]),
             learning,
             Job(loops: [{ await upkeep.run() }]),
             tokenKeys,
@@ -45,6 +46,7 @@ struct NodeJobs: NodePart {
         while await sleepUntilNext(.seconds(1)) {
             await clockWatch.tick()
             await scrubber.damageReport.tick()
+            await StateWatch(core: core).tick()
             await backupsEnd.tick()
         }
     }

@@ -66,8 +66,7 @@ struct RecoveredTimeline: Codable {
             let membership = found.outlines.last?.membership
         else { return }
 
-        let fold = try NodeCore.newestFold(
-            directory, configuration, configuration.stateStorage, founding: identity.founding, logger)
+        let fold = try StateRecovery(configuration, end: end).newestFold(founding: identity.founding)
         if fold.index < LogIndex(base) {
             try NodeCore.check(found, against: fold, logger)
             var state = fold.state

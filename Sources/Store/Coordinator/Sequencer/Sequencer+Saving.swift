@@ -34,6 +34,9 @@ extension Sequencer {
     /// Whether the thread must look at the writer again without an input.
     var waitsForWriter: Bool { isCheckpointWanted || state.records.pendingWrite != nil || state.records.isFull }
 
+    /// How much of the log a restart would fold again.
+    func bytesSinceCheckpoint() async throws -> Int { try await call { $0.schedule.bytes } }
+
     /// Has a checkpoint written as soon as possible, unless the newest one on disk has all that is folded.
     package func requestCheckpoint(after newest: LogIndex) {
         enter(

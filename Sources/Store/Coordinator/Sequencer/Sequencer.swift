@@ -263,7 +263,7 @@ package final class Sequencer: @unchecked Sendable {
     /// The committed state of the fold.
     package func committedFold() async throws -> CommittedFold { try await call { $0.committedFold } }
 
-    private func call<Value: Sendable>(
+    func call<Value: Sendable>(
         _ body: @escaping @Sendable (Sequencer) throws -> Value
     ) async throws -> Value {
         try await withCheckedThrowingContinuation { continuation in

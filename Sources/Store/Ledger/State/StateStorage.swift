@@ -39,6 +39,9 @@ public struct StateStorage: Sendable {
         }
     }
 
+    /// Removes the stores of processes that were killed.
+    public func removeLeftovers() { DiskStore.removeLeftovers(in: directory) }
+
     public func emptyState() -> LedgerState { LedgerState(configuration: configuration, in: makeRecordStorage()) }
 
     /// A working copy of the records that were saved in this folder. None if there is no such folder.

@@ -84,6 +84,7 @@ final class Purger: NodePart {
         }
         guard coordinator.hasCompacted(through: purge.last) else { return }
         try directory.purge(through: purge.last)
+        configuration.stateStorage.removeLeftovers()
         // A transfer that was given up has left a copy of the state.
         if replica.overview.current.incomingSnapshot == nil {
             SnapshotFile.removeIncoming(in: directory.snapshots, except: [core.transfer.unfinishedSnapshot])

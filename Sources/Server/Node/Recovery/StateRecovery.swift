@@ -1,0 +1,85 @@
+import API
+import Basics
+import Coordinator
+import Detection
+import Dispatch
+import Ledger
+import Logging
+import Raft
+
+/// Finds the state with which a node starts, also after its store was found damaged.
+///
+/// A node can neither judge nor fold without a record, so it restarts as soon as it reads damage. Checkpoints share files
+/// with the store, and may have the same damage. That start therefore reads each checkpoint's records whole before it
+/// uses one. If the log reaches back to none that is sound, the node begins a new life and gets a snapshot.
+struct StateRecovery {
+    private static let isEnding = DispatchSemaphore(value: 1)
+
+    let storage: StateStorage
+    private let directory: DataDirectory
+    private let clusterID: String
+    private let end: ProcessEnd
+
+    init(_ configuration: NodeConfiguration, end: ProcessEnd) {
+        var storage = configuration.stateStorage
+        storage.onFailure = { error in
+            // Several readers may fail at once. The others wait here for the end of the process.
+            Self.isEnding.wait()
+            // Records that pass their checksums and can't be decoded would be the same at every node.
+            guard case FileError.damaged = error else { end.fail(error) }
+            end.logger.critical("the state's store is damaged, so the node restarts", metadata: ["error": "\(error)"])
+            do { try end.directory.setStateDamage("\(error)") } catch { end.fail(error) }
+            end.restart()
+        }
+        self.storage = storage
+        self.end = end
+        directory = end.directory
+        clusterID = configuration.clusterID
+    }
+
+    /// From the newest checkpoint that is sound. Damaged ones are set aside.
+    func newestFold(founding: Membership) throws -> CommittedFold {
+        storage.removeLeftovers()
+        while true {
+            let (checkpoint, damaged) = try LedgerCheckpoint.newest(in: directory.checkpoints, clusterID: clusterID)
+            for damage in damaged { setAside(damage) }
+            guard let checkpoint else {
+                return CommittedFold(state: storage.emptyState(), term: .zero, membership: founding)
+            }
+            do {
+                if directory.stateDamage != nil { try readRecords(of: checkpoint) }
+                return CommittedFold(
+                    state: try checkpoint.open(in: directory.checkpoints, storage), term: checkpoint.term,
+                    membership: checkpoint.membership)
+            } catch FileError.damaged(let path, let reason) {
+                try directory.setStateDamage("\(FileError.damaged(path: path, reason: reason))")
+                let file = "\(directory.checkpoints)/\(LedgerCheckpoint.fileName(index: checkpoint.index))"
+                setAside(.damaged(path: file, reason: "in its records: \(reason)"))
+                guard !FileSystem.exists(file) else { throw FileError.damaged(path: path, reason: reason) }
+            }
+        }
+    }
+
+    private func readRecords(of checkpoint: LedgerCheckpoint) throws {
+        let records = try checkpoint.open(in: directory.checkpoints, storage.secondary).records
+        for shard in 0..<Records.shardCount { try records.stored.scrub(shard: shard) }
+    }
+
+    private func setAside(_ damage: FileError) {
+        end.logger.error("unreadable checkpoint, set aside", metadata: ["error": "\(damage)"])
+        directory.setAside(damage)
+    }
+
+    /// Ends the repair, if this start is one. A node without another voter keeps its files for the operator.
+    ///
+    /// - Parameter logBase: the index before the log's first entry.
+    func finish(with fold: CommittedFold, logBase: LogIndex, history: History) throws {
+        guard let damage = directory.stateDamage else { return }
+        if logBase > fold.index {
+            if directory.knownMembers.voters.count > 1 { end.beginNewLife(because: damage) }
+            return
+        }
+        history.record(.content, term: .zero, index: nil, "the state is rebuilt after entry \(fold.index): \(damage)")
+        try directory.setStateDamage(nil)
+    }
+}

@@ -1,0 +1,121 @@
+"""The state on disk: small caches, an erasure, and a store that is damaged or takes no writes."""
+
+import json
+import re
+from contextlib import suppress
+
+from clusters import NODES, ClusterTest
+from waiting import eventually
+
+
+def is_ready(cluster, node):
+    with suppress(OSError):
+        return cluster.request("GET", "/health/ready", node=node)[0] == 200
+    return False
+
+
+def tables(cluster, node):
+    return list(cluster.home.glob(f"node-{node}/data/checkpoints/*.records/*.sst"))
+
+
+class State(ClusterTest):
+    def setUp(self):
+        super().setUp()
+        self.nodes = self.cluster(limits={"users_remembered": 1000, "scrub_rest_seconds": 1})
+        self.nodes.script("up", "--no-sample")
+        self.ada = [self.pay("ada", number) for number in range(3)]
+        self.grace = [self.pay("grace", 0)]
+        self.crowd()
+
+    def pay(self, user, number):
+        payment = {"user_id": user, "amount": 4, "currency": "EUR", "merchant": "bakery", "country": "DE"}
+        payment |= {"reference": f"order-{number}-of-{user}", "device_id": f"phone of {user}", "ip": "203.0.113.9"}
+        return self.nodes.ask("POST", "/transactions", json.dumps(payment))["transaction_id"]
+
+    def crowd(self):
+        for _ in range(4):
+            self.nodes.pay(600, node=self.nodes.leader())
+
+    def known_payments(self, user, node):
+        return self.nodes.ask("GET", f"/users/{user}/profile", node=node)["payments"]
+
+    def follower(self):
+        return max(set(NODES) - {self.nodes.leader()})
+
+    def test_nodes_with_different_caches_forget_nothing_and_stay_equal(self):
+        node = self.follower()
+        self.nodes.ask("POST", "/cluster/snapshot", node=node)
+        file = self.nodes.home / f"node-{node}/node.yaml"
+        text, changes = re.subn(r'(users_remembered"?): 1000', r"\1: 50000", file.read_text())
+        self.assertEqual(changes, 1)
+        file.write_text(text)
+        self.nodes.shell(f"stop_node {node}; start_node {node}")
+        eventually("the node", lambda: is_ready(self.nodes, node))
+        self.crowd()
+        self.assertEqual(self.pay("ada", 1), self.ada[1])
+        self.assertEqual([self.known_payments("ada", node) for node in NODES], [3, 3, 3])
+        eventually("the metric", lambda: self.nodes.metric("redoubt_state_records") > 4_000)
+
+    def keys_of(self, payments):
+        """The customer's hash in both orders of bytes, and the references'. A file may leave out a key's beginning."""
+        ids = ", ".join(f"'{payment}'" for payment in payments)
+        user = int(self.nodes.query(f"SELECT min(user_key) FROM transactions WHERE txn(id) IN ({ids})")) % 2**64
+        references = self.nodes.query(f"SELECT key FROM payment_references WHERE txn(transaction_id) IN ({ids})")
+        ends = [bytes.fromhex(key[-12:]) for key in references.decode().split()]
+        return {user.to_bytes(8)[2:], user.to_bytes(8, "little"), *ends, *(end[::-1] for end in ends)}
+
+    def found(self, keys):
+        content = b""
+        for pattern in ("state/*/*", "checkpoints/*/*"):
+            for file in self.nodes.home.glob(f"node-*/data/{pattern}"):
+                with suppress(FileNotFoundError, IsADirectoryError):
+                    content += file.read_bytes()
+        return {key for key in keys if key in content}
+
+    def test_an_erased_customers_keys_are_in_no_file_of_the_store(self):
+        self.nodes.digest()
+        erased, kept = self.keys_of(self.ada), self.keys_of(self.grace)
+        self.assertEqual(self.found(erased), erased)
+        self.assertEqual(self.found({b"grace", b"bakery", b"order-", b"203.0.113"}), set())
+        self.assertTrue(self.nodes.redoubt("users", "erase", "ada")["complete"])
+        self.assertEqual(self.found(erased), set())
+        self.assertGreaterEqual(len(self.found(kept)), 3)
+
+    def damage(self, node):
+        table = max(tables(self.nodes, node), key=lambda file: file.stat().st_size)
+        with table.open("r+b") as file:
+            file.seek(table.stat().st_size // 3)
+            file.write(bytes(range(256)) * 64)
+
+    def test_a_damaged_store_is_rebuilt_from_the_log_or_else_from_a_snapshot(self):
+        node = self.follower()
+        for sign in ("the state is rebuilt", "begins a new life"):
+            if sign == "the state is rebuilt":
+                self.nodes.ask("POST", "/cluster/snapshot", node=node)
+            else:
+                # The purge removes the log and all checkpoints but one.
+                self.nodes.redoubt("users", "erase", "grace")
+            self.nodes.shell(f"stop_node {node}")
+            self.damage(node)
+            self.nodes.shell(f"start_node {node}")
+            history = self.nodes.home / f"node-{node}/data/history.jsonl"
+            eventually(sign, lambda sign=sign, history=history: sign in history.read_text())
+            eventually("the node", lambda: is_ready(self.nodes, node))
+            self.assertEqual(self.known_payments("ada", node), 3)
+            self.nodes.digest()
+
+    def test_a_leader_that_cannot_write_its_state_says_so_and_goes_on_later(self):
+        node = self.nodes.leader()
+        other = self.follower()
+        (folder,) = self.nodes.home.glob(f"node-{node}/data/state/*")
+        hidden = folder.rename(folder.with_name("hidden"))
+        folder.touch()
+        for _ in range(3):
+            self.nodes.pay(600, node=other)
+        eventually("another leader", lambda: self.nodes.leader() != node)
+        (problem,) = self.nodes.ask("GET", "/cluster", node=node)["problems"]
+        self.assertEqual(problem["kind"], "state")
+        self.assertFalse(is_ready(self.nodes, node))
+        folder.unlink()
+        hidden.rename(folder)
+        eventually("the node", lambda: is_ready(self.nodes, node))
