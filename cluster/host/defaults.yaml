@@ -11,7 +11,6 @@ log_format: text
 #gateway:
 #  health_listen: "0.0.0.0:9440"
 
-# The same on all nodes.
+# More memory makes a node with many customers faster.
 #limits:
-#  users_remembered: 200000
-#  merchants_remembered: 50000
+#  memory_bytes: 1610612736

@@ -1,4 +1,4 @@
-// The counters of the rules and models in use: how full they are, and whether they lack events.
+// The counters of the rules and models in use: how large they are, and whether they lack events.
 
 import { get } from '../lib/api.js'
 import { duration, h, loaded, name, number, table, time } from '../lib/dom.js'
@@ -21,17 +21,15 @@ const content = ({ counters }) =>
     ? [
         table(
           'Counters',
-          ['Counter', 'Window', 'State', 'Cells', 'Capacity', 'Evicted'],
+          ['Counter', 'Window', 'State', 'Cells'],
           counters.map(counter => [
             [name(counter.name), purpose(counter)],
             duration(counter.window_seconds),
             state(counter),
             number(counter.cells),
-            number(counter.capacity),
-            number(counter.evicted),
           ]),
         ),
-        counters.some(counter => counter.evicted) &&
-          h('p', { class: 'quiet' }, 'A full counter evicts cells and may then count too little. Raise its capacity.'),
+        counters.some(counter => counter.evicted && !counter.exact) &&
+          h('p', { class: 'quiet' }, 'A counter is full and counts too little. Finish the upgrade to remove its limit.'),
       ]
     : h('p', null, 'The active rules have no counters.')
