@@ -66,7 +66,7 @@ public enum PeerFrame: Equatable, Sendable {
     /// Begins the content of a frame about the cluster. That of a state machine begins with other bytes.
     private static let clusterMarker: UInt8 = 0xC1
     /// A message about a piece begins with one of these bytes, and is encoded like that of a state machine.
-    private static let pieceMarkers: ClosedRange<UInt8> = 0xC2...0xC4
+    private static let pieceMarkers: ClosedRange<UInt8> = 0xC2...0xC5
 
     private static func decodeConsensus(_ reader: inout ByteReader) throws -> PeerFrame {
         let from = try readNodeID(&reader)
