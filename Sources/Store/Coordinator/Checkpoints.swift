@@ -1,8 +1,10 @@
 package import Basics
 package import Detection
+import DiskStore
 import Dispatch
 import Glibc
 package import Ledger
+import LedgerStore
 package import Logging
 package import Raft
 package import Security
@@ -109,6 +111,28 @@ package final class CheckpointWriter: Sendable {
         }
     }
 
+    /// Makes the records of a snapshot durable as the folder of its checkpoint, and opens the state from there. The folder
+    /// counts only once `replace` has written the file.
+    package func stage(
+        _ records: StoredRecords, of checkpoint: LedgerCheckpoint, in storage: StateStorage
+    ) async throws -> LedgerState {
+        try await onQueue { [self] in
+            try records.store?.save(to: LedgerCheckpoint.recordFolder(index: checkpoint.index, in: directory))
+            return try checkpoint.open(in: directory, storage)
+        }
+    }
+
+    /// Removes the folders of installations that have not reached `replace`.
+    package func removeStaged() async throws {
+        try await onQueue { [self] in
+            let suffix = ".records"
+            let names = try FileSystem.names(in: directory)
+            for name in names where name.hasSuffix(suffix) && !names.contains(String(name.dropLast(suffix.count))) {
+                try DiskStore.remove(saved: "\(directory)/\(name)")
+            }
+        }
+    }
+
     /// Writes the checkpoint of a snapshot that is being installed, and forgets the older ones, because the log will
     /// not reach back to them. Returns when it is durable.
     package func replace(by checkpoint: LedgerCheckpoint) async throws {
@@ -127,12 +151,26 @@ package final class CheckpointWriter: Sendable {
     }
 
     /// The newest checkpoint on disk that is whole.
-    package func newest() async throws -> LedgerCheckpoint? {
+    package func newest() async throws -> LedgerCheckpoint? { try await newest(openedIn: nil)?.checkpoint }
+
+    /// From version 0.4 on also its state, with a working copy of the records that outlives the checkpoint. Nil also if
+    /// those are damaged.
+    package func newest(
+        openedIn storage: StateStorage?
+    ) async throws -> (checkpoint: LedgerCheckpoint, state: LedgerState?)? {
         try await onQueue { [self] in
             let (checkpoint, damaged) = try LedgerCheckpoint.newest(
                 in: directory, clusterID: clusterID, pace: pace)
             for error in damaged { logger.error("damaged checkpoint", metadata: ["error": "\(error)"]) }
-            return checkpoint
+            guard let checkpoint else { return nil }
+            guard let storage, checkpoint.hasRecords else { return (checkpoint, nil) }
+            do {
+                return (checkpoint, try checkpoint.open(in: directory, storage))
+            } catch {
+                guard case FileError.damaged = error else { throw error }
+                logger.error("damaged checkpoint", metadata: ["error": "\(error)"])
+                return nil
+            }
         }
     }
 

@@ -1,3 +1,4 @@
+import Coordinator
 import LedgerStore
 import Logging
 package import Raft
@@ -25,7 +26,7 @@ package final class StateTransfer: TransferPart {
         self.context = context
         pieces = PieceTransfer(context)
         scrubber = Scrubber(context, pieces: pieces)
-        sender = SnapshotSender(context: context)
+        sender = SnapshotSender(context: context, pieces: pieces)
         receiver = SnapshotReceiver(context: context, pieces: pieces)
         pace = SnapshotPace(exchange: scrubber.exchange)
         repair = Repair(context, scrubber: scrubber)
@@ -57,6 +58,7 @@ extension StateTransfer: SnapshotDelegate {
                 // The store has ended half-way, and so does the process. The next start goes on with the note.
                 if error is LedgerStoreError, store.progress.isPartial { return }
                 installation.giveUp(path: path)
+                if installation.unfinished == nil { try? await coordinator.checkpoints.removeStaged() }
                 answer(false)
             }
         }

@@ -113,14 +113,15 @@ package final class SoloNode: Sendable {
                     maxInflightBytes: 1, maxAppendBytes: 1, maxUncommittedBytes: 1, randomSeed: 1),
                 tickMilliseconds: 10, snapshotDirectory: directory),
             logger: logger)
+        let storage = StateStorage(directory: directory + "/state", configuration: capacities, cacheBytes: 16 << 20)
+        var coordinatorOptions = Coordinator.Options(
+            node: node, logBytesMaximum: 1 << 30, logBytesRetained: 1 << 26, idsRemembered: 1_000)
+        coordinatorOptions.storage = storage
         coordinator = Coordinator(
             replica: replica, consensus: consensus, store: store, checkpoints: checkpoints,
             sealer: sealer, blindIndex: blindIndex,
-            fold: CommittedFold(
-                state: LedgerState(configuration: capacities), term: .zero, membership: membership),
-            options: Coordinator.Options(
-                node: node, logBytesMaximum: 1 << 30, logBytesRetained: 1 << 26, idsRemembered: 1_000),
-            logger: logger, onFailure: { _ in })
+            fold: CommittedFold(state: storage.emptyState(), term: .zero, membership: membership),
+            options: coordinatorOptions, logger: logger, onFailure: { _ in })
         let limits = TransferLimits(
             scrubRestSeconds: 1, scrubBytesPerSecond: 1 << 30, backgroundBytesPerSecond: 1 << 30)
         transfer = StateTransfer(

@@ -1,4 +1,5 @@
 import Basics
+import Dispatch
 import LedgerStore
 import Logging
 import PeerTransport
@@ -7,7 +8,7 @@ import Replica
 import Synchronization
 
 /// Carries the pieces of a snapshot from the leader to its receiver, which asks for each one that it lacks. Only a
-/// snapshot of version 0.3 causes these messages.
+/// snapshot of version 0.3 or later causes these messages.
 final class PieceTransfer: TransferPart {
     /// The first byte of a message, by which `PeerFrame` recognises it. The number of the request follows.
     private enum Kind: UInt8 {
@@ -17,6 +18,15 @@ final class PieceTransfer: TransferPart {
         case rows
         /// With a reason.
         case refusal
+        /// From version 0.4 on, with the snapshot's id and a `RecordRequest`. Its `rows` are the length of a
+        /// `RecordAnswer`, 4 bytes, and that answer.
+        case recordRequest
+
+        var isRequest: Bool { self == .request || self == .recordRequest }
+    }
+
+    private struct RecordLoan: Sendable {
+        weak var source: RecordSource?
     }
 
     private struct Request: Sendable {
@@ -37,6 +47,9 @@ final class PieceTransfer: TransferPart {
     let gatheredIndex = Mutex(LogIndex.zero)
     let context: TransferContext
     private let requests = Monitor<[UInt64: Request]>([:])
+    /// By the ids of their snapshots.
+    private let recordLoans = Mutex<[UInt64: RecordLoan]>([:])
+    private let recordQueue = DispatchQueue(label: "redoubt.records", qos: .utility)
 
     init(_ context: TransferContext) { self.context = context }
 
@@ -49,6 +62,11 @@ final class PieceTransfer: TransferPart {
         if kind == .request {
             let id = try reader.read(UInt64.self)
             serve(try PieceSummary(from: &reader), of: id, number: number, to: peer)
+            return
+        }
+        if kind == .recordRequest {
+            let id = try reader.read(UInt64.self)
+            serve(try RecordRequest(from: &reader), of: id, number: number, to: peer)
             return
         }
         let rest = try reader.take(reader.remaining)
@@ -73,7 +91,7 @@ final class PieceTransfer: TransferPart {
     private func send(_ kind: Kind, _ number: UInt64, _ content: [UInt8], to peer: NodeID) {
         let frame = PeerFrame.encode(application: [kind.rawValue] + number.encoded + content)
         replica.send(frame, to: peer, over: kind == .rows ? .snapshot : .control) { [self] isSent in
-            if !isSent, kind == .request { peerLost(peer) }
+            if !isSent, kind.isRequest { peerLost(peer) }
             if !isSent, kind == .rows { send(.refusal, number, Array("the connection takes no more".utf8), to: peer) }
         }
     }
@@ -98,10 +116,37 @@ final class PieceTransfer: TransferPart {
         }
     }
 
+    /// Offers the records for as long as something else refers to them.
+    func lend(_ records: RecordSource, ofSnapshot id: UInt64) {
+        recordLoans.withLock { loans in
+            loans = loans.filter { $0.value.source != nil }
+            loans[id] = RecordLoan(source: records)
+        }
+    }
+
+    private func serve(_ request: RecordRequest, of id: UInt64, number: UInt64, to peer: NodeID) {
+        guard replica.overview.current.membership.contains(peer), let source = recordLoans.withLock({ $0[id]?.source })
+        else { return send(.refusal, number, Array("it does not offer this snapshot".utf8), to: peer) }
+        recordQueue.async { [self] in
+            do {
+                let answer = try source.answer(request).encoded
+                let bytes = UInt32(answer.count).encoded + answer
+                for start in stride(from: 0, to: bytes.count, by: Self.frameBytes) {
+                    let frame = Array(bytes[start...].prefix(Self.frameBytes))
+                    send(.rows, number, frame, to: peer)
+                    store.pace.spend(frame.count)
+                }
+            } catch {
+                logger.error("records of a snapshot are not sent", metadata: ["error": "\(error)"])
+                send(.refusal, number, Array("\(error)".utf8), to: peer)
+            }
+        }
+    }
+
     // MARK: The receiver
 
     /// The pieces of a snapshot at the present leader.
-    func source(of pieces: [PieceSummary], snapshot id: UInt64) throws -> any PieceSource {
+    func source(of pieces: [PieceSummary], snapshot id: UInt64) throws -> Source {
         let status = replica.overview.status
         guard let leader = status.leader else { throw LedgerSnapshotError.interrupted(reason: "no leader is known") }
         return Source(self, id: id, leader: leader, term: status.term, pieces: pieces)
@@ -128,7 +173,7 @@ final class PieceTransfer: TransferPart {
         }
     }
 
-    private final class Source: PieceSource {
+    final class Source: PieceSource {
         let isPaced = true
         private let transfer: PieceTransfer
         private let id: UInt64
@@ -156,16 +201,15 @@ final class PieceTransfer: TransferPart {
                 throw LedgerSnapshotError.interrupted(reason: "the leader has changed")
             }
             // Nobody waits for the answer.
-            if let summary = renewal.withLock({ $0.due() }) { ask(for: summary, number: 0) }
+            if let summary = renewal.withLock({ $0.due() }) {
+                transfer.send(.request, 0, id.encoded + summary.encoded, to: leader)
+            }
         }
 
         func request(_ summary: PieceSummary) -> () throws -> [UInt8] {
-            let number = UInt64.random(in: 1...(.max))
-            transfer.requests.withLock { $0[number] = Request(leader: leader, source: ObjectIdentifier(self)) }
-            ask(for: summary, number: number)
+            let number = ask(.request, summary.encoded)
             return { [self] in
-                defer { transfer.requests.withLock { $0[number] = nil } }
-                let rows = try wait(for: summary, number: number)
+                let rows = try wait(for: "\(summary.piece)", number: number) { $0.count >= summary.byteCount }
                 guard summary.describes(rows) else {
                     throw LedgerSnapshotError.interrupted(reason: "other rows have come for \(summary.piece)")
                 }
@@ -173,11 +217,26 @@ final class PieceTransfer: TransferPart {
             }
         }
 
-        private func ask(for summary: PieceSummary, number: UInt64) {
-            transfer.send(.request, number, id.encoded + summary.encoded, to: leader)
+        func requestRecords(_ request: RecordRequest) -> () throws -> RecordAnswer {
+            let number = ask(.recordRequest, request.encoded)
+            return { [self] in
+                let bytes = try wait(for: "the state's records", number: number) { bytes in
+                    (try? UInt32(decoding: Array(bytes.prefix(4)))).map { bytes.count - 4 >= $0 } ?? false
+                }
+                return try RecordAnswer(decoding: Array(bytes[4...]))
+            }
         }
 
-        private func wait(for summary: PieceSummary, number: UInt64) throws -> [UInt8] {
+        /// Returns the number of the request.
+        private func ask(_ kind: Kind, _ content: [UInt8]) -> UInt64 {
+            let number = UInt64.random(in: 1...(.max))
+            transfer.requests.withLock { $0[number] = Request(leader: leader, source: ObjectIdentifier(self)) }
+            transfer.send(kind, number, id.encoded + content, to: leader)
+            return number
+        }
+
+        private func wait(for subject: String, number: UInt64, isWhole: ([UInt8]) -> Bool) throws -> [UInt8] {
+            defer { transfer.requests.withLock { $0[number] = nil } }
             var received = 0
             var deadline = ContinuousClock.now + timeout
             while ContinuousClock.now < deadline {
@@ -188,14 +247,14 @@ final class PieceTransfer: TransferPart {
                         received = request.rows.count
                         deadline = .now + timeout
                     }
-                    return request.refusal != nil || received >= summary.byteCount ? request : nil
+                    return request.refusal != nil || isWhole(request.rows) ? request : nil
                 }
                 if let refusal = ended?.refusal {
                     throw LedgerSnapshotError.interrupted(reason: "node \(leader.number) sends no piece: \(refusal)")
                 }
                 if let ended { return ended.rows }
             }
-            throw LedgerSnapshotError.interrupted(reason: "node \(leader.number) has not sent \(summary.piece)")
+            throw LedgerSnapshotError.interrupted(reason: "node \(leader.number) has not sent \(subject)")
         }
     }
 }

@@ -1,5 +1,6 @@
 import Basics
 import Coordinator
+import Detection
 import Ledger
 import LedgerStore
 import Raft
@@ -18,6 +19,8 @@ struct ReceivedSnapshot: TransferPart {
     let outline: SnapshotOutline
     let path: String
     let header: LedgerSnapshotHeader
+    /// From version 0.4 on: the state, whose records are durable already.
+    var staged: LedgerState?
 
     /// From now on a restart continues the installation.
     func writeNote() throws { try installation.begin(outline, path: path) }
@@ -29,7 +32,11 @@ struct ReceivedSnapshot: TransferPart {
         if coordinator.foldedIndex >= header.index, store.flushedIndex >= header.appliedIndex { return nil }
         let decoded = Mutex<LedgerState?>(nil)
         let snapshot = try await store.installSnapshot(path: path, rows: rows) { snapshot in
-            let ledger = try LedgerState(decoding: snapshot.checkpoint.state, configuration: coordinator.capacities)
+            let ledger =
+                try staged
+                ?? LedgerState(
+                    decoding: snapshot.checkpoint.state, configuration: coordinator.capacities,
+                    records: Records(in: coordinator.options.storage?.makeRecordStorage()))
             guard ledger.applied == snapshot.header.index else {
                 throw FileError.damaged(path: path, reason: "its fold is at entry \(ledger.applied)")
             }

@@ -12,7 +12,8 @@ import Synchronization
 /// PostgreSQL, the newest checkpoint and the log take over the snapshot one after the other, each durably before the
 /// next. From before the first step until after the last, a note in the data directory names the snapshot:
 ///
-/// 1. `begin` writes the note. From now on PostgreSQL may be ahead of the log.
+/// 1. `begin` writes the note, after a `RecordReceiver` has made the state's records durable. From now on PostgreSQL may
+///    be ahead of the log.
 /// 2. An `InstallMethod` replaces the content of PostgreSQL, the checkpoint and the fold.
 /// 3. Consensus resets the log to begin after the snapshot. Once it has committed the snapshot's index, `committed`
 ///    removes the note and the file.
@@ -109,7 +110,12 @@ package final class SnapshotInstallation: Sendable {
     package func resume(checkpoints: String, log options: RaftLogOptions) throws -> String? {
         guard let path = unfinished else { return nil }
         let snapshot = try LedgerSnapshot.load(path: path, clusterID: options.identity.clusterID)
-        try snapshot.checkpoint.write(in: checkpoints)
+        // A later checkpoint may have removed the records of this one.
+        let isOutdated =
+            try snapshot.checkpoint.hasRecords
+            && LedgerCheckpoint.newest(in: checkpoints, clusterID: snapshot.header.clusterID).checkpoint?.index ?? .zero
+                > snapshot.header.index
+        if !isOutdated { try snapshot.checkpoint.write(in: checkpoints) }
         pending.withLock { $0 = .database(path: path) }
         let (log, recovered) = try RaftLog.open(options, onDurable: { _ in }, onFailure: { _ in })
         defer { log.close() }

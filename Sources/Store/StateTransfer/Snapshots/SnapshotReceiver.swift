@@ -1,5 +1,6 @@
 import Basics
 import Coordinator
+import Ledger
 import LedgerStore
 package import Raft
 import Replica
@@ -16,17 +17,25 @@ package struct SnapshotReceiver: TransferPart {
         // An installation from before a restart may still need its note and its pieces.
         while store.isInstalling { try await Task.sleep(for: .milliseconds(100)) }
         let header = try LedgerSnapshot.header(path: path, clusterID: coordinator.checkpoints.clusterID)
-        let snapshot = ReceivedSnapshot(context: context, outline: outline, path: path, header: header)
-        try await method(for: snapshot).install(snapshot)
+        var snapshot = ReceivedSnapshot(context: context, outline: outline, path: path, header: header)
+        let method = try await prepare(&snapshot)
+        try await method.install(snapshot)
     }
 
-    private func method(for snapshot: ReceivedSnapshot) async throws -> any InstallMethod {
+    /// Stages the state's records, and returns the way in which the rows follow.
+    private func prepare(_ snapshot: inout ReceivedSnapshot) async throws -> any InstallMethod {
         guard snapshot.header.schemaVersion >= ClusterVersion.v0_3.version(of: .schema) else { return WholeInstall() }
-        let content = try await onOwnThread("pieces") {
+        let content = try await onOwnThread("pieces") { [snapshot] in
             try LedgerSnapshot.load(path: snapshot.path, clusterID: snapshot.header.clusterID, pace: store.pace)
         }
-        guard let listed = content.pieces else { return WholeInstall() }
+        let storage = content.checkpoint.hasRecords ? coordinator.options.storage : nil
+        let records = storage.map { RecordReceiver(context: context, checkpoint: content.checkpoint, storage: $0) }
+        guard let listed = content.pieces else {
+            snapshot.staged = try await records?.read(path: snapshot.path)
+            return WholeInstall()
+        }
         let leader = try pieces.source(of: listed, snapshot: snapshot.header.id)
+        snapshot.staged = try await records?.fetch(from: leader)
         try installation.setUncomparedSource(replica.overview.status.leader?.number ?? 0)
         if await hasNothingToLose() { return StreamedInstall(content: content, leader: leader) }
         return GatheredInstall(content: content, pieces: listed, leader: leader, transfer: pieces)

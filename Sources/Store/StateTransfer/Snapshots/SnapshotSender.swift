@@ -15,21 +15,24 @@ package struct NothingToSnapshot: Error, Equatable, CustomStringConvertible {
 /// checkpoint, so that part of the log is kept for as long as the `SnapshotFile` exists.
 package struct SnapshotSender: TransferPart {
     let context: TransferContext
+    let pieces: PieceTransfer
 
-    /// Writes a file that has all rows. `appliedIndex` is the last entry that they include.
+    /// Writes a file that has all records and rows. `appliedIndex` is the last entry that the rows include.
     ///
     /// Throws `NothingToSnapshot`, `FileError`, and what `LedgerStore.exportSnapshot` throws.
     package func makeSnapshot(in directory: String) async throws -> (file: SnapshotFile, appliedIndex: LogIndex) {
         let draft = try await draft(in: directory)
-        let snapshot = try await store.exportSnapshot(to: draft.path, checkpoint: draft.checkpoint, id: draft.id)
+        let snapshot = try await store.exportSnapshot(
+            to: draft.path, checkpoint: draft.checkpoint, records: draft.records, id: draft.id)
         return (draft.file(of: snapshot, loan: nil), snapshot.appliedIndex)
     }
 
-    /// Writes a file that lists the pieces. Their rows stay in PostgreSQL until a member asks for them.
+    /// Writes a file that lists the pieces. Rows and records stay where they are until a member asks for them.
     func lendSnapshot() async throws -> SnapshotFile {
         let draft = try await draft(in: context.snapshotDirectory)
         let lent = try await store.lendSnapshot(to: draft.path, checkpoint: draft.checkpoint, id: draft.id)
-        return draft.file(of: lent.snapshot, loan: lent.loan)
+        if let records = draft.records { pieces.lend(records, ofSnapshot: draft.id) }
+        return draft.file(of: lent.snapshot, loan: (lent.loan, draft.records))
     }
 
     /// A snapshot whose file is not written yet.
@@ -37,11 +40,13 @@ package struct SnapshotSender: TransferPart {
         let id = UInt64.random(in: 1...(.max))
         let directory: String
         let checkpoint: LedgerCheckpoint
+        /// A working copy. No purge ends while it exists, because the log is held for as long.
+        let records: RecordSource?
         let logHold: LogHold
 
         var path: String { "\(directory)/\(LedgerSnapshot.fileName(index: checkpoint.index, id: id))" }
 
-        func file(of snapshot: LedgerSnapshot, loan: PieceLoan?) -> SnapshotFile {
+        func file(of snapshot: LedgerSnapshot, loan: (any Sendable)?) -> SnapshotFile {
             let outline = SnapshotOutline(
                 id: id, index: checkpoint.index, term: checkpoint.term, membership: checkpoint.membership,
                 byteCount: snapshot.byteCount)
@@ -52,20 +57,27 @@ package struct SnapshotSender: TransferPart {
     private func draft(in directory: String) async throws -> Draft {
         try coordinator.checkTables()
         while true {
-            let checkpoint = try await newestCheckpoint()
+            let (checkpoint, state) = try await newestCheckpoint()
             // There is no hold if the log was compacted up to a newer checkpoint meanwhile.
             if let hold = coordinator.retention.hold(after: checkpoint.index) {
-                return Draft(directory: directory, checkpoint: checkpoint, logHold: hold)
+                let records = state.flatMap { RecordSource($0) }
+                return Draft(directory: directory, checkpoint: checkpoint, records: records, logHold: hold)
             }
         }
     }
 
-    /// Writes a checkpoint if there is none.
-    private func newestCheckpoint() async throws -> LedgerCheckpoint {
+    /// Writes a checkpoint if there is no sound one.
+    private func newestCheckpoint() async throws -> (checkpoint: LedgerCheckpoint, state: LedgerState?) {
         let checkpoints = coordinator.checkpoints
-        if let checkpoint = try await checkpoints.newest() { return checkpoint }
+        let storage = coordinator.options.storage.map { own in
+            var storage = own.secondary
+            // The copy shares its files with the node's store, so the node must repair any damage in them.
+            storage.onFailure = own.onFailure
+            return storage
+        }
+        if let newest = try await checkpoints.newest(openedIn: storage) { return newest }
         try await coordinator.writeCheckpoint()
-        guard let checkpoint = try await checkpoints.newest() else { throw NothingToSnapshot() }
-        return checkpoint
+        guard let newest = try await checkpoints.newest(openedIn: storage) else { throw NothingToSnapshot() }
+        return newest
     }
 }

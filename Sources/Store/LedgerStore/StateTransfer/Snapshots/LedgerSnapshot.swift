@@ -24,6 +24,7 @@ public import Raft
 ///
 ///     1  header: one block, as `LedgerSnapshotHeader` says
 ///     2  checkpoint: the file of a `LedgerCheckpoint`
+///    65  the state's records, from version 6 on and only beside the tables: each `RecordPiece` after its length, 4 bytes
 ///     3  transactions: the table in PostgreSQL's binary COPY format, columns as in `LedgerTable`
 ///     4  idempotency keys, likewise
 ///     5  labels, likewise
@@ -85,6 +86,7 @@ public struct LedgerSnapshot: Equatable, Sendable {
         guard checkpoint.clusterID == header.clusterID, checkpoint.index == header.index,
             checkpoint.term == header.term, checkpoint.membership == header.membership
         else { throw FileError.damaged(path: path, reason: "its checkpoint is another than its header says") }
+        try read(.records) { _ in }
         var list: [UInt8] = []
         try read(.pieces) { list.append(contentsOf: $0) }
         for table in reader.tables { try read(table.section) { if table == .transactions { onPayments($0) } } }
@@ -95,6 +97,21 @@ public struct LedgerSnapshot: Equatable, Sendable {
         }
         return LedgerSnapshot(
             header: header, checkpoint: checkpoint, rows: rows, byteCount: reader.offset, pieces: pieces)
+    }
+
+    /// Gives the pieces of records in a file that has its rows itself. Blocks.
+    package static func forEachRecordPiece(path: String, _ take: ([UInt8]) throws -> Void) throws {
+        let reader = try SnapshotReader(path: path)
+        _ = try reader.header()
+        while try reader.next(of: .checkpoint) != nil {}
+        var unread: [UInt8] = []
+        while let content = try reader.next(of: .records) {
+            unread.append(contentsOf: content)
+            while let length = try? UInt32(decoding: Array(unread.prefix(4))), unread.count - 4 >= length {
+                try take(Array(unread[4..<4 + Int(length)]))
+                unread.removeFirst(4 + Int(length))
+            }
+        }
     }
 
     /// The file's header; the rest of it is not looked at.

@@ -23,6 +23,8 @@ enum SnapshotSection: UInt8 {
     case amendments
     /// From format 5 on, instead of all tables.
     case pieces = 64
+    /// From format 6 on, before the tables.
+    case records
 
     /// Whether a block of `self` may come after one of `previous`, in a file with these tables.
     func mayFollow(_ previous: SnapshotSection?, tables: [LedgerTable]) -> Bool {
@@ -30,6 +32,8 @@ enum SnapshotSection: UInt8 {
         if self == previous { return self != .header && self != .rowCounts && self != .end }
         if self == .pieces { return previous == .checkpoint && tables.contains(.references) }
         if previous == .pieces { return self == .rowCounts }
+        if self == .records { return previous == .checkpoint && tables.contains(.amendments) }
+        if previous == .records { return self == tables.first?.section }
         let order: [SnapshotSection] = [.header, .checkpoint] + tables.map(\.section) + [.rowCounts, .end]
         return zip(order, order.dropFirst()).contains { $0 == previous && $1 == self }
     }

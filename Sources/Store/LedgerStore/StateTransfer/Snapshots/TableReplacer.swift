@@ -265,6 +265,7 @@ final class TableReplacer {
         let reader = try SnapshotReader(path: path)
         guard try reader.header() == snapshot.header else { throw changed("it is another than was checked") }
         while try reader.next(of: .checkpoint) != nil { try stopIfAsked() }
+        while try reader.next(of: .records) != nil { try stopIfAsked() }
         let schema = try LedgerSchema.emptyDerivedTables(connection)
         func replace(_ table: LedgerTable) throws {
             try connection.execute("TRUNCATE \(table.rawValue)")
