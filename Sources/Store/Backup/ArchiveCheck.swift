@@ -1,4 +1,5 @@
 import Basics
+import Detection
 import Ledger
 import LedgerStore
 import Raft
@@ -49,6 +50,10 @@ package struct ArchiveCheck: Encodable, Sendable {
                 try noteDamage { try Self.readBlocks(of: full, archive, blocks) }
             } else {
                 for number in full.partHashes.indices { try noteDamage { _ = try archive.part(number, of: full) } }
+            }
+            // This reads all records once more. Earlier backups share most of their pieces with the last one.
+            if blocks != nil, full == readable.last, named.isDisjoint(with: full.tags) {
+                try noteDamage { try ArchivedRecords(of: full, in: archive)?.check() }
             }
             // Retention may have deleted it meanwhile.
             if try archive.target.exists(archive.path(.full, full.name)) {
@@ -109,10 +114,16 @@ package struct ArchiveCheck: Encodable, Sendable {
         try archive.download(full, to: blocks.snapshotPath)
         do {
             let snapshot = try LedgerSnapshot.load(path: blocks.snapshotPath, clusterID: archive.clusterID)
-            guard (snapshot.pieces ?? []).withRows.map({ archive.tag(of: $0.digest) }) == full.tags else {
+            let records = try full.records()
+            guard archive.tags(of: snapshot.pieces ?? [], records) == full.tags else {
                 throw BackupError("it lists other pieces")
             }
-            _ = try LedgerState(decoding: snapshot.checkpoint.state, configuration: full.capacities)
+            if let records {
+                let head = try LedgerState.Head(decoding: snapshot.checkpoint.state, configuration: full.capacities)
+                guard head.summaries == records.summaries else { throw BackupError("it has other records") }
+            } else {
+                _ = try LedgerState(decoding: snapshot.checkpoint.state, configuration: full.capacities)
+            }
         } catch {
             throw BackupError.damage("the snapshot of \(archive.path(.full, full.name)) can't be used: \(error)")
         }

@@ -17,6 +17,7 @@ package struct ArchiveListing: Encodable, Sendable {
         package let writtenBytes: Int
         package let digest: String
         package let confirmedBy: UInt64?
+        package let unsweptErasures: Int?
         package let timeline: String
     }
 
@@ -48,7 +49,8 @@ package struct ArchiveListing: Encodable, Sendable {
             Full(
                 index: $0.index, time: RFC3339.text($0.timeMicroseconds), transactions: $0.transactions,
                 bytes: $0.bytes, writtenBytes: $0.writtenBytes ?? $0.bytes,
-                digest: $0.digest, confirmedBy: $0.confirmedBy, timeline: "\(timeline.id)")
+                digest: $0.digest, confirmedBy: $0.confirmedBy, unsweptErasures: $0.unsweptErasures,
+                timeline: "\(timeline.id)")
         }
         warnings += timeline.fulls.compactMap { ForkDetector.fork(before: $0, among: timeline.fulls) }.prefix(1)
         for chain in timeline.fulls.byChain {

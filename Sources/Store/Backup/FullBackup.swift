@@ -1,4 +1,4 @@
-import Basics
+package import Basics
 import FoundationEssentials
 package import Ledger
 package import LedgerStore
@@ -34,6 +34,14 @@ package struct FullBackup: Codable, Equatable, Sendable {
     let timeline: Timeline?
     /// The folder `erasures` had the erasures up to this number. Nil if the backup has no file in `privacy`.
     let erasures: UInt64?
+    /// A `RecordCatalog`. Nil if the snapshot has the whole state, as before version 0.4.
+    let recordCatalog: Data?
+    /// The number of erasures before its entry whose customers may still be in its records.
+    package let unsweptErasures: Int?
+
+    package var hasRecords: Bool { recordCatalog != nil }
+
+    func records() throws -> RecordCatalog? { try recordCatalog.map { try RecordCatalog(decoding: Array($0)) } }
 
     /// When it was begun, by the cluster's clock.
     var beganMicroseconds: Int64 { Int64(clamping: Archive.numbers(of: name).first) }
@@ -55,6 +63,7 @@ package final class FullBackupWriter: Sendable {
     private let name: String
     private let partBytes: Int
     private let parts = Mutex<(open: BackupFile.Writer?, hashes: [String])>((nil, []))
+    private let records = Mutex<(catalog: RecordCatalog, unsweptErasures: Int)?>(nil)
 
     package init(_ archive: Archive, nowMicroseconds: Int64, partBytes: Int = 4 << 20) {
         self.archive = archive
@@ -78,6 +87,12 @@ package final class FullBackupWriter: Sendable {
         if isFull { try endPart() }
     }
 
+    /// Stores the records of the snapshot's state, as far as the target lacks them. Blocks.
+    package func add(_ source: RecordSource, pace: Pace) throws {
+        let catalog = try RecordBackup(source, to: pieces, pace: pace).write()
+        records.withLock { $0 = (catalog, source.unsweptErasures) }
+    }
+
     /// - Parameters:
     ///   - log: how far the log was shipped before the snapshot was begun.
     ///   - privacy: the holds and erasures at the snapshot's entry, or at a later one. Kept from version 0.4 on.
@@ -93,14 +108,17 @@ package final class FullBackupWriter: Sendable {
         let timeline = archive.ownTimeline()
         let privacy = timeline == nil ? nil : privacy
         if let privacy { try archive.create(.privacy, name, privacy.encoded) }
+        let records = records.withLock { $0 }
+        let sharedBytes = (snapshot.pieces?.totalBytes ?? 0) + (records?.catalog.byteCount ?? 0)
         let full = FullBackup(
             name: name, index: snapshot.appliedIndex.rawValue, timeMicroseconds: snapshot.header.lastEntryMicroseconds,
             digest: digest, confirmedBy: confirmedBy, transactions: snapshot.transactions,
-            bytes: snapshot.byteCount + (snapshot.pieces?.totalBytes ?? 0),
+            bytes: snapshot.byteCount + sharedBytes,
             writtenBytes: snapshot.byteCount + pieces.writtenBytes,
-            pieceTags: try snapshot.pieces.map { try pieces.checkedTags(of: $0) },
+            pieceTags: try snapshot.pieces.map { try pieces.checkedTags(of: $0, records?.catalog) },
             partHashes: parts.withLock { $0.hashes }, log: log, sealingKeyID: sealingKeyID.rawValue,
-            capacities: capacities, timeline: timeline, erasures: privacy?.erasuresBackedUp)
+            capacities: capacities, timeline: timeline, erasures: privacy?.erasuresBackedUp,
+            recordCatalog: records.map { Data($0.catalog.encoded) }, unsweptErasures: records?.unsweptErasures)
         if full.pieceTags != nil { try archive.recordNeeds(of: full) }
         try archive.create(.full, name, Array(try JSONEncoder().encode(full)))
         return full

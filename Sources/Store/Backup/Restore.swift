@@ -1,5 +1,6 @@
 import API
 import Basics
+import Detection
 package import Ledger
 package import LedgerStore
 import Logging
@@ -96,6 +97,7 @@ package final class Restore {
         let pieces = PieceFolder(ofSnapshot: snapshotPath)
         pieces.remove()
         defer { pieces.remove() }
+        defer { RestoredState.removeLeftovers(ofSnapshot: snapshotPath) }
         let plan = try RestorePlan(archive, to: goal, snapshotPath: snapshotPath, progress: progress) {
             try $0.check(keys)
         }
@@ -128,10 +130,8 @@ package final class Restore {
         ) { [pending] from, through, _ in try pending.entries(from: from, through: through) }
         self.store = store
         do {
-            let checkpoint = try LedgerSnapshot.load(path: plan.snapshotPath, clusterID: plan.archive.clusterID)
-                .checkpoint
-            state = try LedgerState(decoding: checkpoint.state, configuration: plan.full.capacities)
-            term = checkpoint.term
+            state = plan.state.handOver()
+            term = try LedgerSnapshot.header(path: plan.snapshotPath, clusterID: plan.archive.clusterID).term
             try state.control.checkKeys(of: sealer)
         } catch {
             store.close()
@@ -163,6 +163,7 @@ package final class Restore {
         store.commitAdvanced(to: state.applied.advanced(by: next.count))
         for entry in next {
             try state.fold(entry.kind, entry.payload, at: entry.index, sealer: sealer)
+            try state.records.flushIfFull()
             term = entry.term
         }
     }

@@ -29,6 +29,7 @@ package struct RestorePlan: Sendable {
     private let timelines: [ArchivedTimeline]
     package let full: FullBackup
     let snapshotPath: String
+    let state: RestoredState
     /// The last entry to restore.
     package private(set) var last: LogIndex
     /// The last digest of the old cluster up to there.
@@ -42,9 +43,12 @@ package struct RestorePlan: Sendable {
     /// - Parameters:
     ///   - snapshotPath: the snapshot is written there, and its pieces into a folder beside it. Those that an earlier
     ///     attempt has left there are not read again.
+    ///   - cacheBytes: the memory for the state's records.
     ///   - accept: may refuse a full backup before it is read.
     package init(
-        _ archive: Archive, to goal: RestoreGoal, snapshotPath: String, progress: (String) -> Void,
+        _ archive: Archive, to goal: RestoreGoal, snapshotPath: String,
+        cacheBytes: Int = RestoredState.defaultCacheBytes,
+        progress: (String) -> Void,
         accept: (FullBackup) throws -> Void
     ) throws {
         let (all, unreadable) = try archive.fullBackups()
@@ -65,6 +69,8 @@ package struct RestorePlan: Sendable {
             do {
                 try archive.download(full, to: snapshotPath)
                 if !full.tags.isEmpty { try archive.downloadPieces(ofSnapshot: snapshotPath, progress: progress) }
+                state = try RestoredState(
+                    of: full, in: archive, snapshotPath: snapshotPath, cacheBytes: cacheBytes, progress: progress)
                 break
             } catch let error as BackupError where error.isDamage {
                 guard let earlier = usable.popLast() else { throw error }

@@ -85,6 +85,10 @@ extension Archive {
         UInt128(digits: SHA256Digest(of: Array("\(keyID) \(digest)".utf8)).bytes.prefix(16))
     }
 
+    func tags(of pieces: [PieceSummary], _ records: RecordCatalog?) -> [UInt128] {
+        pieces.withRows.map { tag(of: $0.digest) } + (records?.tags ?? [])
+    }
+
     /// When the newest full backup up to a time began. Pruning leaves later pieces alone, because a backup may be under way.
     static func lastBegin(among fullNames: [String], upTo now: UInt64) -> UInt64 {
         fullNames.map { numbers(of: $0).first }.filter { $0 <= now }.max() ?? 0
@@ -122,15 +126,11 @@ extension UInt128 {
 
 /// Stores the pieces of one full backup that the target lacks.
 package final class PieceWriter: PieceSink {
-    /// The backups read the files that they refer to in turn, each once in this time.
-    private static let turnMicroseconds: UInt64 = 7 * 86_400_000_000
-    /// Each backup also reads so many at random.
-    private static let samples = 8
     /// Their tags fill a file.
     private static let mostPieces = 3_000_000
 
-    private let archive: Archive
-    private let time: UInt64
+    let archive: Archive
+    let time: UInt64
     private let written = Mutex(0)
 
     init(_ archive: Archive, time: UInt64) {
@@ -140,46 +140,29 @@ package final class PieceWriter: PieceSink {
 
     var writtenBytes: Int { written.withLock { $0 } }
 
-    /// It relies only on files that pruning spares: those of the last full backup, and of attempts since then.
     package func lacking(among pieces: [PieceSummary]) throws -> [PieceSummary] {
         guard pieces.count <= Self.mostPieces else {
             throw BackupError("the tables have \(pieces.count) pieces, and a backup holds \(Self.mostPieces)")
         }
-        let lastBegin = Archive.lastBegin(among: try archive.names(in: .full), upTo: time)
-        let inherited = Set(try archive.fullBackups(after: Archive.name(lastBegin)).readable.last?.tags ?? [])
-        let stored = try StoredPieces(archive)
         let tags = pieces.map { archive.tag(of: $0.digest) }
-        var usable: Set<UInt128> = Set(tags).filter { tag in
-            guard let name = stored.newest[tag] else { return false }
-            return inherited.contains(tag) || Archive.numbers(of: name).first > lastBegin
-        }
-        let noted = try archive.notedDamage()
-        let due = usable.filter { stored.newest[$0].map(noted.contains) == true || hasTurn($0, since: lastBegin) }
-        for tag in due.union(usable.shuffled().prefix(Self.samples)) {
-            do { _ = try stored.rows(of: tag) } catch let error as BackupError where error.isDamage {
-                usable.remove(tag)
-            }
-        }
+        let usable = try PieceStock(archive, time: time).usable(among: tags)
         return pieces.indices.filter { !usable.contains(tags[$0]) }.map { pieces[$0] }
     }
 
-    /// A tag is a hash, and so gives each piece its own moment of the week.
-    private func hasTurn(_ tag: UInt128, since lastBegin: UInt64) -> Bool {
-        let shift = UInt64(truncatingIfNeeded: tag) % Self.turnMicroseconds
-        return (lastBegin + shift) / Self.turnMicroseconds < (time + shift) / Self.turnMicroseconds
+    package func add(_ rows: [UInt8], as summary: PieceSummary) throws {
+        try add(rows, tag: archive.tag(of: summary.digest))
     }
 
-    package func add(_ rows: [UInt8], as summary: PieceSummary) throws {
-        try archive.create(.pieces, StoredPieces.name(of: archive.tag(of: summary.digest), time: time), rows)
-        written.withLock { $0 += rows.count }
+    func add(_ content: [UInt8], tag: UInt128) throws {
+        try archive.create(.pieces, StoredPieces.name(of: tag, time: time), content)
+        written.withLock { $0 += content.count }
     }
 
     /// For the `FullBackup`. Throws if one of the files has vanished meanwhile.
-    func checkedTags(of pieces: [PieceSummary]) throws -> Data {
+    func checkedTags(of pieces: [PieceSummary], _ records: RecordCatalog?) throws -> Data {
         let stored = try StoredPieces(archive)
         var tags = ByteWriter(reservingCapacity: 16 * pieces.count)
-        for summary in pieces.withRows {
-            let tag = archive.tag(of: summary.digest)
+        for tag in archive.tags(of: pieces, records) {
             _ = try stored.name(of: tag)
             tags.write(tag)
         }

@@ -37,23 +37,42 @@ extension Coordinator {
     }
 
     /// Gives `write` a snapshot whose state is at the same entry as its tables. Returns it with the digest there.
+    ///
+    /// - Parameter writeRecords: runs beside the export of the tables, so that neither holds its moment for the other.
     package func exportBackup(
-        of point: BackupPoint, pace: Pace, sink: any PieceSink, write: @escaping @Sendable ([UInt8]) throws -> Void
+        of point: BackupPoint, pace: Pace, sink: any PieceSink, write: @escaping @Sendable ([UInt8]) throws -> Void,
+        writeRecords: @escaping @Sendable (RecordSource) throws -> Void
     ) async throws -> (snapshot: LedgerSnapshot, digest: String) {
         defer { point.hold?.release() }
-        return try await store.exportBackup(atLeast: point.least, pace: pace, sink: sink, write: write) { [self] in
-            try checkpoint(of: point, at: $0, pace: pace)
+        let (sources, handover) = AsyncStream.makeStream(of: RecordSource.self)
+        async let recordsWritten: Void = {
+            for await source in sources {
+                // This also ends the thread if the backup is given up.
+                defer { source.release() }
+                try await onOwnThread("backup-records") { try writeRecords(source) }
+            }
+            try Task.checkCancellation()
+        }()
+        let made = try await store.exportBackup(atLeast: point.least, pace: pace, sink: sink, write: write) { [self] in
+            let fold = try fold(of: point, at: $0)
+            if let source = RecordSource(fold.state) { handover.yield(source) }
+            return fold.checkpoint(clusterID: checkpoints.clusterID, pace: pace)
         }
+        handover.finish()
+        try await recordsWritten
+        return made
     }
 
     /// The digest that `exportBackup` would give.
     package func digest(of point: BackupPoint, pace: Pace) async throws -> String {
         defer { point.hold?.release() }
-        return try await store.backupDigest(pace: pace) { [self] in try checkpoint(of: point, at: $0, pace: pace) }
+        return try await store.backupDigest(pace: pace) { [self] in
+            try fold(of: point, at: $0).checkpoint(clusterID: checkpoints.clusterID, pace: pace)
+        }
     }
 
     /// To be called once, when a transaction sees the tables at `applied`.
-    private func checkpoint(of point: BackupPoint, at applied: LogIndex, pace: Pace) throws -> LedgerCheckpoint {
+    private func fold(of point: BackupPoint, at applied: LogIndex) throws -> CommittedFold {
         point.hold?.release()
         guard applied == point.hold?.index ?? applied else { throw ApplyHold.Missed() }
         let log = point.copy.withLock { $0!.hold }
@@ -69,6 +88,6 @@ extension Coordinator {
                 (fold.term, fold.membership) = (entry.term, entry.outline.membership ?? fold.membership)
             }
         }
-        return fold.checkpoint(clusterID: checkpoints.clusterID, pace: pace)
+        return fold
     }
 }

@@ -70,19 +70,21 @@ final class BackedUpCluster {
         try history.make(PrivacyChange.erasuresBackedUp(through: erasure.number))
     }
 
-    func backUp(paying count: Int = 0) async throws {
+    @discardableResult
+    func backUp(paying count: Int = 0) async throws -> FullBackup {
         try pay(count)
         clock += 1
         try ship()
         try await store.applyAll(history.log)
         let writer = FullBackupWriter(archive, nowMicroseconds: now)
+        if let records = RecordSource(history.state) { try writer.add(records, pace: .unlimited) }
         let made = try await store.exportBackup(atLeast: last, pace: .unlimited, sink: writer.pieces) {
             try writer.append($0)
-        } checkpoint: { [state = history.state.encode(), term] in
+        } checkpoint: { [state = history.state.encodeHead(), term] in
             LedgerCheckpoint(clusterID: "test", index: $0, term: term, membership: .none, state: state)
         }
         try archive.healErasures(of: history.state.privacy, keys: KeyRing(testKey))
-        _ = try writer.finish(
+        return try writer.finish(
             made.snapshot, digest: made.digest, log: try #require(position), sealingKeyID: testKey.keyID,
             capacities: history.configuration, privacy: history.state.privacy)
     }

@@ -39,7 +39,8 @@ import struct Security.SealingKey
                 position = try current.ship(try log.source(log.last, log.last, .max), after: position)
             }
             try await store.applyAll(log)
-            let (writer, state) = (FullBackupWriter(current, nowMicroseconds: now), history.state.encode())
+            let (writer, state) = (FullBackupWriter(current, nowMicroseconds: now), history.state.encodeHead())
+            try writer.add(try #require(RecordSource(history.state)), pace: .unlimited)
             let made = try await store.exportBackup(atLeast: log.last, pace: .unlimited, sink: writer.pieces) {
                 try writer.append($0)
             } checkpoint: {

@@ -81,6 +81,9 @@ final class TestHistory {
         append(try state.take(change, by: leader, author: "ada", nowMicroseconds: 0).command)
     }
 
+    /// Without an entry, so only a full backup has the change.
+    func changeRecords(_ change: (inout Records) -> Void) { change(&state.records) }
+
     func recover(as timeline: UInt64) {
         state.beginRecovery(after: state.applied, timeline: TimelineID(rawValue: timeline))
     }

@@ -34,9 +34,13 @@ package enum NodeRestore {
         progress("Reading the backup of cluster \(archive.clusterID)")
         let snapshotPath = directory.snapshots + "/ledger-restored.snapshot"
         defer { try? FileSystem.remove(snapshotPath) }
-        let plan = try RestorePlan(archive, to: goal, snapshotPath: snapshotPath, progress: progress) { full in
+        defer { RestoredState.removeLeftovers(ofSnapshot: snapshotPath) }
+        let plan = try RestorePlan(
+            archive, to: goal, snapshotPath: snapshotPath, cacheBytes: configuration.stateStorage.cacheBytes,
+            progress: progress
+        ) { full in
             try full.check(keys)
-            try check(configuration.capacities, against: full.capacities)
+            if !full.hasRecords { try check(configuration.capacities, against: full.capacities) }
         }
 
         // The download may have taken hours, and a node may have started here meanwhile.
@@ -46,7 +50,7 @@ package enum NodeRestore {
         let last = state.applied
         state.beginNewCluster(after: last.baseOfNewTimeline)
         try database.skip(from: last, to: state.applied)
-        try write(state, term: term, configuration, to: directory)
+        try write(&state, term: term, configuration, to: directory)
         PieceFolder(ofSnapshot: snapshotPath).remove()
         try directory.endRestore()
         return report
@@ -68,12 +72,12 @@ package enum NodeRestore {
     }
 
     private static func write(
-        _ state: LedgerState, term: Term, _ configuration: NodeConfiguration, to directory: DataDirectory
+        _ state: inout LedgerState, term: Term, _ configuration: NodeConfiguration, to directory: DataDirectory
     ) throws {
         let (node, clusterID, index) = (configuration.nodeID, configuration.clusterID, state.applied)
         let membership = Membership(voters: [node], contacts: [node: configuration.ownContact.encode()])
         try LedgerCheckpoint(
-            clusterID: clusterID, index: index, term: term, membership: membership, state: state.encode()
+            savingRecordsOf: &state, in: directory.checkpoints, clusterID: clusterID, term: term, membership: membership
         )
         .write(in: directory.checkpoints)
 

@@ -20,6 +20,8 @@ final class BackupScheduler: Service, NodePart {
     private static let patience = Duration.seconds(15)
     /// Its full backups may fail for so long, perhaps for a reason of its own.
     private static let failurePatience = Duration.seconds(300)
+    /// A full backup waits so long for the sweep of earlier erasures.
+    private static let sweepTimeout = Duration.seconds(600)
     /// For the last entries of a node that stops.
     private static let stopTime = Duration.seconds(3)
 
@@ -163,7 +165,22 @@ final class BackupScheduler: Service, NodePart {
         }
     }
 
+    /// An erased customer stays in the state's records until the leader has swept them. A backup waits for the erasures
+    /// from before it was due or asked for. It does not wait for later ones, of which there may always be some.
+    private func waitForSweep() async throws {
+        let deadline = ContinuousClock.now + Self.sweepTimeout
+        var asked = coordinator.known(\.self)
+        while .now < deadline {
+            let state = coordinator.known(\.self)
+            if state.backups.wantedIndex != asked.backups.wantedIndex { asked = state }
+            guard let oldest = state.privacy.unswept.first, oldest.number <= asked.privacy.erasureCount else { return }
+            try await Task.sleep(for: Self.tick)
+        }
+        logger.warning("erasures are not swept yet, so this full backup may have their customers' keyed hashes")
+    }
+
     private func makeFull() async throws {
+        try await waitForSweep()
         guard let log = coordinator.backups.progress.log else { return }
         try await onOwnThread("backup-full") { [archive] in try archive.checkEnd(at: log) }
         let sealingKeyID = sealer.keyID
@@ -176,6 +193,8 @@ final class BackupScheduler: Service, NodePart {
             bytesPerSecond: settings.bytesPerSecond, dissenter: dissenter.withLock { $0 })
         let (snapshot, digest) = try await coordinator.exportBackup(of: point, pace: pace, sink: writer.pieces) {
             try writer.append($0)
+        } writeRecords: {
+            try writer.add($0, pace: pace)
         }
         var confirmedBy: UInt64?
         // The witness may remember no piece, and then reads all of them.

@@ -44,6 +44,7 @@ struct RestoreTest {
     private func restore(to index: LogIndex) async throws -> RestoreReport {
         defer { for end in ["", FileWriter.temporarySuffix] { unlink(snapshotPath + end) } }
         defer { PieceFolder(ofSnapshot: snapshotPath).remove() }
+        defer { RestoredState.removeLeftovers(ofSnapshot: snapshotPath) }
         var arguments = [
             "/proc/self/exe", "backup", "verify", "--level", "restore", "--config", configurationPath, "--to",
             "\(index)",
