@@ -1,5 +1,6 @@
 import Backup
 import Basics
+import Detection
 import Ledger
 import LedgerStore
 import PostgresFixture
@@ -28,6 +29,8 @@ final class BackedUpCluster {
         folder = try other?.folder ?? SnapshotDirectory()
         clock = other?.clock ?? 0
         history = TestHistory(version: version, timeline: timeline)
+        // The history begins at time zero, at which the journal can't date the first payment's changes.
+        history.changeRecords { $0.clock = 1 }
         store = try openStore(try SharedPostgres.get().makeDatabase(), history.log)
     }
 

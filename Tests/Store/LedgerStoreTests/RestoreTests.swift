@@ -12,6 +12,7 @@ import struct Security.KeyRing
 import struct Security.SealingKey
 
 /// A backup in a folder: full ones at the entries 4, 9 and 14, and log files of three entries each, from 3 through 20.
+/// Its snapshots have the whole state and all rows.
 private struct TestBackup: Sendable {
     let folder: SnapshotDirectory
     let archive: Archive
@@ -26,7 +27,7 @@ private struct TestBackup: Sendable {
         archive = Archive(
             target: FolderTarget(path: folder.path), clusterID: "test", key: SealingKey(bytes: Array(1...32)))
         scratch = try SharedPostgres.get().makeDatabase()
-        let (history, database) = (TestHistory(), try SharedPostgres.get().makeDatabase())
+        let (history, database) = (TestHistory(version: .v0_3), try SharedPostgres.get().makeDatabase())
         log = history.log
         position = archive.newChain(after: log.last, replacing: nil, nowMicroseconds: TestCommands.start)
         let store = try openStore(database, log)
