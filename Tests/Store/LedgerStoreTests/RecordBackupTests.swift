@@ -66,7 +66,7 @@ extension BackedUpCluster {
             costs.append(try await cluster.cost())
             if round == 9 { try await cluster.expectRestorable() }
         }
-        #expect(costs == [0, 0, 0, 0, 0, 0, 0, 0, 2, 0, 0, 0, 0, 10])
+        #expect(costs == [0, 0, 0, 0, 0, 0, 0, 0, 3, 0, 0, 0, 0, 10])
         try cluster.archive.prune(BackupRetention(), nowMicroseconds: 2 * cluster.now)
         try await cluster.expectRestorable()
     }
@@ -98,8 +98,9 @@ extension BackedUpCluster {
         cluster.history.changeRecords { records in
             records[bytes: RecordKey(.key, 5, 1)] = [1]
             // The journal misses this change in the same shard.
-            records.clock = 1
+            let clock = exchange(&records.clock, with: 1)
             records[bytes: RecordKey(.key, 5)] = [1]
+            records.clock = clock
         }
         try await cluster.backUp(paying: 1)
         let fault = "do not fit the digest of shard \(RecordKey(.key, 5).shard)"
