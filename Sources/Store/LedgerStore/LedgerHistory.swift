@@ -66,6 +66,7 @@ public final class LedgerHistory {
     /// Those with items that the database has.
     private let tables: [LedgerTable]
     private let hasAmendments: Bool
+    private var summarizedAt = ContinuousClock.now
 
     /// Log entries read at once: as many as hold about so many rows.
     private static let rowsAtOnce = 5_000
@@ -133,6 +134,11 @@ public final class LedgerHistory {
     /// end.
     public func next(_ place: inout Place) throws -> [LedgerHistoryItem]? {
         guard place.done < through.rawValue else { return nil }
+        // A vacuum may have had a partition at the beginning, as it does after an import.
+        if .now - summarizedAt > .seconds(30) {
+            try connection.query(Self.summarize)
+            summarizedAt = .now
+        }
         let last = min(through.rawValue, place.done + place.entries)
         // Large entries, as of an import, may follow many small ones.
         let limit = place.entries == 1 ? .max : 10 * Self.rowsAtOnce
