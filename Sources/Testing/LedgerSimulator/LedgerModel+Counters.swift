@@ -6,7 +6,8 @@ internal import Ledger
 extension LedgerModel {
     /// A counter that calls itself exact must have the stored payments of its window, whenever it began.
     func recount(_ state: LedgerState) throws(Violation) {
-        if state.profiles.counters.entries.contains(where: { $0.counter.evicted > 0 }) { count(Counted.evicted) }
+        let counters = state.profiles.counters
+        if counters.entries.contains(where: { $0.counter.evicted > 0 }) { count(Counted.evicted) }
         // Counters keep payments that have expired.
         guard !hasExpired, let now = payments.values.map(\.occurredAt).max() else { return }
         let filters: [(name: String, isMeant: (Payment) -> Bool)] = [
@@ -16,15 +17,15 @@ extension LedgerModel {
         ]
         let slot = 90 * SimulatedTime.day / 60
         for (name, isMeant) in filters {
-            guard let entry = state.registry.program.counterNames[name].map({ state.profiles.counters.entries[$0] }),
-                entry.isExact(at: now)
+            guard let place = state.registry.program.counterNames[name], counters.entries[place].isExact(at: now)
             else { continue }
             count(Counted.recounted)
             for user in LedgerClients.userKeys {
                 let own = payments.values.count {
                     $0.user == user && now / slot - $0.occurredAt / slot <= 60 && isMeant($0)
                 }
-                try require(entry.counter.value(of: user, at: now), is: Double(own), "counters: the count of \(name)")
+                try require(
+                    counters.value(at: place, of: user, at: now), is: Double(own), "counters: the count of \(name)")
             }
         }
     }
