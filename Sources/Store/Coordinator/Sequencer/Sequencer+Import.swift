@@ -6,7 +6,8 @@ import Raft
 extension Sequencer {
     /// What the state was like when the look-up for an imported batch began.
     struct ImportLookUp: Sendable {
-        /// While it stays the same, no import is taken and memory forgets no id. So no deleted payment is stored again.
+        /// While it stays the same, no import is taken and memory forgets no id. So a deleted payment is stored again only
+        /// after a sweep.
         struct Mark: Sendable, Equatable {
             let term: Term
             let sequence: UInt64
@@ -17,6 +18,7 @@ extension Sequencer {
 
         let mark: Mark
         let mayBeDeleted: Set<TransactionID>
+        let deletions: UInt64
         /// Whether it waits until the database has all entries.
         let waits: Bool
     }
@@ -41,7 +43,8 @@ extension Sequencer {
             let waits = next.payments != nil || state.privacy.deletions > 0
             // The database can't have what is not committed yet.
             next.imported = ImportLookUp(
-                mark: mark, mayBeDeleted: speculations.isEmpty ? mayBeDeleted : [], waits: waits)
+                mark: mark, mayBeDeleted: speculations.isEmpty ? mayBeDeleted : [], deletions: state.privacy.deletions,
+                waits: waits)
             let ids = needsIDs ? Array(mayBeDeleted.union(batch.records.map(\.id))) : []
             let keys = needsIDs ? batch.records.flatMap(\.references) : []
             return lookUp(
@@ -52,6 +55,7 @@ extension Sequencer {
             return next.reply(.refused(.lookUpUnavailable))
         }
         let deleted = mayBeDeleted.intersection(next.imported?.mayBeDeleted ?? []).subtracting(known.ids.keys)
+            .filter { !state.wasStored($0, afterDeletions: next.imported?.deletions ?? .max) }
         do throws(LedgerError) {
             let before = state.completing(stored)
             let taken = try state.takeImport(

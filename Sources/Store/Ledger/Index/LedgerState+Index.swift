@@ -49,6 +49,12 @@ extension LedgerState {
 
     func fingerprint(of id: TransactionID) -> UInt64? { records[entry: RecordKey(id)]?.content ?? ids[id] }
 
+    /// Whether the payment is newer than so many of `PrivacyState.deletions`. False before version 0.4.
+    public func wasStored(_ id: TransactionID, afterDeletions deletions: UInt64) -> Bool {
+        guard case .payment(let payment) = records[entry: RecordKey(id)]?.lifetime else { return false }
+        return payment.deletions >= deletions
+    }
+
     func knownKey(_ key: IdempotencyKey) -> KnownKey? {
         guard let entry = records[entry: RecordKey(key)], let payments = entry.payments else { return keys[key] }
         let time: Int64 = if case .since(let start) = entry.lifetime { start } else { 0 }
