@@ -39,9 +39,11 @@ struct CellStore: Sendable {
     }
 
     /// A customer's groups end with the same bits as the customer's key.
-    private func key(ofInherited group: UInt64) -> RecordKey {
-        RecordKey(.inheritedCells, group & 0xFFFF, UInt64(number))
+    static func key(ofInherited group: UInt64, counter: UInt32) -> RecordKey {
+        RecordKey(.inheritedCells, group & 0xFFFF, UInt64(counter))
     }
+
+    private func key(ofInherited group: UInt64) -> RecordKey { Self.key(ofInherited: group, counter: number) }
 
     @inline(__always)
     private func marker(in cells: [StoredCell]) -> Int? {

@@ -53,25 +53,37 @@ extension Profiles {
 
     private mutating func erase(user: UInt64) {
         let own = RecordKey(.user, user)
-        var keys = [own]
+        for key in [own] + keys(like: RecordKey(.cells, user)) { removeCells(of: key) { _ in true } }
+        records.update(own) { $0.user = nil }
+        records.noteErasure(of: own)
+        forEachCellStore { $0.eraseInherited(ofUser: user, &$1) }
+        // A counter that has ended leaves its inherited cells until the daily sweep.
+        let running = expiry(erasedUsers: [], cutoff: .min).horizons
+        for key in keys(like: CellStore.key(ofInherited: user, counter: 0))
+        where running[UInt32(clamping: key.low)] == nil {
+            removeCells(of: key) { _ in true }
+            records.noteErasure(of: key)
+        }
+
+        let mark = OriginProfile.mark(ofUser: user)
+        guard records[fraudsOf: mark] > 0 else { return }
+        records[fraudsOf: mark] = 0
+        records.noteErasure(of: Records.key(ofDefrauded: mark))
+    }
+
+    /// The keys from this one on that differ from it only in `low`.
+    private func keys(like first: RecordKey) -> [RecordKey] {
+        var keys: [RecordKey] = []
         do {
-            try records[shard: own.shard].scan(from: RecordKey(.cells, user)) { key, _ in
-                guard key.kind == .cells, key.high == user else { return false }
+            try records[shard: first.shard].scan(from: first) { key, _ in
+                guard key.kind == first.kind, key.high == first.high else { return false }
                 keys.append(key)
                 return true
             }
         } catch {
             records.stored.storage?.fail(error)
         }
-        for key in keys { removeCells(of: key) { _ in true } }
-        records.update(own) { $0.user = nil }
-        records.noteErasure(of: own)
-        forEachCellStore { $0.eraseInherited(ofUser: user, &$1) }
-
-        let mark = OriginProfile.mark(ofUser: user)
-        guard records[fraudsOf: mark] > 0 else { return }
-        records[fraudsOf: mark] = 0
-        records.noteErasure(of: Records.key(ofDefrauded: mark))
+        return keys
     }
 
     /// - Parameter cutoff: profiles that were last used before this time have expired.
