@@ -1,4 +1,4 @@
-/// The content of a `MerchantProfile`. It has a fixed size. `MerchantPatch` must restore all that a payment changes.
+/// The content of a `MerchantProfile`. It has a fixed size.
 struct MerchantState: Sendable {
     /// What version 0.4 keeps beside the days.
     struct Additions: Sendable {
@@ -157,6 +157,9 @@ extension MerchantDays.Total {
 
 extension MerchantState {
     private static let memory: Int64 = 200
+
+    /// `lastAt` leaves out the checks of cards, which have no amount, and labels.
+    var lastUseMicroseconds: Int64 { max(lastAt, Int64(days.latest) * Limits.dayMicroseconds, labelled.last?.at ?? 0) }
 
     /// Forgets times after `last`, which version 0.1 let in.
     mutating func forget(after last: Int64) {

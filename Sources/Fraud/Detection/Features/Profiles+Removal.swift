@@ -34,7 +34,7 @@ public struct RecordExpiry: Sendable {
 
     fileprivate func hasExpiredProfile(_ record: Record) -> Bool {
         let lastUse =
-            record.user?.lastOccurredAtMicroseconds ?? record.merchant?.lastOccurredAtMicroseconds
+            record.user?.lastOccurredAtMicroseconds ?? record.merchant?.state.lastUseMicroseconds
             ?? record.origin?.value.lastUseMicroseconds
         return lastUse ?? .max < cutoffMicroseconds
     }
