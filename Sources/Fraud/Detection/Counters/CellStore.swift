@@ -14,6 +14,8 @@ import Basics
 /// So no value depends on when that happens.
 struct CellStore: Sendable {
     private static let maximumCellsInOwner = 96
+    /// Only a busy key's inherited events make a longer record. Searching it for each of them would take quadratic time.
+    private static let maximumCellsSearched = 1_024
     /// The group of the marker. Its tick is the latest of the cells for which it stands.
     private static let markerGroup: UInt64 = 0
 
@@ -120,7 +122,10 @@ struct CellStore: Sendable {
         case (false, true): break
         case (false, false):
             cells.insert(StoredCell(cell: cell, counter: number), at: position)
-            if cells[cells.positions(of: number)].contains(where: hasExpired) { cells.removeAll(where: hasExpired) }
+            let own = cells.positions(of: number)
+            if own.count <= Self.maximumCellsSearched, cells[own].contains(where: hasExpired) {
+                cells.removeAll(where: hasExpired)
+            }
         }
         count += Int64(cells.count - before)
     }

@@ -113,7 +113,8 @@ public struct Counter: Sendable {
 
     /// It had no room for events that are still within its window, and now would have.
     var needsRefill: Bool {
-        isStored && marks.evicted > 0 && Self.tick(at: marks.missingThrough + shape.windowMicroseconds) >= marks.tick
+        isStored && marks.evicted > 0
+            && Self.tick(at: marks.missingThrough + (reach + 1) * slotMicroseconds) >= marks.tick
     }
 
     public var cellCount: Int { marks.store.map { Int($0.count) } ?? table.count }
