@@ -43,6 +43,9 @@ public struct RecordShard: Sendable {
     func summarise(_ visit: (Change, UnsafeRawBufferPointer, RecordChecksum, Bool) throws -> Void) rethrows
         -> ShardSummary
     {
+        var summary = stored.summaries[index]
+        summary.erasures = erasures
+        guard unwritten.contains(where: { $0.count > 0 }) else { return summary }
         let changes = changes
         var before = changes.map { unwritten[$0.table].values[$0.position].stored }
         let unknown = changes.indices.filter { before[$0] == nil }
@@ -50,8 +53,6 @@ public struct RecordShard: Sendable {
             before[unknown[$0]] = RecordChecksum(changes[unknown[$0]].key, $1)
         }
 
-        var summary = stored.summaries[index]
-        summary.erasures = erasures
         var buffer = ByteWriter()
         for (change, before) in zip(changes, before) {
             try withBytes(of: change, in: &buffer) { bytes in

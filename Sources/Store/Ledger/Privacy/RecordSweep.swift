@@ -20,7 +20,7 @@ public struct RecordSweep: Change {
     let policy: RetentionPolicy?
     let erasedUsers: [UInt64]
     /// The records that lose expired cells or erased customers, and the entries of the index that have ended.
-    public internal(set) var trimmed: [RecordKey] = []
+    public var trimmed: [RecordKey] = []
     /// The profiles that retention ends, and the index's entries of payments that are deleted.
     public var deleted: [RecordKey] = []
     /// With this entry, the erasures up to this number are swept in all shards.
