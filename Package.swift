@@ -314,12 +314,14 @@ let package = Package(
 
         // A deterministic world around Raft and the log's real format, and its executable.
         .module("Testing/RaftSimulator", ["Raft", "RaftLog", "HistoryChecker", "Basics", "CChecksum", logging]),
+        // Stands in for the state's store on disk.
+        .module("Testing/SimulatedStore", ["Basics"]),
         // The sequencer and the replicated state in that world, and a model of what they must do.
         .module(
             "Testing/LedgerSimulator",
             [
                 "RaftSimulator", "Coordinator", "LedgerStore", "Ledger", "RaftLog", "Raft", "Detection", "Security",
-                "Basics", logging,
+                "SimulatedStore", "Basics", logging,
             ]),
         .executableTarget(
             name: "redoubt-sim",
@@ -371,7 +373,7 @@ let package = Package(
         .tests("Testing/LedgerSimulator", ["RaftSimulator", "Coordinator", "Ledger", "Raft", "Basics"]),
         .tests("Consensus/Identity", ["Raft", "Basics"]),
         .tests("Consensus/Replica", ["Raft", "Identity", "PeerTransport"]),
-        .tests("Fraud/Detection", ["Basics"]),
+        .tests("Fraud/Detection", ["SimulatedStore", "Basics"]),
         .tests("Fraud/Training", ["API", "PaymentTables", "Tables", "Detection", "Generator", "Security", "Basics"]),
         .tests("Fraud/Generator", ["Detection"]),
         .tests("Base/Postgres", ["PostgresFixture", logging]),
@@ -382,7 +384,7 @@ let package = Package(
             "Store/Coordinator",
             [
                 "API", "Basics", "Raft", "RaftLog", "Replica", "LedgerStore", "Ledger", "Detection", "Security",
-                "LedgerFixture", "Postgres", logging,
+                "LedgerFixture", "SimulatedStore", "Postgres", logging,
             ]),
         .tests(
             "Store/StateTransfer",
