@@ -19,7 +19,7 @@ extension LedgerClients {
           - { id: busy, when: counters.cards > 3 and counters.stops < 2, decision: challenge }
         fields: { card: id, cvc: text }
         counters:
-          events: { by: user, within: 90d, capacity: 999 }
+          events: { by: user, within: 90d, capacity: 100 }
           declines: { by: user, where: outcome == declined, within: 90d, capacity: 999 }
           frauds: { by: user, where: label == fraud, within: 90d, capacity: 999 }
           failed_frauds: { by: user, where: 'label == fraud and fields.cvc == "fail"', within: 90d, capacity: 999 }

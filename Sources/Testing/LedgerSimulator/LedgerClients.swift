@@ -70,7 +70,9 @@ final class LedgerClients: @unchecked Sendable {
         let chosen = Self.operations.enumerated().filter { $0.offset == 0 || random.chance(percent: 65) }
         mix = chosen.flatMap { repeatElement($1, count: $1.weight) }
         let last = random.pick([0, 0, 0, 30, 60])
-        upgrades = [(.v0_2, random.within(0...last)), (.v0_3, last), (.v0_4, last + last / 3)]
+        // Only earlier versions forget, so some runs stay with version 0.3 for long.
+        let newest = max(last + last / 3, random.pick([0, 0, 0, 50, 80]))
+        upgrades = [(.v0_2, random.within(0...last)), (.v0_3, last), (.v0_4, newest)]
         self.random = random
     }
 

@@ -26,9 +26,7 @@ final class LedgerMachine: StateMachine, @unchecked Sendable {
 
     unowned(unsafe) let node: Node
     unowned(unsafe) let world: LedgerWorkload
-    private(set) var saved: FoldPosition
-    /// The encoded state of `saved`; nil at the beginning.
-    private var checkpoint: [UInt8]?
+    private let checkpoints: SimulatedCheckpoints
     private var flushed = MemoryStore()
     private(set) var store = MemoryStore()
     /// PostgreSQL is away until then.
@@ -49,23 +47,25 @@ final class LedgerMachine: StateMachine, @unchecked Sendable {
     init(of node: Node, in world: LedgerWorkload, founding: Membership) {
         self.node = node
         self.world = world
-        saved = FoldPosition(membership: founding)
+        checkpoints = SimulatedCheckpoints(of: node, in: world, founding: founding)
     }
 
     private var cluster: SimulatedCluster { node.cluster }
     private var instant: ContinuousClock.Instant { Self.origin + .microseconds(cluster.now) }
+    var saved: FoldPosition { checkpoints.position }
     var durableIndex: LogIndex { min(saved.index, flushed.applied) }
 
     // MARK: The process
 
     func start() {
         guard let fold = readFold() else { return }
+        checkpoints.start()
         let sealer = Sealer(Keys.ring)
         let clock = ClusterClock(
             wall: { self.world.time.wall(at: self.node.position) }, monotonic: { self.world.time.monotonic })
         let sequencer = Sequencer(
-            consensus: self, database: self, sealer: sealer, blindIndex: Keys.blindIndex, checkpoints: self, fold: fold,
-            limits: world.shape.limits, clock: clock, logger: Self.logger
+            consensus: self, database: self, sealer: sealer, blindIndex: Keys.blindIndex, checkpoints: checkpoints,
+            fold: fold, limits: world.shape.limits, clock: clock, logger: Self.logger
         ) { error in
             if self.process != nil, !(error is RaftLogFailure) { self.cluster.fail("fold: \(self.node.id): \(error)") }
         }
@@ -87,11 +87,8 @@ final class LedgerMachine: StateMachine, @unchecked Sendable {
     }
 
     private func readFold() -> CommittedFold? {
-        do throws(InvalidLedgerState) {
-            var state = LedgerState(configuration: world.shape.memories)
-            if let checkpoint {
-                state = try LedgerState(decoding: checkpoint[...], configuration: world.shape.memories)
-            }
+        do {
+            let state = try checkpoints.readState()
             return CommittedFold(state: state, term: saved.term, membership: saved.membership.membership)
         } catch {
             cluster.fail("checkpoint: \(node.id): \(error)")
@@ -103,6 +100,7 @@ final class LedgerMachine: StateMachine, @unchecked Sendable {
         guard let process = process.take() else { return }
         if !cluster.isHostile { world.history.keep(process.sequencer.committedFold.state, store) }
         reads = [:]
+        checkpoints.stop()
         process.sequencer.stop()
         _ = process.sequencer.work()
     }
@@ -241,7 +239,7 @@ final class LedgerMachine: StateMachine, @unchecked Sendable {
 
     /// The checkpoint, and the number under which the world keeps the tables.
     func snapshot() -> [UInt8]? {
-        guard let checkpoint, store.applied >= saved.index else { return nil }
+        guard let checkpoint = checkpoints.saved?.bytes, store.applied >= saved.index else { return nil }
         var writer = ByteWriter()
         writer.write(UInt32(world.snapshots.count))
         writer.append(checkpoint)
@@ -256,8 +254,12 @@ final class LedgerMachine: StateMachine, @unchecked Sendable {
         }
         // It may have yet to hear that it has lost the leadership.
         _ = sequencer.work()
-        checkpoint = Array(snapshot.dropFirst(4))
-        saved = FoldPosition(index: outline.index, term: outline.term, membership: outline.membership)
+        let position = FoldPosition(index: outline.index, term: outline.term, membership: outline.membership)
+        do {
+            try checkpoints.install(snapshot.dropFirst(4), at: position)
+        } catch {
+            cluster.fail("snapshot: \(node.id): \(error)")
+        }
         if sent.store.applied > store.applied { store = sent.store }
         flushed = store
         guard let fold = readFold() else { return false }
@@ -340,21 +342,5 @@ extension LedgerMachine: LedgerDatabase {
             )
             node.after(node.random.skewed(typical: world.shape.lookUpDelay)) { completion(.success(found)) }
         }
-    }
-}
-
-extension LedgerMachine: Checkpoints {
-    var isIdle: Bool { process != nil }
-    var newestBytes: Int { 0 }
-
-    func write(_ records: RecordWrite) {
-        do { try records.run() } catch { cluster.fail("records: \(node.id): \(error)") }
-    }
-
-    func write(_ fold: CommittedFold) {
-        let bytes = fold.state.encode()
-        checkpoint = bytes
-        saved = FoldPosition(index: fold.index, term: fold.term, membership: fold.membership)
-        world.history.states[fold.index, default: []].append(bytes)
     }
 }

@@ -59,7 +59,12 @@ extension LedgerModel {
             fingerprint: record.fingerprint, user: record.userKey, occurredAt: record.occurredAtMicroseconds,
             takenAt: observed.at, alert: raisesAlert && row.ruling.isAlert ? .new : nil, outcome: event?.outcome,
             details: Self.details(code: sent?.outcomeCode, reference: sent?.providerReference, sent?.fields),
-            references: Set(record.references))
+            references: Set(record.references), version: version)
+        erasedUsers.remove(record.userKey)
+        latestEvent = max(latestEvent, record.occurredAtMicroseconds)
+        if event?.kind == .payment, version >= .v0_4 {
+            lastPayments[record.userKey] = max(lastPayments[record.userKey] ?? 0, record.occurredAtMicroseconds)
+        }
         paymentCount += 1
         if event?.kind == .payment { paymentsOfUsers[record.userKey, default: 0] += 1 }
         noteChange()
@@ -198,7 +203,8 @@ extension LedgerModel {
         _ label: ProposedLabel, _ given: LabelOutcome, _ stored: inout Stored, _ observed: ObservedTake
     ) -> LabelOutcome {
         if let first = labelAnswers[label.number] {
-            let isRecent = labelCount - first.place < memories.labels / 2
+            let age = first.at.map { observed.take.timeMicroseconds - $0 }
+            let isRecent = age.map { $0 < SimulatedTime.day } ?? (labelCount - first.place < memories.labels / 2)
             if isRecent || given == first.outcome && stored.labels.first?.number != label.number {
                 return first.outcome
             }
@@ -222,7 +228,7 @@ extension LedgerModel {
         guard let outcome = made else { return .unchanged }
         _ = stored.labels.popFirst()
         labelCount += 1
-        labelAnswers[label.number] = (outcome, labelCount)
+        labelAnswers[label.number] = (outcome, labelCount, version >= .v0_4 ? observed.take.timeMicroseconds : nil)
         return outcome
     }
 

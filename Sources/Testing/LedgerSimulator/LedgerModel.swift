@@ -30,6 +30,8 @@ struct LedgerModel {
         /// The code, the provider's reference and the fields, by their names in the API.
         var details: [String: String]
         var references: Set<IdempotencyKey>
+        /// The cluster's, when it was stored.
+        let version: ClusterVersion
     }
 
     /// Where a dead letter is from, whose it is, and when it was taken.
@@ -57,14 +59,21 @@ struct LedgerModel {
     /// The erased users, and the offset at which their records count again.
     var unread: [StreamPartition: [UInt64: Int64]] = [:]
     var keys: [IdempotencyKey: KnownKey] = [:]
-    /// By the labels' numbers, with their places in the order of all stored labels.
-    var labelAnswers: [UInt64: (outcome: LabelOutcome, place: Int)] = [:]
+    /// By the labels' numbers, with their places in the order of all stored labels, and from version 0.4 on their times.
+    var labelAnswers: [UInt64: (outcome: LabelOutcome, place: Int, at: Int64?)] = [:]
     var labelCount = 0
     /// By the requests' numbers.
     var answers: [UInt128: (outcome: ProposalOutcome, at: Int64)] = [:]
     var paymentCount: UInt64 = 0
     /// Since each user's last erasure.
     var paymentsOfUsers: [UInt64: Int64] = [:]
+    /// How many of those a profile may lack.
+    var forgottenPayments: [UInt64: Int64] = [:]
+    /// When each user's latest payment under version 0.4 occurred.
+    var lastPayments: [UInt64: Int64] = [:]
+    var latestEvent: Int64 = 0
+    /// Those who have not come back.
+    var erasedUsers: Set<UInt64> = []
     /// Counts the changes of the above.
     private(set) var changes = 0
 
@@ -157,6 +166,9 @@ struct LedgerModel {
             letters.removeAll { $0.user.map(users.contains) ?? false }
             for user in users {
                 paymentsOfUsers[user] = nil
+                forgottenPayments[user] = nil
+                lastPayments[user] = nil
+                erasedUsers.insert(user)
                 for end in ends ?? [] {
                     let before = unread[end.partition]?[user] ?? 0
                     unread[end.partition, default: [:]][user] = max(before, end.position.nextOffset)
@@ -219,12 +231,7 @@ struct LedgerModel {
         for partition in LedgerClients.partitions {
             try require(state.streams[partition]?.nextOffset, is: offsets[partition], "content: the offset of a stream")
         }
-        // A smaller memory forgets users.
-        for user in LedgerClients.userKeys where memories.users > 2 * LedgerClients.userKeys.count {
-            try require(
-                state.profiles[user: user]?.count ?? 0, is: paymentsOfUsers[user] ?? 0,
-                "exactly once: the count of payments in a profile")
-        }
+        try checkProfiles(in: state)
         try settings.compare(with: state)
     }
 }

@@ -23,11 +23,18 @@ struct LedgerShape {
     let lookUpDelay: Microseconds
     /// How many times slower than the fold PostgreSQL is.
     let storeSlowness: Int
+    /// These two are about the state's store and the checkpoints.
+    let writeDelay: Microseconds
+    let failingWritesPercent: Int
 
-    init(_ random: inout SeededRandom) {
-        memories = LedgerConfiguration(
+    static func drawMemories(_ random: inout SeededRandom) -> LedgerConfiguration {
+        LedgerConfiguration(
             transactionIDs: random.pick([4, 10, 24, 60, 2_000]), idempotencyKeys: random.pick([2, 6, 16, 200]),
             users: random.pick([4, 32, 32]), merchants: random.pick([2, 16]), labels: random.pick([2, 6, 20, 200]))
+    }
+
+    init(_ random: inout SeededRandom) {
+        memories = Self.drawMemories(&random)
         // An entry must fit into a segment of the simulated log.
         limits.recordsPerEntry = random.pick([3, 24, 24])
         forwarding.recordsPerBatch = random.pick([3, 24, 24])
@@ -38,6 +45,8 @@ struct LedgerShape {
         if random.chance(percent: 15) { limits.encodedBytesPerEntry = 3 << 10 }
         lookUpDelay = random.pick([300, 3_000, 40_000])
         storeSlowness = random.pick([1, 1, 20])
+        writeDelay = random.pick([300, 3_000, 30_000])
+        failingWritesPercent = random.pick([0, 5, 40])
     }
 }
 

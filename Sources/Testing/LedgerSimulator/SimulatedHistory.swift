@@ -49,7 +49,7 @@ final class SimulatedHistory {
         stores[store.applied, default: []].append(store)
     }
 
-    /// Beside the model runs a follower that never led, undid or restarted. Every node must have had its bytes.
+    /// Beside the model runs a follower that never led, undid, restarted or had a store. All nodes must have its bytes.
     func check(_ memories: LedgerConfiguration, count: @escaping (String) -> Void) throws {
         var model = LedgerModel(memories, sentAt: sentAt, count: count)
         var (state, store, sealer) = (LedgerState(configuration: memories), MemoryStore(), Sealer(Keys.ring))
@@ -81,6 +81,7 @@ final class SimulatedHistory {
                     given[name, default: []].append(part)
                 }
             }
+            if let command = observed.first?.take.command { try model.noteLosses(in: state, by: command) }
             for answer in answers[entry.index] ?? [] { try check(answer, given, model) }
             if let found = states[entry.index] {
                 let bytes = state.encode()
@@ -88,6 +89,7 @@ final class SimulatedHistory {
                 let read = try LedgerState(decoding: bytes[...], configuration: memories)
                 try require(read.control == state.control, "codec: a checkpoint lacks a part of the control state")
                 try model.recount(read)
+                try model.checkNothingIsForgotten(in: read)
             }
             if let found = stores[entry.index] {
                 try require(found.allSatisfy { $0 == store }, "agreement: the nodes' tables differ at \(entry.index)")

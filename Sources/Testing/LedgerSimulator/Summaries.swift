@@ -8,6 +8,12 @@ enum Counted {
     static let undo = "a leader undid an entry"
     static let snapshot = "a snapshot was installed"
     static let lookUp = "a look-up"
+    static let cacheFull = "a full cache was written to the store"
+    static let writeFailed = "a write to the store failed"
+    static let checkpointCut = "a crash came between the store and the checkpoint"
+    static let storeOpened = "a saved store was opened"
+    static let idSwept = "a sweep found the id of a deleted payment"
+    static let erasureSwept = "an erased customer was searched for"
     static let storedAgain = "a deleted payment was stored again"
     static let droppedUnread = "an erased customer's record was dropped"
     static let expired = "a payment expired"
@@ -37,6 +43,7 @@ enum Counted {
             clockOff, undo, snapshot, lookUp, storedAgain, droppedUnread, expired, recounted, evicted, blocked,
             withdrawn, reportRestored, amended, resent,
         ]
+        + [cacheFull, writeFailed, checkpointCut, storeOpened, idSwept, erasureSwept]
         + (entries + ControlState.kinds.map { $0.kind.name }).map(entry)
         + LedgerState().memoryTurns.map { turn($0.memory) }
         + [

@@ -1,0 +1,55 @@
+internal import Basics
+internal import Detection
+internal import Ledger
+
+/// What the records must have from version 0.4 on, and what they must not.
+extension LedgerModel {
+    /// Takes over what versions before 0.4 have forgotten, and the profiles that retention may end.
+    mutating func noteLosses(in state: LedgerState, by command: Command) throws(Violation) {
+        // A smaller memory forgets users.
+        for user in LedgerClients.userKeys where version < .v0_4 && memories.users <= 2 * LedgerClients.userKeys.count {
+            forgottenPayments[user] = paymentsOfUsers[user, default: 0] - (state.profiles[user: user]?.count ?? 0)
+        }
+        guard case .change(let time, _, let sweep as RecordSweep) = command else { return }
+        if sweep.deleted.contains(where: { $0.kind == .id }) { count(Counted.idSwept) }
+        for user in LedgerClients.userKeys
+        where sweep.deleted.contains(RecordKey(.user, user)) && state.profiles[user: user] == nil {
+            let isUnused = lastPayments[user, default: 0] < time - 90 * SimulatedTime.day
+            try require(
+                isUnused && settings.retention != nil && !settings.holds.contains(user),
+                "retention: a profile ends too early")
+            forgottenPayments[user] = paymentsOfUsers[user]
+        }
+        if sweep.finishedErasures > 0, state.privacy.unswept.isEmpty { try checkErasedUsers(in: state) }
+    }
+
+    private func checkErasedUsers(in state: LedgerState) throws(Violation) {
+        var writer = ByteWriter()
+        state.records.encode(into: &writer)
+        for user in erasedUsers {
+            count(Counted.erasureSwept)
+            try require(!writer.bytes.contains(user.encoded), "erasure: a record has the key of an erased customer")
+        }
+    }
+
+    func checkProfiles(in state: LedgerState) throws(Violation) {
+        for user in LedgerClients.userKeys {
+            let lacking = paymentsOfUsers[user, default: 0] - (state.profiles[user: user]?.count ?? 0)
+            try require(
+                lacking >= 0 && lacking <= forgottenPayments[user, default: 0],
+                "exactly once: the count of payments in a profile is off by \(-lacking)")
+        }
+    }
+
+    /// The index has every payment that version 0.4 has stored, and every counter that is filled is exact.
+    func checkNothingIsForgotten(in state: LedgerState) throws(Violation) {
+        guard version >= .v0_4 else { return }
+        for (id, payment) in payments where payment.version >= .v0_4 {
+            let keys = [RecordKey(.id, bits: id.rawValue)] + payment.references.map { RecordKey(.key, bits: $0.digest) }
+            try require(keys.allSatisfy { !state.records[bytes: $0].isEmpty }, "index: a stored payment is forgotten")
+        }
+        for entry in state.profiles.counters.entries where entry.filling == nil {
+            try require(entry.isExact(at: latestEvent), "counters: a count is forgotten")
+        }
+    }
+}
