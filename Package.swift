@@ -349,6 +349,7 @@ let package = Package(
             name: "RaftTests", dependencies: ["Raft"], path: "Tests/Consensus/RaftTests",
             resources: [.copy("Scenarios")], swiftSettings: unoptimised),
         .tests("Base/Basics"),
+        .tests("Base/DiskStore", ["Basics"]),
         .tests("Base/API", ["Basics"]),
         .tests("Files/Tables", ["PaymentTables", "Detection", "API", "CArchive", "CCompression", "Basics", "CZlib"]),
         .tests(

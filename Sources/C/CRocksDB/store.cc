@@ -6,6 +6,7 @@
 
 #include <fcntl.h>
 #include <rocksdb/convenience.h>
+#include <rocksdb/snapshot.h>
 #include <rocksdb/sst_file_writer.h>
 #include <rocksdb/utilities/checkpoint.h>
 #include <sys/resource.h>
@@ -19,6 +20,15 @@ using namespace redoubt;
 using namespace rocksdb;
 using namespace std::chrono_literals;
 
+/// Before version 8.9, `Resume` is not safe: in 7.8 the next ingestion aborts the process. There a failed write of the
+/// manifest must not stop the store. That is sound, because the next change writes a whole new manifest.
+#define CAN_RESUME (ROCKSDB_MAJOR * 100 + ROCKSDB_MINOR >= 809)
+
+/// A wrong byte in a table's footer, which has no checksum, can look like an unknown format.
+static bool is_damage(const Status &status) {
+    return status.IsCorruption() || status.IsPathNotFound() || status.IsNotSupported();
+}
+
 /// Lowers the priority of compactions, and keeps their errors for the next batch.
 class redoubt::CompactionListener : public EventListener {
   public:
@@ -27,19 +37,25 @@ class redoubt::CompactionListener : public EventListener {
 
     void OnBackgroundError(BackgroundErrorReason reason, Status *error) override {
         std::lock_guard lock(mutex);
-        failure = *error;
-        // An error such as too many open files would stop the store for good. Without it, RocksDB tries again.
-        bool may_pass = error->IsIOError() && !error->IsNoSpace() && !error->IsPathNotFound();
-        if (reason == BackgroundErrorReason::kCompaction && may_pass) *error = Status::OK();
+        if (!is_damage(failure)) failure = *error;
+        if (!error->IsIOError() || error->IsPathNotFound()) return;
+        // An error such as too many open files would stop the store for good.
+        if (CAN_RESUME && reason != BackgroundErrorReason::kCompaction) {
+            *error = Status(*error, Status::kHardError);
+        } else {
+            // RocksDB tries again every second. With this soft error, it first checks that there is room.
+            *error = error->IsNoSpace() ? Status(*error, Status::kSoftError) : Status::OK();
+        }
     }
 
     /// RocksDB would look for room every few seconds and refuse batches in between. The next batch resumes instead.
     void OnErrorRecoveryBegin(BackgroundErrorReason, Status, bool *is_automatic) override { *is_automatic = false; }
 
+    /// The last error since the last call. Damage stays.
     Status remove_failure() {
         std::lock_guard lock(mutex);
         Status removed = failure;
-        failure = Status::OK();
+        if (!is_damage(failure)) failure = Status::OK();
         return removed;
     }
 
@@ -75,6 +91,9 @@ struct rocks_batch {
         options.move_files = true;
         options.write_global_seqno = false;
         std::lock_guard lock(store->files);
+        // Without a snapshot, a file that overlaps no other gets the sequence number 0. A later view could then have
+        // that number too, and RocksDB 7.8 drops all such records when it compacts them.
+        ManagedSnapshot snapshot(store->db.get());
         return store->db->IngestExternalFile({path}, options);
     }
 };
@@ -92,20 +111,59 @@ size_t count_sorted_runs(DB &db) {
     return count;
 }
 
+uint64_t count_failed_compactions(DB &db) {
+    uint64_t count = 0;
+    db.GetIntProperty(DB::Properties::kBackgroundErrors, &count);
+    return count;
+}
+
+void enable_deletions(DB &db) {
+#if ROCKSDB_MAJOR >= 9
+    db.EnableFileDeletions();
+#else
+    // A failed write of the manifest has disabled them too.
+    db.EnableFileDeletions(/* force */ true);
+#endif
+}
+
+/// An ingestion leaves its old manifests behind. RocksDB looks for such files when deletions are enabled.
+void delete_unused_files(DB &db) {
+    db.DisableFileDeletions();
+    enable_deletions(db);
+}
+
 /// Ends the stop that follows a full disk. Damage that a compaction has found stays an error.
 Status resume(rocks_store &store) {
     std::lock_guard lock(store.files);
-    store.listener->remove_failure();
-    return store.db->Resume();
+    Status failure = store.listener->remove_failure();
+    if (is_damage(failure)) return failure;
+    delete_unused_files(*store.db);
+    return CAN_RESUME ? store.db->Resume() : Status::OK();
 }
 
 Status wait_for_compaction(rocks_store &store) {
     Status status = resume(store);
+    uint64_t failures_before = count_failed_compactions(*store.db);
     while (status.ok() && count_sorted_runs(*store.db) >= max_sorted_runs) {
         std::this_thread::sleep_for(10ms);
+        bool has_failed = count_failed_compactions(*store.db) > failures_before;
         status = store.listener->remove_failure();
+        // The listener does not hear of a compaction that has no room to start.
+        if (status.ok() && has_failed) status = Status::NoSpace();
     }
     return status;
+}
+
+/// RocksDB goes on reading an open table that was removed, and would save one that was cut short.
+Status check_table_sizes(DB &db) {
+    std::vector<LiveFileMetaData> tables;
+    db.GetLiveFilesMetaData(&tables);
+    for (const auto &table : tables) {
+        uint64_t size = 0;
+        if (Status status = db.GetEnv()->GetFileSize(table.db_path + table.name, &size); !status.ok()) return status;
+        if (size != table.size) return Status::Corruption("a table has the wrong size", table.name);
+    }
+    return Status::OK();
 }
 
 /// A manifest starts with the files from before its change. So it takes one more change until it no longer has the
@@ -120,12 +178,7 @@ Status replace_manifest(rocks_store &store) {
 Status delete_obsolete_files(rocks_store &store, std::set<std::string> &left) {
     std::lock_guard lock(store.files);
     DB &db = *store.db;
-    db.DisableFileDeletions();
-#if ROCKSDB_MAJOR >= 9
-    db.EnableFileDeletions();
-#else
-    db.EnableFileDeletions(/* force */ true);
-#endif
+    delete_unused_files(db);
     std::vector<std::string> names;
     if (Status status = db.GetEnv()->GetChildren(db.GetName(), &names); !status.ok()) return status;
     for (const auto &name : names) {
@@ -159,10 +212,8 @@ Status wait_until_obsolete_files_are_gone(rocks_store &store) {
 
 rocks_status redoubt::report(const Status &status) {
     if (status.ok()) return {};
-    if (status.IsNoSpace()) return {strdup(strerror(ENOSPC)), false};
-    // A wrong byte in a table's footer, which has no checksum, can look like an unknown format.
-    bool is_damage = status.IsCorruption() || status.IsPathNotFound() || status.IsNotSupported();
-    return {strdup(status.ToString().c_str()), is_damage};
+    if (status.IsNoSpace() || status.IsCompactionTooLarge()) return {strdup(strerror(ENOSPC)), false};
+    return {strdup(status.ToString().c_str()), is_damage(status)};
 }
 
 rocks_status rocks_open(const char *folder, size_t cache_bytes, rocks_store **opened) {
@@ -188,7 +239,11 @@ rocks_status rocks_checkpoint(rocks_store *store, const char *folder) {
     if (Status status = Checkpoint::Create(store->db.get(), &created); !status.ok()) return report(status);
     std::unique_ptr<Checkpoint> checkpoint(created);
     std::lock_guard lock(store->files);
-    return report(checkpoint->CreateCheckpoint(folder, /* log_size_for_flush */ UINT64_MAX));
+    store->db->DisableFileDeletions();
+    Status status = check_table_sizes(*store->db);
+    if (status.ok()) status = checkpoint->CreateCheckpoint(folder, /* log_size_for_flush */ UINT64_MAX);
+    enable_deletions(*store->db);
+    return report(status);
 }
 
 rocks_status rocks_compact(rocks_store *store) {

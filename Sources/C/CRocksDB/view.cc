@@ -7,37 +7,52 @@ using namespace redoubt;
 using namespace rocksdb;
 
 struct rocks_view {
-    DB *db;
+    rocks_store *store;
     ReadOptions options;
 };
 
 rocks_view *rocks_view_new(rocks_store *store) {
-    auto view = new rocks_view{store->db.get(), ReadOptions()};
-    view->options.snapshot = view->db->GetSnapshot();
+    auto view = new rocks_view{store, ReadOptions()};
+    view->options.snapshot = store->db->GetSnapshot();
     view->options.ignore_range_deletions = true;
     return view;
 }
 
 void rocks_view_free(rocks_view *view) {
-    view->db->ReleaseSnapshot(view->options.snapshot);
+    view->store->db->ReleaseSnapshot(view->options.snapshot);
     delete view;
 }
 
 bool rocks_view_is_oldest(const rocks_view *view) {
+    // An ingestion has a snapshot of its own.
+    std::lock_guard lock(view->store->files);
     uint64_t oldest = 0;
-    view->db->GetIntProperty(DB::Properties::kOldestSnapshotSequence, &oldest);
+    view->store->db->GetIntProperty(DB::Properties::kOldestSnapshotSequence, &oldest);
     return oldest == view->options.snapshot->GetSequenceNumber();
 }
 
 rocks_status rocks_read(const rocks_view *view, const rocks_key *keys, size_t count, rocks_visitor visit, void *context) {
-    PinnableSlice value;
-    for (size_t index = 0; index < count; index++) {
-        value.Reset();
-        EncodedKey key(keys[index]);
-        Status status = view->db->Get(view->options, view->db->DefaultColumnFamily(), key.slice(), &value);
-        if (status.IsNotFound()) continue;
-        if (!status.ok()) return report(status);
-        if (!visit(context, {keys[index], index, value.data(), value.size()})) break;
+    // As many as RocksDB looks up together. Each value that is held pins a block.
+    constexpr size_t group_size = 32;
+    DB &db = *view->store->db;
+    EncodedKey encoded[group_size];
+    Slice slices[group_size];
+    PinnableSlice values[group_size];
+    Status statuses[group_size];
+    for (size_t start = 0; start < count; start += group_size) {
+        size_t size = std::min(group_size, count - start);
+        for (size_t index = 0; index < size; index++) {
+            encoded[index] = EncodedKey(keys[start + index]);
+            slices[index] = encoded[index].slice();
+            values[index].Reset();
+        }
+        db.MultiGet(view->options, db.DefaultColumnFamily(), size, slices, values, statuses, /* sorted_input */ true);
+        for (size_t index = 0; index < size; index++) {
+            if (statuses[index].IsNotFound()) continue;
+            if (!statuses[index].ok()) return report(statuses[index]);
+            rocks_record record{keys[start + index], start + index, values[index].data(), values[index].size()};
+            if (!visit(context, record)) return {};
+        }
     }
     return {};
 }
@@ -48,7 +63,7 @@ rocks_status rocks_scan(const rocks_view *view, rocks_key first, rocks_key last,
     ReadOptions options = view->options;
     options.iterate_upper_bound = &bound;
 
-    std::unique_ptr<Iterator> cursor(view->db->NewIterator(options));
+    std::unique_ptr<Iterator> cursor(view->store->db->NewIterator(options));
     size_t index = 0;
     for (cursor->Seek(EncodedKey(first).slice()); cursor->Valid(); cursor->Next()) {
         Slice value = cursor->value();
