@@ -32,6 +32,9 @@ BlockBasedTableOptions table_options(size_t cache_bytes) {
     table.cache_index_and_filter_blocks = true;
     table.index_type = BlockBasedTableOptions::kTwoLevelIndexSearch;
     table.partition_filters = true;
+    table.metadata_block_size = 32 << 10;
+    // Random keys share almost no prefix, and a look-up decodes fewer of them this way.
+    table.block_restart_interval = 4;
     table.filter_policy.reset(NewBloomFilterPolicy(10));
     table.checksum = kXXH3;
     // RocksDB 7 cannot read the default format of RocksDB 9.
@@ -45,6 +48,7 @@ Options redoubt::store_options(size_t cache_bytes) {
     Options options;
     options.create_if_missing = true;
     options.table_factory.reset(NewBlockBasedTableFactory(table_options(cache_bytes)));
+    // LZ4 saves a third of the disk, but costs a payment more processor time.
     options.compression = kNoCompression;
 
     // Every batch spans all keys, so levelled compaction would rewrite a whole level for each few batches.
