@@ -77,10 +77,17 @@ struct rocks_batch {
 
     ~rocks_batch() { unlink(path.c_str()); }
 
+    /// Every batch first removes a key that is too short to exist, so that it overlaps the ones before. Otherwise
+    /// RocksDB 9 puts small batches side by side and never merges them.
+    Status open() {
+        Status status = writer.Open(path);
+        is_open = status.ok();
+        return is_open ? writer.Delete(Slice("\0", 1)) : status;
+    }
+
     Status put(Slice key, Slice value) {
         if (!is_open) {
-            if (Status status = writer.Open(path); !status.ok()) return status;
-            is_open = true;
+            if (Status status = open(); !status.ok()) return status;
         }
         return value.empty() ? writer.Delete(key) : writer.Put(key, value);
     }
@@ -167,10 +174,10 @@ Status check_table_sizes(DB &db) {
 }
 
 /// A manifest starts with the files from before its change. So it takes one more change until it no longer has the
-/// boundary keys of a compaction's inputs. This one removes a key that is too short to exist.
+/// boundary keys of a compaction's inputs. An empty batch is that change.
 Status replace_manifest(rocks_store &store) {
     rocks_batch batch(&store);
-    Status status = batch.put(Slice("\0", 1), Slice());
+    Status status = batch.open();
     return status.ok() ? batch.ingest() : status;
 }
 
