@@ -30,11 +30,19 @@ struct CounterBinding: Sendable, Equatable {
         guard readsRegistry else { return isReversible ? 1 : 0 }
         var digest = lists.rates.digest &+ (isReversible ? 1 : 0)
         for list in lists.lists {
-            // A sum does not depend on the order of the set.
-            let entries = list.keys.reduce(UInt64(list.kind.rawValue)) { $0 &+ Mathematics.mixed($1) }
+            let entries = UInt64(list.kind.rawValue) &+ list.keys.digest
             digest = Mathematics.mixed(digest &+ list.identifier &+ entries)
         }
         return digest
+    }
+
+    /// Lists are compared by their digests, as in a counter's identity, so that their size does not matter.
+    static func == (one: CounterBinding, other: CounterBinding) -> Bool {
+        one.readsRegistry == other.readsRegistry && one.isReversible == other.isReversible
+            && one.lists.rates == other.lists.rates
+            && one.lists.lists.elementsEqual(other.lists.lists) {
+                ($0.identifier, $0.kind, $0.keys.digest) == ($1.identifier, $1.kind, $1.keys.digest)
+            }
     }
 }
 
@@ -50,7 +58,7 @@ extension RuleCode {
 extension CounterDefinition {
     /// The definition that runs with these lists and rates.
     ///
-    /// - Parameter running: one of these is kept if it fits, which saves hashing its lists.
+    /// - Parameter running: one of these is kept if it fits.
     func bound(to lists: ValueLists, reusing running: [CounterDefinition] = []) -> CounterDefinition {
         let wanted = CounterBinding(self, lists)
         guard wanted != binding else { return self }

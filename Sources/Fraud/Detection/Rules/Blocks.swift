@@ -79,7 +79,7 @@ package struct Blocks: Sendable, Equatable {
         let kind: BlockKind
         /// Empty unless the kind is an own field.
         var field: [UInt8] = []
-        let keys: Set<UInt64>
+        var keys: ListKeys = []
     }
 
     /// Sorted by name, so that every node gives the reasons in one order.
@@ -89,10 +89,14 @@ package struct Blocks: Sendable, Equatable {
     /// The own fields that have blocks. With any, events need their `texts`.
     package var fieldCount: Int { groups.count(where: { !$0.field.isEmpty }) }
 
-    package mutating func set(_ keys: Set<UInt64>, of kind: BlockKind) {
-        groups.removeAll { $0.kind == kind }
-        guard !keys.isEmpty else { return }
-        var group = Group(kind: kind, keys: keys)
+    package mutating func removeAll(of kind: BlockKind) { groups.removeAll { $0.kind == kind } }
+
+    package mutating func change(_ kind: BlockKind, adding added: [UInt64] = [], removing removed: [UInt64] = []) {
+        var group = groups.first { $0.kind == kind } ?? Group(kind: kind)
+        removeAll(of: kind)
+        for key in added { group.keys.insert(key) }
+        for key in removed { group.keys.remove(key) }
+        guard !group.keys.isEmpty else { return }
         if case .field(let name) = kind { group.field = Array(name.utf8) }
         groups.append(group)
         groups.sort { $0.kind.name < $1.kind.name }

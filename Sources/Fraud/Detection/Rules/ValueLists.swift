@@ -15,22 +15,36 @@ public struct ValueLists: Sendable, Equatable {
         /// 1 to 64 of a-z, 0-9 and _, beginning with a letter.
         public let name: String
         public let kind: ListKind
-        public package(set) var keys: Set<UInt64>
+        public private(set) var keys: ListKeys = []
         /// The id of the list in compiled rules.
         package let identifier: UInt64
-        /// The lengths of its prefixes, and perhaps of some that were removed.
+        /// The lengths of its prefixes, in ascending order.
         private(set) var lengths: [Int] = []
+        private var countsByLength: [Int: Int] = [:]
 
-        package init(name: String, kind: ListKind, keys: Set<UInt64> = []) {
+        package init(name: String, kind: ListKind, keys: [UInt64] = []) {
             self.name = name
             self.kind = kind
-            self.keys = keys
             identifier = RuleNames.fingerprint(name.utf8)
-            noteLengths(of: keys)
+            insert(keys)
         }
 
-        fileprivate mutating func noteLengths(of keys: some Sequence<UInt64>) {
-            if kind.holdsPrefixes { lengths = Set(lengths + keys.map { min(Int($0 & 0xFF), 128) }).sorted() }
+        fileprivate mutating func insert(_ added: [UInt64]) {
+            countLengths(of: added.filter { keys.insert($0) }, by: 1)
+        }
+
+        /// Returns those that were there.
+        @discardableResult
+        fileprivate mutating func remove(_ unwanted: [UInt64]) -> [UInt64] {
+            let removed = unwanted.filter { keys.remove($0) }
+            countLengths(of: removed, by: -1)
+            return removed
+        }
+
+        private mutating func countLengths(of keys: [UInt64], by step: Int) {
+            guard kind.holdsPrefixes else { return }
+            for key in keys { countsByLength[min(Int(key & 0xFF), 128), default: 0] += step }
+            lengths = countsByLength.filter { $0.value > 0 }.keys.sorted()
         }
 
         public static func == (one: List, other: List) -> Bool {
@@ -129,11 +143,11 @@ extension ValueLists {
             entryCount += list.keys.count
         case .remove(let keys, let name):
             guard let position = position(of: name) else { preconditionFailure("an undo out of order") }
-            lists[position].keys.subtract(keys)
+            lists[position].remove(keys)
             entryCount -= keys.count
         case .add(let keys, let name):
             guard let position = position(of: name) else { preconditionFailure("an undo out of order") }
-            lists[position].keys.formUnion(keys)
+            lists[position].insert(keys)
             entryCount += keys.count
         }
     }
@@ -164,16 +178,14 @@ extension ValueLists {
             throw .tooManyEntries(list: name)
         }
         guard entryCount + fresh.count <= Self.maximumEntries else { throw .tooManyEntriesInAll }
-        lists[position].keys.formUnion(fresh)
-        lists[position].noteLengths(of: fresh)
+        lists[position].insert(fresh)
         entryCount += fresh.count
         return Undo(step: .remove(keys: fresh, name: name))
     }
 
     private mutating func remove(_ keys: [UInt64], from name: String) throws(ListError) -> Undo {
         guard let position = position(of: name) else { throw .unknown(name) }
-        var removed: [UInt64] = []
-        for key in keys where lists[position].keys.remove(key) != nil { removed.append(key) }
+        let removed = lists[position].remove(keys)
         entryCount -= removed.count
         return Undo(step: .add(keys: removed, name: name))
     }
@@ -191,7 +203,7 @@ extension ValueLists {
             writer.writeString(list.name)
             writer.write(list.kind.rawValue)
             writer.write(UInt32(list.keys.count))
-            for key in list.keys.sorted() { writer.write(key) }
+            for key in list.keys { writer.write(key) }
         }
     }
 
@@ -229,15 +241,13 @@ extension ValueLists {
         guard count <= maximumEntriesPerList else {
             throw MalformedBytes(offset: start, reason: "\(count) entries, at most \(maximumEntriesPerList)")
         }
-        var keys = Set<UInt64>(minimumCapacity: count)
-        var last: UInt64?
+        var keys: [UInt64] = []
         for _ in 0..<count {
             let key = try reader.read(UInt64.self)
-            guard last.map({ $0 < key }) ?? true else {
+            guard keys.last.map({ $0 < key }) ?? true else {
                 throw MalformedBytes(offset: reader.offset - 8, reason: "entries out of order")
             }
-            last = key
-            keys.insert(key)
+            keys.append(key)
         }
         return List(name: name, kind: kind, keys: keys)
     }

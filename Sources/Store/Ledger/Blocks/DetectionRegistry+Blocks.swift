@@ -19,23 +19,25 @@ extension DetectionRegistry {
         if case .field = kind, lists[kind.list] == nil, valueLists.blocks.fieldCount >= Self.blockedFieldsKept {
             throw .tooManyBlockedFields(limit: Self.blockedFieldsKept)
         }
-        var list = lists[kind.list] ?? ValueList(kind: kind.listKind, description: "", values: [:], mark: mark)
+        var list = lists[kind.list] ?? ValueList(kind: kind.listKind, description: "", mark: mark)
         let others = valueCount - list.count
         var hasChanged = false
         for value in values {
             if let known = list[value.key], (known.details.until ?? .max) >= (details.until ?? .max) { continue }
-            list.values[value.key] = ValueList.Value(value: value, mark: mark, details: details)
+            list.values.put(ValueList.Value(value: value, mark: mark, details: details))
             hasChanged = true
         }
         guard hasChanged else { return nil }
         guard others + list.count <= Self.valuesKept else { throw .tooManyValues(limit: Self.valuesKept) }
         list.mark = mark
-        replaceBlocks(of: kind, by: list)
+        lists[kind.list] = list
+        valueLists.blocks.change(kind, adding: values.map(\.key))
         return mark.revision
     }
 
     mutating func replaceBlocks(of kind: BlockKind, by list: ValueList) {
         lists[kind.list] = list.values.isEmpty ? nil : list
-        valueLists.blocks.set(Set(list.values.keys), of: kind)
+        valueLists.blocks.removeAll(of: kind)
+        valueLists.blocks.change(kind, adding: list.values.values.map(\.value.key))
     }
 }

@@ -11,12 +11,12 @@ extension DetectionRegistry {
         let before = lists[name]
         if let before, before.kind != kind { throw .listKindDiffers(name: name, kind: before.kind) }
         if before == nil, listNames.count >= Self.listsKept { throw .tooManyLists(limit: Self.listsKept) }
-        var list = ValueList(kind: kind, description: description, values: [:], mark: mark)
+        var list = ValueList(kind: kind, description: description, mark: mark)
         for value in values where list.values[value.key] == nil {
             // What stays keeps its date.
             var entry = before?.values[value.key] ?? ValueList.Value(value: value, mark: mark)
             entry.details.change(to: details)
-            list.values[value.key] = entry
+            list.values.put(entry)
         }
         if let before, before.description == description, before.values == list.values { return nil }
         guard valueCount - (before?.values.count ?? 0) + list.values.count <= Self.valuesKept else {
@@ -39,7 +39,7 @@ extension DetectionRegistry {
             var entry = known ?? ValueList.Value(value: value, mark: mark)
             entry.details.change(to: details)
             guard entry != known else { continue }
-            list.values[value.key] = entry
+            list.values.put(entry)
             hasChanged = true
         }
         guard hasChanged else { return nil }
@@ -54,12 +54,18 @@ extension DetectionRegistry {
         _ name: String, _ keys: [UInt64], _ mark: ChangeMark
     ) throws(RegistryRefusal) -> UInt64? {
         guard var list = lists[name] else { throw .unknownList(name: name) }
-        let removed = Set(keys).filter { list.values[$0] != nil }
+        let removed = keys.compactMap { list.values.remove($0)?.value }
         guard !removed.isEmpty else { return nil }
-        list.values.removeAll { removed.contains($0.key) }
         list.mark = mark
-        // Two values may share a number; so the list is made again from what is left.
-        try replace(name, by: list)
+        if let kind = BlockKind(list: name) {
+            valueLists.blocks.change(kind, removing: keys)
+            lists[name] = list.values.isEmpty ? nil : list
+        } else {
+            // Two values may share a number.
+            let unused = removed.flatMap(\.keys).filter { !list.values.hasNumber($0) }
+            try use { lists throws(ListError) in try lists.apply(.remove(keys: unused, from: name)) }
+            lists[name] = list
+        }
         return mark.revision
     }
 

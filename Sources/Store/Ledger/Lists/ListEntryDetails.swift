@@ -42,14 +42,14 @@ extension DetectionRegistry {
         let second = time - time % 1_000_000
         guard firstEnd <= second else { return nil }
         for (name, list) in lists {
-            let ended = list.values.values.filter { ($0.details.until ?? .max) <= second }
+            let ended = list.values.entries(endedAt: second)
             if !ended.isEmpty { return .removeFromList(name: name, keys: ended.map(\.value.key)) }
         }
         return nil
     }
 
     mutating func noteFirstEnd() {
-        firstEnd = lists.values.lazy.flatMap(\.values.values).compactMap(\.details.until).min() ?? .max
+        firstEnd = lists.values.lazy.map(\.values.firstEnd).min() ?? .max
     }
 
     /// Stands apart from the lists: version 0.1 has no details.
@@ -69,15 +69,17 @@ extension DetectionRegistry {
 
     mutating func decodeDetails(from reader: inout ByteReader) throws(MalformedBytes) {
         for (name, var list) in lists {
+            let entries = list.values.values
             var place = 0
             for run in try reader.readArray(of: DetailsRun.self) {
                 guard Int(run.count) <= list.count - place else {
                     throw MalformedBytes(offset: reader.offset, reason: "details of more than \(list.count) entries")
                 }
-                for _ in 0..<run.count {
-                    list.values.values[place].details = run.details
-                    place += 1
+                for var entry in entries[place..<place + Int(run.count)] where entry.details != run.details {
+                    entry.details = run.details
+                    list.values.put(entry)
                 }
+                place += Int(run.count)
             }
             guard place == list.count else {
                 throw MalformedBytes(offset: reader.offset, reason: "details of \(place) of \(list.count) entries")

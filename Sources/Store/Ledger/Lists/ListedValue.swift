@@ -107,12 +107,7 @@ extension ListEntryDetails {
 /// Rules compare hashes, so these are no changes of the registry.
 extension DetectionRegistry {
     mutating func replaceTexts(_ replace: TextReplacement) {
-        for list in lists.values.indices {
-            lists.values[list].values = lists.values[list].values.mapValues {
-                ValueList.Value(
-                    value: $0.value.replacingText(replace), mark: $0.mark, details: $0.details.replacingText(replace))
-            }
-        }
+        for list in lists.values.indices { lists.values[list].values.replaceTexts(replace) }
     }
 
     /// As `RegistryChange.erasing`. Only entries that came together have the same sealed reason.
@@ -123,8 +118,9 @@ extension DetectionRegistry {
         replaceTexts { userKeys.contains($1) || reasons.contains($0) ? [] : $0 }
         for list in lists.values.indices {
             for key in userKeys {
-                guard let entry = lists.values[list][key] else { continue }
-                lists.values[list].values[key]?.details = entry.details.replacingText { _, _ in [] }
+                guard var entry = lists.values[list][key] else { continue }
+                entry.details = entry.details.replacingText { _, _ in [] }
+                lists.values[list].values.put(entry)
             }
         }
     }

@@ -77,8 +77,7 @@ public struct DetectionRegistry: Sendable, Equatable {
     public struct ValueList: Sendable, Equatable {
         public let kind: ListKind
         public internal(set) var description: String
-        /// By their keys, in the order in which they came.
-        var values: OrderedDictionary<UInt64, Value>
+        var values = ListEntries()
         /// Of the last change.
         public internal(set) var mark: ChangeMark
 
@@ -87,9 +86,10 @@ public struct DetectionRegistry: Sendable, Equatable {
         public subscript(key: UInt64) -> Value? { values[key] }
 
         /// In the order in which they came.
-        public func page(offset: Int, limit: Int) -> [Value] {
-            Array(values.values.dropFirst(offset).prefix(limit))
-        }
+        public func page(offset: Int, limit: Int) -> [Value] { values.page(offset: offset, limit: limit) }
+
+        /// Those that exist, in the order in which they came.
+        public func entries(of keys: [UInt64]) -> [Value] { values.entries(of: keys) }
 
         public struct Value: Sendable, Equatable {
             public let value: ListedValue
@@ -247,7 +247,7 @@ extension DetectionRegistry.RuleVersion: ByteCodable {
 
 extension DetectionRegistry.ValueList: ByteCodable {
     public func encode(into writer: inout ByteWriter) {
-        writer.put(kind, description, mark, Array(values.values))
+        writer.put(kind, description, mark, values.values)
     }
 
     public init(from reader: inout ByteReader) throws(MalformedBytes) {
@@ -255,7 +255,7 @@ extension DetectionRegistry.ValueList: ByteCodable {
         description = try reader.readString()
         mark = try ChangeMark(from: &reader)
         let all = try reader.readArray(of: Value.self, atMost: DetectionRegistry.valuesKept)
-        values = OrderedDictionary(all.map { ($0.value.key, $0) }) { first, _ in first }
+        for entry in all { values.put(entry) }
         guard values.count == all.count else { throw MalformedBytes(offset: reader.offset, reason: "a value twice") }
     }
 }

@@ -1,0 +1,111 @@
+import Detection
+
+/// The entries of a list by their keys, in the order in which they came.
+///
+/// Every payment waits while a list changes, so no change of one entry may walk or copy the others. Each entry gets a
+/// rising serial number, and trees find it by that, by its key and by its end. Serial numbers are not encoded and may
+/// differ between nodes: only their order counts.
+struct ListEntries: Sendable, Equatable {
+    typealias Entry = DetectionRegistry.ValueList.Value
+
+    private struct End: Comparable {
+        let time: Int64
+        let key: UInt64
+
+        static func < (one: End, other: End) -> Bool { (one.time, one.key) < (other.time, other.key) }
+    }
+
+    private var bySerial = SortedTree<Int, Entry>()
+    private var serials = SortedTree<UInt64, Int>()
+    private var ends = SortedTree<End, Void>()
+    /// How many entries have a number besides their own key, as merchants have the hash of their name.
+    private var furtherNumbers = SortedTree<UInt64, Int>()
+    private var nextSerial = 0
+
+    var count: Int { bySerial.count }
+    var isEmpty: Bool { count == 0 }
+    var values: [Entry] { bySerial.map { $1 } }
+
+    /// `Int64.max` if no entry has an end.
+    var firstEnd: Int64 {
+        var first = Int64.max
+        ends.visit { end, _ in
+            first = end.time
+            return false
+        }
+        return first
+    }
+
+    subscript(key: UInt64) -> Entry? { serials[key].flatMap { bySerial[$0] } }
+
+    /// Those that exist, in the list's order.
+    func entries(of keys: [UInt64]) -> [Entry] {
+        Set(keys).compactMap { serials[$0] }.sorted().compactMap { bySerial[$0] }
+    }
+
+    /// In the list's order.
+    func entries(endedAt time: Int64) -> [Entry] {
+        var keys: [UInt64] = []
+        ends.visit { end, _ in
+            guard end.time <= time else { return false }
+            keys.append(end.key)
+            return true
+        }
+        return entries(of: keys)
+    }
+
+    func page(offset: Int, limit: Int) -> [Entry] {
+        var page: [Entry] = []
+        var skipped = 0
+        bySerial.visit { _, entry in
+            guard page.count < limit else { return false }
+            if skipped < offset { skipped += 1 } else { page.append(entry) }
+            return true
+        }
+        return page
+    }
+
+    /// Whether rules find any entry by this number.
+    func hasNumber(_ number: UInt64) -> Bool {
+        furtherNumbers[number] != nil || self[number]?.value.keys.contains(number) == true
+    }
+
+    /// An entry that replaces another takes its position.
+    mutating func put(_ entry: Entry) {
+        if let serial = serials[entry.value.key], let old = bySerial[serial] {
+            updateIndexes(for: old, isPresent: false)
+            bySerial[serial] = entry
+        } else {
+            serials[entry.value.key] = nextSerial
+            bySerial[nextSerial] = entry
+            nextSerial += 1
+        }
+        updateIndexes(for: entry, isPresent: true)
+    }
+
+    mutating func remove(_ key: UInt64) -> Entry? {
+        guard let serial = serials[key], let entry = bySerial[serial] else { return nil }
+        serials[key] = nil
+        bySerial[serial] = nil
+        updateIndexes(for: entry, isPresent: false)
+        return entry
+    }
+
+    mutating func replaceTexts(_ replace: TextReplacement) {
+        bySerial.replaceValues {
+            Entry(value: $0.value.replacingText(replace), mark: $0.mark, details: $0.details.replacingText(replace))
+        }
+    }
+
+    private mutating func updateIndexes(for entry: Entry, isPresent: Bool) {
+        if let time = entry.details.until { ends[End(time: time, key: entry.value.key)] = isPresent ? () : nil }
+        for number in entry.value.keys where number != entry.value.key {
+            let count = (furtherNumbers[number] ?? 0) + (isPresent ? 1 : -1)
+            furtherNumbers[number] = count > 0 ? count : nil
+        }
+    }
+
+    static func == (one: ListEntries, other: ListEntries) -> Bool {
+        one.count == other.count && (one.bySerial.hasSameNodes(as: other.bySerial) || one.values == other.values)
+    }
+}

@@ -1,0 +1,101 @@
+import Basics
+import Detection
+import Glibc
+import Ledger
+import TestSupport
+import Testing
+
+@Suite struct ListChangeTests {
+    private static let second: Int64 = 1_000_000
+
+    private var registry = DetectionRegistry()
+
+    init() { change(.putList(name: "watched", kind: .merchant, description: "", values: [])) }
+
+    private mutating func change(_ change: RegistryChange) {
+        _ = registry.apply(change, author: "ada", timeMicroseconds: 0)
+    }
+
+    /// The second number is shared, and is also the key of another entry.
+    private func value(_ key: UInt64) -> ListedValue { ListedValue(key: key, keys: [key, key / 3], sealed: [1]) }
+
+    @Test(arguments: seeds(2) as [UInt64])
+    func `a tree holds what a dictionary holds, and its copies don't change`(seed: UInt64) {
+        var random = SeededRandom(seed: seed)
+        var tree = SortedTree<Int, Int>()
+        var model: [Int: Int] = [:]
+        // It grows to three levels, and shrinks to nothing.
+        for percentKept in [90, 50, 95, 10, 1, 0, 30] {
+            let copy = tree
+            let before = model
+            for key in (0..<5_000).shuffled(using: &random) {
+                model[key] = random.next(below: 100) < percentKept ? random.next(below: 1_000) : nil
+                tree[key] = model[key]
+            }
+            for (tree, model) in [(tree, model), (copy, before)] {
+                #expect(tree.count == model.count)
+                #expect(tree.map { key, _ in key } == model.keys.sorted())
+                #expect((-1...5_000).allSatisfy { tree[$0] == model[$0] })
+            }
+        }
+    }
+
+    @Test(arguments: seeds(2) as [UInt64])
+    mutating func `a list has the order, the numbers and the ends of a plain array`(seed: UInt64) throws {
+        var random = SeededRandom(seed: seed)
+        var order: [UInt64] = []
+        var ends: [UInt64: Int64] = [:]
+        for _ in 0..<200 {
+            let keys = (0...random.next(below: 30)).map { _ in UInt64(random.next(below: 300)) }
+            if random.next(below: 2) == 0 {
+                let end = [1, 2, 3].map { $0 * Self.second }.dropFirst(random.next(below: 4)).first ?? .max
+                change(.addToList(name: "watched", values: keys.map(value), details: ListEntryDetails(until: end)))
+                for key in keys where !order.contains(key) { order.append(key) }
+                for key in keys { ends[key] = end }
+            } else {
+                change(.removeFromList(name: "watched", keys: keys))
+                order.removeAll(where: keys.contains)
+            }
+
+            let list = try #require(registry.list("watched"))
+            try #require(list.page(offset: 0, limit: .max).map(\.value.key) == order)
+            try #require(list.page(offset: 70, limit: 9).map(\.value.key) == Array(order.dropFirst(70).prefix(9)))
+            var rebuilt = ValueLists()
+            try rebuilt.apply(.create(name: "watched", kind: .merchant))
+            try rebuilt.apply(.add(keys: order.flatMap { value($0).keys }, to: "watched"))
+            try #require(registry.valueLists.lists == rebuilt.lists)
+            let ended = order.filter { ends[$0, default: .max] <= 2 * Self.second }
+            let removal = ended.isEmpty ? nil : RegistryChange.removeFromList(name: "watched", keys: ended)
+            try #require(registry.removalOfEnded(at: 2 * Self.second) == removal)
+        }
+    }
+
+    @Test(arguments: ["watched", BlockKind.user.list])
+    mutating func `one entry costs about the same in a long list`(name: String) throws {
+        let later = ListEntryDetails(until: 9 * Self.second)
+        change(.addToList(name: name, values: (100..<200).map(value), details: later))
+        let short = try nanosecondsToAddAndEnd(in: name)
+        change(.addToList(name: name, values: (200..<30_000).map(value), details: later))
+        #expect(try nanosecondsToAddAndEnd(in: name) < 5 * short)
+        #expect(registry.list(name)?.count == 29_900)
+    }
+
+    /// The least processor time of several tries, each while a copy exists as on a leader.
+    private mutating func nanosecondsToAddAndEnd(in name: String) throws -> Int {
+        func now() -> Int {
+            var time = timespec()
+            clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time)
+            return time.tv_sec * 1_000_000_000 + time.tv_nsec
+        }
+        var least = Int.max
+        for key: UInt64 in 1...30 {
+            let start = now()
+            var copies = [registry]
+            change(.addToList(name: name, values: [value(key)], details: ListEntryDetails(until: Self.second)))
+            copies.append(registry)
+            change(try #require(registry.removalOfEnded(at: Self.second)))
+            withExtendedLifetime(copies) { least = min(least, now() - start) }
+        }
+        return least
+    }
+}
