@@ -137,8 +137,7 @@ public final class AccessService: LedgerService {
             details.removed = try stored(in: name) { !kept.contains($0) }
         case .addToList(_, let values, let given): try add(values, given)
         case .removeFromList(let name, let keys):
-            let gone = Set(keys)
-            details.removed = try stored(in: name) { gone.contains($0) }
+            details.removed = try texts(registry.list(name)?.entries(of: keys).map(\.value) ?? [])
         case .deleteList(let name): details.removed = try stored(in: name) { _ in true }
         case .changePlaceholders(let change):
             let before = registry.placeholders.values(for: change.field)
