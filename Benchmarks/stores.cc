@@ -215,6 +215,7 @@ template <class Store> void measure(const char *name, const char *folder, uint64
     fill(store, customers);
     double background_before = settled_background_seconds();
     double written_before = process_figure("io", "wchar:");
+    double fetched_before = process_figure("io", "read_bytes:");
     double reading = 0;
     double writing = 0;
     double payments = 0;
@@ -248,6 +249,7 @@ template <class Store> void measure(const char *name, const char *folder, uint64
     printf("%s, %lu customers: a payment takes %.1f µs (read %.1f, write %.1f, compact %.1f) and writes %.1f KB; ", name,
            customers, (reading + writing + compacting) * scale, reading * scale, writing * scale, compacting * scale,
            (process_figure("io", "wchar:") - written_before) / payments / 1e3);
+    printf("%.1f KB miss the page cache; ", (process_figure("io", "read_bytes:") - fetched_before) / payments / 1e3);
     printf("%.0f MB of disk, %.0f MiB of own memory, %.0f MiB mapped\n", disk_bytes / 1e6,
            process_figure("status", "RssAnon:") / 1024, process_figure("status", "RssFile:") / 1024);
 }

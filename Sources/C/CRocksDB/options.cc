@@ -35,6 +35,8 @@ BlockBasedTableOptions table_options(size_t cache_bytes) {
     table.metadata_block_size = 32 << 10;
     // Random keys share almost no prefix, and a look-up decodes fewer of them this way.
     table.block_restart_interval = 4;
+    // A record that is not in the page cache then costs one page from the disk, not two.
+    table.block_align = true;
     table.filter_policy.reset(NewBloomFilterPolicy(10));
     table.checksum = kXXH3;
     // RocksDB 7 cannot read the default format of RocksDB 9.

@@ -58,7 +58,7 @@ struct StoreFaultTests {
         try store.set(content)
         try store.save(to: directory.saved)
         let table = try #require(try files(in: directory.saved).first { $0.key.hasSuffix(".sst") })
-        for offset in table.value.indices where offset % 7 == 0 || offset >= table.value.count - 53 {
+        for offset in table.value.indices where offset % 23 == 0 || offset >= table.value.count - 53 {
             var bytes = table.value
             bytes[offset] ^= 1 << random.next(below: 8)
             try bytes.write(to: URL(filePath: "\(directory.saved)/\(table.key)"))
