@@ -131,6 +131,10 @@ extension LedgerClients {
             let ranking: AlertRanking? = version >= .v0_4 ? random.pick([nil, .probability, .expectedLoss]) : nil
             return .setAlertLimit(random.pick([nil, .perDay(5), .perThousand(100)]), ranking: ranking)
         }
+        return newRules()
+    }
+
+    func newRules() -> RegistryChange {
         var counters = version >= .v0_3 && random.chance(percent: 80) ? Self.countingRules : ""
         if version >= .v0_4, !counters.isEmpty { counters += Self.countersOf0_4 }
         return .putRules(
@@ -222,9 +226,12 @@ extension LedgerClients {
         let ends = zip(Self.partitions, memory.topic).map {
             StreamEnd($0, StreamPosition(clusterID: Self.clusterID, nextOffset: Int64($1.count)))
         }
-        return .erase(
-            request: nextNumber(), userKeys: [random.pick(Self.userKeys)], payments: 0,
-            unread: version < .v0_3 ? nil : ends)
+        var user = random.pick(Self.userKeys)
+        if version >= .v0_4, random.chance(percent: 40) {
+            user = Keys.blindIndex.index(memory.visitor, in: .user)
+            memory.visitor = "visitor-\(calls)"
+        }
+        return .erase(request: nextNumber(), userKeys: [user], payments: 0, unread: version < .v0_3 ? nil : ends)
     }
 
     fileprivate func hold(_ node: LedgerMachine.Process) -> PrivacyChange {

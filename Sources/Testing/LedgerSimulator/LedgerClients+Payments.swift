@@ -30,6 +30,8 @@ struct ClientMemory {
     /// Other requests than payments that have a key.
     var requests: [Proposal] = []
     var auditSequence: UInt64 = 0
+    /// A customer who makes no new payments after an erasure.
+    var visitor = "visitor"
 }
 
 /// Payments, their labels and reviews.
@@ -51,6 +53,7 @@ extension LedgerClients {
             location: "Berlin, DE", occurredAtMicroseconds: world.time.now - age)
         if random.chance(percent: 80) { transaction.deviceID = "device \(random.next(below: 12))" }
         if random.chance(percent: 80) { transaction[.ip] = "192.0.\(random.next(below: 3)).\(random.next(below: 5))" }
+        if version >= .v0_4, random.chance(percent: 10) { transaction.userID = memory.visitor }
         if version >= .v0_3 { addOwnData(to: &transaction) }
         let payment = ClientPayment(id: newID(node), transaction: transaction)
         if isKnown { cluster.after(100 * millisecond) { self.memory.payments.append(payment) } }

@@ -18,7 +18,7 @@ extension LedgerClients {
         let state = node.sequencer.committedFold.state
         guard version >= .v0_4, state.clusterVersion >= .v0_4, machine.store.applied >= state.applied else { return }
         do {
-            let sweep = try search(state, erasures: Array(state.privacy.unswept.prefix(2)), machine.store)
+            let sweep = try search(state, erasures: Array(state.privacy.unswept.prefix(4)), machine.store)
             machine.node.after(random.pick([1, 1, 300 * millisecond])) { [self] in
                 if cluster.isHostile { send(.change(author: "redoubt", sweep), to: machine) }
             }

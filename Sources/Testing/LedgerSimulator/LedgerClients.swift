@@ -63,6 +63,8 @@ final class LedgerClients: @unchecked Sendable {
     private(set) var calls = 0
     private(set) var isServed = false
     var memory = ClientMemory()
+    /// Whether rules follow the upgrade to version 0.3 at once, so that their counters get a long history.
+    private var wantsRules: Bool
     private var lastNumber: UInt64 = 0
 
     init(in world: LedgerWorkload, _ random: inout SeededRandom) {
@@ -73,6 +75,7 @@ final class LedgerClients: @unchecked Sendable {
         // Only earlier versions forget, so some runs stay with version 0.3 for long.
         let newest = max(last + last / 3, random.pick([0, 0, 0, 50, 80]))
         upgrades = [(.v0_2, random.within(0...last)), (.v0_3, last), (.v0_4, newest)]
+        wantsRules = random.chance(percent: 50)
         self.random = random
     }
 
@@ -95,6 +98,9 @@ final class LedgerClients: @unchecked Sendable {
             return send(.change(author: "operator", upgrade), to: machine) { _ in
                 self.version = max(self.version, due)
             }
+        }
+        if version >= .v0_3, exchange(&wantsRules, with: false) {
+            send(.change(author: "ada", newRules()), to: machine)
         }
         // Requests that come at one moment share an entry.
         for _ in 0..<random.pick([1, 1, 1, 2, 4]) {

@@ -20,13 +20,13 @@ extension LedgerModel {
                 "retention: a profile ends too early")
             forgottenPayments[user] = paymentsOfUsers[user]
         }
-        if sweep.finishedErasures > 0, state.privacy.unswept.isEmpty { try checkErasedUsers(in: state) }
+        if sweep.finishedErasures > 0 { try checkErasedUsers(in: state) }
     }
 
     private func checkErasedUsers(in state: LedgerState) throws(Violation) {
         var writer = ByteWriter()
         state.records.encode(into: &writer)
-        for user in erasedUsers {
+        for user in erasedUsers.subtracting(state.privacy.unswept.flatMap(\.userKeys)) {
             count(Counted.erasureSwept)
             try require(!writer.bytes.contains(user.encoded), "erasure: a record has the key of an erased customer")
         }

@@ -110,7 +110,9 @@ final class SimulatedCheckpoints: Checkpoints, @unchecked Sendable {
     private func perform(_ next: Stage, _ work: @escaping () throws -> Void) {
         precondition(isIdle, "one write at a time")
         stage = next
-        node.after(node.random.skewed(typical: world.shape.writeDelay)) { [self] in
+        // Some take long enough for a crash to hit them.
+        let isSlow = next == .saving && cluster.isHostile && node.random.chance(percent: 30)
+        node.after(node.random.skewed(typical: isSlow ? 300 * millisecond : world.shape.writeDelay)) { [self] in
             stage = .idle
             isDiskFull = cluster.isHostile && node.random.chance(percent: world.shape.failingWritesPercent)
             defer { isDiskFull = false }
