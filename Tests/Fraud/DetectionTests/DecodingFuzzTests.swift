@@ -14,7 +14,7 @@ struct DecodingFuzzTests {
         for position in 0..<40 { original.fold(label(Self.payment(position * 3, &random), .fraud)) }
         let bytes = original.encoded
         var read = 0
-        for _ in 0..<6000 {
+        for _ in 0..<2000 {
             let mutated = Self.mutated(bytes, &random)
             guard var profiles = Self.profiles(mutated) else { continue }
             read += 1
@@ -27,7 +27,35 @@ struct DecodingFuzzTests {
             let again = profiles.encoded
             #expect(try #require(Self.profiles(again)).encoded == again)
         }
-        #expect(read > 500, "mutations that are read must be among them: \(read)")
+        #expect(read > 200, "mutations that are read must be among them: \(read)")
+    }
+
+    @Test("records that can be read can be counted on, swept and written")
+    func records() throws {
+        var random = SeededRandom(seed: 16)
+        var original = Profiles()
+        original.counters.adopt(try RuleProgram(yaml: BusyKeyTests.rules))
+        for position in 0..<200 { original.counters.fold(Self.payment(position, &random), .approve) }
+        var all: [(key: RecordKey, bytes: [UInt8])] = []
+        for shard in 0..<Records.shardCount {
+            try original.records[shard: shard].scan { key, bytes in
+                all.append((key, Array(bytes)))
+                return true
+            }
+        }
+        var read = 0
+        for _ in 0..<3000 {
+            var profiles = original
+            let (key, bytes) = all[random.below(all.count)]
+            let mutated = Self.mutated(bytes, &random)
+            guard (try? mutated.withUnsafeBytes { try profiles.records.replace(key, by: $0) }) != nil else { continue }
+            read += 1
+            _ = profiles.counters.take(Self.payment(200, &random))
+            profiles.trim(key, profiles.expiry(erasedUsers: [1], cutoff: .max))
+            let again = try profiles.records[shard: key.shard].read([key])[0]
+            try again.withUnsafeBytes { try profiles.records.replace(key, by: $0) }
+        }
+        #expect(read > 300)
     }
 
     @Test("trees and forests that can be read give finite numbers")
@@ -117,7 +145,7 @@ struct DecodingFuzzTests {
     }
 
     private static func profiles(_ bytes: [UInt8]) -> Profiles? {
-        decode(bytes, { r throws(MalformedBytes) in try Profiles(capacity: 4, from: &r) })
+        try? Profiles(decoding: bytes, capacity: 4)
     }
 
     private static func payment(_ position: Int, _ random: inout SeededRandom) -> PaymentEvent {

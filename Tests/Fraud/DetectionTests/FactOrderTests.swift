@@ -105,6 +105,7 @@ struct FactOrderTests {
         for delay in [1, 8, 28] {
             let late = story.tell(&tokens, delay: delay, seed: seed)
             for key in UInt64(1)...4 {
+                #expect(prompt[user: key] != nil && prompt[merchant: key] != nil)
                 #expect(late[user: key] == prompt[user: key], "customer \(key), delay \(delay)")
                 #expect(late[merchant: key] == prompt[merchant: key], "merchant \(key), delay \(delay)")
             }
@@ -112,10 +113,11 @@ struct FactOrderTests {
         }
     }
 
-    @Test(arguments: UInt64(1)...6, [4, 1_000])
-    func `and neither do the leader's batches, which it can undo`(seed: UInt64, capacity: Int) throws {
-        var leader = Profiles(capacity: capacity)
-        var follower = Profiles(capacity: capacity)
+    @Test(arguments: UInt64(1)...6, [ClusterVersion.v0_3, .v0_4])
+    func `and neither do the leader's batches, which it can undo`(seed: UInt64, version: ClusterVersion) throws {
+        var leader = Profiles(users: 1_000, merchants: 1_000, version: version)
+        var follower = leader
+        var records: Counters.Undo?
         var lessons = Lessons()
         var rulings = [Ruling]()
         var undos = [Profiles.Undo]()
@@ -125,7 +127,10 @@ struct FactOrderTests {
                 leader.learn(&lessons, exchange(&rulings, with: []))
                 #expect(leader.encoded == follower.encoded)
             }
-            if number == 150 { halfway = leader.encoded }
+            if number == 150 {
+                halfway = leader.encoded
+                records = leader.counters.beginUndo()
+            }
             #expect(view(leader, of: facts.event) == view(follower, of: facts.event))
             var undo: Profiles.Undo? = .empty
             leader.foldAttempt(facts.event, leader.observe(facts.event).token, &lessons, &undo)
@@ -134,12 +139,11 @@ struct FactOrderTests {
             follower.fold(facts.event, nil, facts.ruling)
         }
         leader.learn(&lessons, rulings)
-        let decoded = try leader.encoded.withUnsafeBytes {
-            var reader = ByteReader($0)
-            return try Profiles(capacity: capacity, from: &reader)
-        }
+        let decoded = try Profiles(decoding: leader.encoded, capacity: 1_000, version: version)
         #expect(decoded.encoded == follower.encoded)
+        #expect(decoded[user: 1] != nil)
         for undo in undos[150...].reversed() { leader.undo(undo) }
+        leader.counters.undo(try #require(records))
         #expect(leader.encoded == halfway)
     }
 }

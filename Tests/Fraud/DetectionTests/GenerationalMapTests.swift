@@ -106,8 +106,8 @@ import Testing
 
     @Test func foldingProfilesUndoablyOrNotIsTheSame() throws {
         var random = SeededRandom(8)
-        var plain = Profiles(capacity: 8)
-        var undoable = Profiles(capacity: 8)
+        var plain = Profiles(users: 8, merchants: 8, version: .v0_3)
+        var undoable = plain
         for step in 0..<400 {
             let payment = event(user: UInt64(random.below(12)), amount: Int64(step))
             plain.fold(payment)
@@ -117,10 +117,7 @@ import Testing
             #expect(plain.encoded == undoable.encoded)
         }
         let bytes = plain.encoded
-        let restored = try bytes.withUnsafeBytes {
-            var reader = ByteReader($0)
-            return try Profiles(capacity: 8, from: &reader)
-        }
+        let restored = try Profiles(decoding: bytes, capacity: 8, version: .v0_3)
         #expect(restored.encoded == bytes)
         #expect(restored.count == plain.count)
     }

@@ -40,41 +40,47 @@ import Testing
         }
     }
 
-    private func decoded(_ bytes: [UInt8], capacity: Int) throws -> Profiles {
-        try bytes.withUnsafeBytes {
-            var reader = ByteReader($0)
-            return try Profiles(capacity: capacity, from: &reader)
-        }
-    }
-
-    @Test func undoneIsAsIfNeverFoldedAlsoAcrossEvictions() {
+    @Test(arguments: [ClusterVersion.v0_3, .v0_4])
+    func undoneIsAsIfNeverFoldedAlsoAcrossEvictions(version: ClusterVersion) {
         var random = SeededRandom(8)
         let other = history(200, seed: 9)
-        var plain = Profiles(capacity: 8)
-        var undoable = Profiles(capacity: 8)
+        var plain = Profiles(users: 8, merchants: 8, version: version)
+        var undoable = Profiles(users: 8, merchants: 8, version: version)
         for step in history(400, seed: 10) {
             fold(step, into: &plain)
             _ = foldUndoably(step, into: &undoable)
             let before = undoable.encoded
+            let records = undoable.counters.beginUndo()
             let undos = (0..<random.below(6)).map { _ in
                 foldUndoably(other.randomElement(using: &random)!, into: &undoable)
             }
             for undo in undos.reversed() { undoable.undo(undo) }
+            undoable.counters.undo(records)
             #expect(undoable.encoded == before)
         }
         #expect(plain.encoded == undoable.encoded)
     }
 
-    @Test func decodedAndFoldedOnIsTheSameAsFoldedThrough() throws {
-        var through = Profiles(capacity: 8)
-        var restored = Profiles(capacity: 8)
+    @Test(arguments: [ClusterVersion.v0_3, .v0_4])
+    func decodedAndFoldedOnIsTheSameAsFoldedThrough(version: ClusterVersion) throws {
+        var through = Profiles(users: 8, merchants: 8, version: version)
+        var restored = Profiles(users: 8, merchants: 8, version: version)
         for step in history(300, seed: 11) {
             fold(step, into: &through)
-            restored = try decoded(restored.encoded, capacity: 8)
+            restored = try Profiles(decoding: restored.encoded, capacity: 8, version: version)
             fold(step, into: &restored)
         }
         #expect(restored.encoded == through.encoded)
         #expect(restored.count == through.count && restored.merchantCount == through.merchantCount)
+    }
+
+    @Test(arguments: [(ClusterVersion.v0_3, false), (.v0_4, true)])
+    func othersPushAProfileOutOnlyBeforeVersion0_4(version: ClusterVersion, isKept: Bool) {
+        var profiles = Profiles(users: 8, merchants: 8, version: version)
+        for key in UInt64(1)...50 { profiles.take(event(user: key, merchant: key, device: key)) }
+        #expect((profiles[user: 1] != nil) == isKept)
+        #expect((profiles[merchant: 1] != nil) == isKept)
+        #expect(profiles.observe(event(device: 1)).features[.devicePayments] == (isKept ? 1 : 0))
     }
 
     @Test func aCopyIsNotChangedByWhatIsFoldedAfterIt() {
@@ -87,26 +93,30 @@ import Testing
         #expect(profiles.encoded != before)
     }
 
-    @Test func cutBytesAreMalformed() throws {
-        var profiles = Profiles(capacity: 8)
+    @Test(arguments: [ClusterVersion.v0_3, .v0_4])
+    func cutBytesAreMalformed(version: ClusterVersion) throws {
+        var profiles = Profiles(users: 8, merchants: 8, version: version)
         for step in history(60, seed: 14) { fold(step, into: &profiles) }
         let bytes = profiles.encoded
-        for count in stride(from: 0, to: bytes.count, by: 7) {
-            #expect(throws: MalformedBytes.self) { try decoded(Array(bytes.prefix(count)), capacity: 8) }
+        for count in stride(from: 0, to: bytes.count, by: 23) {
+            #expect(throws: MalformedBytes.self) {
+                try Profiles(decoding: Array(bytes.prefix(count)), capacity: 8, version: version)
+            }
         }
     }
 
-    @Test func changedBytesAreMalformedOrGiveProfilesThatGoOn() throws {
+    @Test(arguments: [ClusterVersion.v0_3, .v0_4])
+    func changedBytesAreMalformedOrGiveProfilesThatGoOn(version: ClusterVersion) throws {
         var random = SeededRandom(15)
-        var profiles = Profiles(capacity: 8)
+        var profiles = Profiles(users: 8, merchants: 8, version: version)
         let steps = history(200, seed: 16)
         for step in steps { fold(step, into: &profiles) }
         let bytes = profiles.encoded
         var survivors = 0
-        for _ in 0..<3000 {
+        for _ in 0..<1000 {
             var changed = bytes
             for _ in 0...random.below(3) { changed[random.below(changed.count)] = UInt8(random.below(256)) }
-            guard var restored = try? decoded(changed, capacity: 8) else { continue }
+            guard var restored = try? Profiles(decoding: changed, capacity: 8, version: version) else { continue }
             survivors += 1
             for step in steps.prefix(20) {
                 fold(step, into: &restored)

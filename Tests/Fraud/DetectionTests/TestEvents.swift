@@ -34,6 +34,26 @@ extension Profiles {
         return observation.features
     }
 
+    /// With the records.
+    var encoded: [UInt8] {
+        var writer = ByteWriter()
+        encode(into: &writer)
+        records.encoded.withUnsafeBytes { writer.writeBlock($0) }
+        return writer.bytes
+    }
+
+    init(decoding bytes: [UInt8], capacity: Int, version: ClusterVersion = .latest) throws {
+        self = try bytes.withUnsafeBytes {
+            var reader = ByteReader($0)
+            var profiles = try Profiles(users: capacity, merchants: capacity, version: version, from: &reader)
+            var block = ByteReader(try reader.readBlock())
+            try profiles.records.decode(from: &block)
+            return profiles
+        }
+    }
+}
+
+extension Records {
     var encoded: [UInt8] {
         var writer = ByteWriter()
         encode(into: &writer)

@@ -46,7 +46,7 @@ final class Business {
         try change(RegistryChange.putList(name: name, kind: kind, description: "", values: values))
     }
 
-    private func commit<Outcome>(_ taken: Taken<Outcome>) throws -> Outcome {
+    func commit<Outcome>(_ taken: Taken<Outcome>) throws -> Outcome {
         guard let command = taken.command else { return taken.outcome }
         leader.confirm(at: leader.applied.next)
         try follower.fold(.command, command.encode(), at: leader.applied, sealer: ledger.sealer)

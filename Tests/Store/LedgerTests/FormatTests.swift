@@ -237,6 +237,7 @@ import Testing
         try business.tell("3x \(words) declined; +1h user_id=bo device_id=d1 fraud; kind=login")
         var profiles = ByteWriter()
         business.leader.profiles.encode(into: &profiles)
+        business.leader.records.encode(into: &profiles)
         let report = OutcomeReport(id: TransactionID(rawValue: 1), outcome: .declined, code: "05")
         let step = FillStep(from: Filling(revision: 3), through: .init(occurredAtMicroseconds: newYear, id: 9))
         let commands: [Command] = [

@@ -60,8 +60,8 @@ import Testing
         #expect(try business.tell("device_id=own fraud; kind=login device_id=own").decision == .approve)
     }
 
-    @Test func `go with their only customer`() throws {
-        let business = try Business()
+    @Test func `go with their only customer at once, in versions without sweeps`() throws {
+        let business = try Business(version: .v0_3)
         try business.tell("user_id=ada device_id=own ip=192.0.2.1 fraud; user_id=bo ip=192.0.2.2")
         var profiles = business.leader.profiles
         #expect(profiles.originCount == 4)

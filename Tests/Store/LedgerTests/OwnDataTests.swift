@@ -181,7 +181,7 @@ import Testing
         #expect(try business.tell("+3h kind=incoming amount=4000 merchant=Employer").decision == .approve)
         let profile = try #require(business.leader.profiles[user: business.ledger.blindIndex.index("u1", in: .user)])
         #expect((profile.count, profile.meanEuros, profile.deviceCount, profile.countries.count) == (16, 20, 0, 1))
-        #expect(business.leader.profiles.count == 1 && business.agrees)
+        #expect(try business.recordCounts(.user) == [1] && business.agrees)
     }
 
     @Test("a challenge gives way to a review and to a block")

@@ -2,7 +2,7 @@ import Basics
 import Detection
 import Testing
 
-@Suite struct ProfilePatchTests {
+@Suite struct ProfileUndoTests {
     /// Few users, so that all their lists become full. Some payments are late, and some share their time.
     private func payment(_ step: Int, _ random: inout SeededRandom) -> PaymentEvent {
         let countries: [String?] = [nil, "DE", "FR", "US", "IT", "ES", "PL", "SE", "JP"]
@@ -16,11 +16,12 @@ import Testing
             atSeconds: Int64(hour) * 3_600)
     }
 
-    @Test(arguments: [ClusterVersion.v0_2, .v0_3]) func anUndoRestoresFullProfiles(version: ClusterVersion) {
+    @Test(arguments: [ClusterVersion.v0_2, .v0_3, .v0_4]) func anUndoRestoresFullProfiles(version: ClusterVersion) {
         var random = SeededRandom(41)
         var profiles = Profiles(users: 100, merchants: 100, version: version)
         for step in 0..<500 {
             let before = profiles.encoded
+            let records = profiles.counters.beginUndo()
             var undos: [Profiles.Undo] = []
             for _ in 0..<3 {
                 var next = payment(step, &random)
@@ -33,6 +34,7 @@ import Testing
                 undos.append(undo!)
             }
             for undo in undos.reversed() { profiles.undo(undo) }
+            profiles.counters.undo(records)
             let isRestored = profiles.encoded == before
             #expect(isRestored, "step \(step)")
             profiles.fold(payment(step, &random), nil, random.below(5) == 0 ? Ruling.block : .approve)
