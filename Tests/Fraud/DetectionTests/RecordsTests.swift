@@ -49,7 +49,7 @@ private struct MirroredRecords {
         var summary = ShardSummary()
         for (key, bytes) in zip(own, encoded) { bytes.withUnsafeBytes { summary.add(key, $0) } }
         try #require(shard.summary.hasSameRecords(as: summary))
-        try shard.scrub { _ in }
+        try records.stored.scrub(shard: first.shard)
 
         let limit = 1 + random.below(20)
         var scanned: [RecordKey] = []
@@ -161,6 +161,6 @@ private struct MirroredRecords {
         records = try Records(opening: store, in: storage)
         records[bytes: key] = [2]
         #expect(throws: MalformedBytes.self) { try records.flush() }
-        #expect(throws: FileError.self) { try records[shard: 0].scrub { _ in } }
+        #expect(throws: FileError.self) { try records.stored.scrub(shard: 0) }
     }
 }
