@@ -24,6 +24,7 @@ extension LedgerClients {
           frauds: { by: user, where: label == fraud, within: 90d, capacity: 999 }
           failed_frauds: { by: user, where: 'label == fraud and fields.cvc == "fail"', within: 90d, capacity: 999 }
           cards: { by: merchant, distinct: fields.card, where: not known(outcome), within: 1d, capacity: 100 }
+          shops: { by: [fields.card, user], distinct: merchant, within: 1h, capacity: 100 }
           stops: { by: fields.card, sum: amount, where: decision != approve, within: 1h, capacity: 100 }
         """
 

@@ -7,7 +7,6 @@ extension LedgerModel {
     /// A counter that calls itself exact must have the stored payments of its window, whenever it began.
     func recount(_ state: LedgerState) throws(Violation) {
         let counters = state.profiles.counters
-        if counters.entries.contains(where: { $0.counter.evicted > 0 }) { count(Counted.evicted) }
         // Counters keep payments that have expired.
         guard !hasExpired, let now = payments.values.map(\.occurredAt).max() else { return }
         let filters: [(name: String, isMeant: (Payment) -> Bool)] = [

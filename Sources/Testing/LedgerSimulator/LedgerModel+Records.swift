@@ -6,6 +6,7 @@ internal import Ledger
 extension LedgerModel {
     /// Takes over what versions before 0.4 have forgotten, and the profiles that retention may end.
     mutating func noteLosses(in state: LedgerState, by command: Command) throws(Violation) {
+        if state.profiles.counters.entries.contains(where: { $0.counter.evicted > 0 }) { count(Counted.evicted) }
         // A smaller memory forgets users.
         for user in LedgerClients.userKeys where version < .v0_4 && memories.users <= 2 * LedgerClients.userKeys.count {
             forgottenPayments[user] = paymentsOfUsers[user, default: 0] - (state.profiles[user: user]?.count ?? 0)
