@@ -89,7 +89,8 @@ final class Business {
 
     func label(_ verdict: Verdict?, _ id: TransactionID, source: String = "test") throws {
         let label = ProposedLabel(
-            id: id, verdict: verdict, source: source, labelledAtMicroseconds: ProposedLabel.undated)
+            number: leader.applied.rawValue, id: id, verdict: verdict, source: source,
+            labelledAtMicroseconds: ProposedLabel.undated)
         _ = try commit(leader.takeLabels([label], known: stored(id), nowMicroseconds: now, sealer: ledger.sealer))
     }
 
