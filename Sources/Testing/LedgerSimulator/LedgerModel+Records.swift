@@ -6,6 +6,7 @@ internal import Ledger
 extension LedgerModel {
     /// Takes over what versions before 0.4 have forgotten, and the profiles that retention may end.
     mutating func noteLosses(in state: LedgerState, by command: Command) throws(Violation) {
+        if state.profiles.counters.entries.contains(where: { $0.counter.evicted > 0 }) { count(Counted.evicted) }
         // A smaller memory forgets users.
         for user in LedgerClients.userKeys where version < .v0_4 && memories.users <= 2 * LedgerClients.userKeys.count {
             forgottenPayments[user] = paymentsOfUsers[user, default: 0] - (state.profiles[user: user]?.count ?? 0)
@@ -20,13 +21,13 @@ extension LedgerModel {
                 "retention: a profile ends too early")
             forgottenPayments[user] = paymentsOfUsers[user]
         }
-        if sweep.finishedErasures > 0, state.privacy.unswept.isEmpty { try checkErasedUsers(in: state) }
+        if sweep.finishedErasures > 0 { try checkErasedUsers(in: state) }
     }
 
     private func checkErasedUsers(in state: LedgerState) throws(Violation) {
         var writer = ByteWriter()
         state.records.encode(into: &writer)
-        for user in erasedUsers {
+        for user in erasedUsers.subtracting(state.privacy.unswept.flatMap(\.userKeys)) {
             count(Counted.erasureSwept)
             try require(!writer.bytes.contains(user.encoded), "erasure: a record has the key of an erased customer")
         }

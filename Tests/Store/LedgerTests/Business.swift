@@ -46,7 +46,7 @@ final class Business {
         try change(RegistryChange.putList(name: name, kind: kind, description: "", values: values))
     }
 
-    private func commit<Outcome>(_ taken: Taken<Outcome>) throws -> Outcome {
+    func commit<Outcome>(_ taken: Taken<Outcome>) throws -> Outcome {
         guard let command = taken.command else { return taken.outcome }
         leader.confirm(at: leader.applied.next)
         try follower.fold(.command, command.encode(), at: leader.applied, sealer: ledger.sealer)
@@ -89,7 +89,8 @@ final class Business {
 
     func label(_ verdict: Verdict?, _ id: TransactionID, source: String = "test") throws {
         let label = ProposedLabel(
-            id: id, verdict: verdict, source: source, labelledAtMicroseconds: ProposedLabel.undated)
+            number: leader.applied.rawValue, id: id, verdict: verdict, source: source,
+            labelledAtMicroseconds: ProposedLabel.undated)
         _ = try commit(leader.takeLabels([label], known: stored(id), nowMicroseconds: now, sealer: ledger.sealer))
     }
 
