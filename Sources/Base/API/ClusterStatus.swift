@@ -26,6 +26,8 @@ public struct ClusterStatus: Codable, Equatable, Sendable {
     public var problems: [Problem]?
     /// The last one since the node started.
     public var repair: RepairStatus?
+    /// Nil unless one is under way.
+    public var recall: RecallStatus?
     /// True if the node's program was built without optimisation, and else nil.
     public var unoptimised: Bool?
 

@@ -4592,6 +4592,14 @@ components:
               detail: { type: string }
               takes_out_of_service: { type: boolean, description: The node is not ready and does not lead. }
         repair: { $ref: "#/components/schemas/Repair" }
+        recall:
+          description: Present while an upgraded cluster brings back the customers that earlier versions had forgotten.
+          type: object
+          required: [stage, percent, customers]
+          properties:
+            stage: { enum: [index, profiles] }
+            percent: { type: integer, description: An estimate for both stages together. }
+            customers: { type: integer, description: The profiles that were rebuilt so far. }
         unoptimised: { type: boolean, description: Only present if the node's program was built without optimisation. }
         leader: { type: integer, description: Absent while none is known. }
         term: { type: integer }

@@ -10,8 +10,7 @@ public enum LedgerHistoryItem: Sendable, Equatable {
     case label(HistoryLabel)
     case change(HistoryChange)
     case outcome(LedgerOutcome, LogIndex)
-    /// `LedgerHistory.payments(of:)` has its payments.
-    case fill(FillStep, LogIndex)
+    case fill(StoredFill, LogIndex)
 }
 
 public struct HistoryTransaction: Sendable, Equatable {
@@ -321,7 +320,7 @@ public final class LedgerHistory {
             "SELECT step, log_index FROM counter_fills WHERE log_index > $1 AND log_index <= $2 ORDER BY 2 LIMIT $3",
             range)
         return try (0..<result.rowCount).map {
-            try (.fill(FillStep(decoding: result.bytea($0, 0)), result.index($0, 1)), 0)
+            try (.fill(StoredFill(decoding: result.bytea($0, 0)), result.index($0, 1)), 0)
         }
     }
 

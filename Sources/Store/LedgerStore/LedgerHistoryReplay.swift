@@ -76,7 +76,14 @@ public struct LedgerHistoryReplay {
         case .outcome(var new, _):
             if let ruling = otherRulings[new.report.id] { new.ruling = ruling }
             profiles.fold(try opener.event(of: new))
-        case .fill(let step, _):
+        case .fill(.profiles(let stretch), _):
+            var payments = try history.idleConnection.payments(of: stretch)
+            for index in payments.indices {
+                if let ruling = otherRulings[payments[index].id] { payments[index].ruling = ruling }
+            }
+            let known = profiles.paymentCounts(of: payments.map(\.userKey))
+            profiles.restore(try payments.customers(beyond: known, sealer).map(\.recalled))
+        case .fill(.counters(let step), _):
             let parts = try profiles.counters.order(at: step.from).parts(of: history.payments(of: step), sealer)
             profiles.counters.fill(step, with: parts)
             adoptCounters()

@@ -104,6 +104,13 @@ package struct ClusterSummary: CommandResult {
     /// About nodes that are no members, and members that do not answer or lack something.
     private static func notes(_ reports: [ClusterStatus], latest: ClusterStatus) -> [String] {
         var notes: [String] = []
+        if let recall = latest.recall {
+            let detail =
+                recall.stage == .index
+                ? "Ids and references come first, and erasures are not complete before them"
+                : "Profiles rebuilt so far: \(recall.customers)"
+            notes.append("The recall of forgotten customers is at \(recall.percent) %. \(detail).")
+        }
         if latest.paused == true {
             notes.append("The cluster was restored. Webhooks and Kafka wait for `redoubt cluster resume`.")
         }

@@ -74,7 +74,7 @@ extension Sequencer {
     }
 
     func take(_ next: QueuedProposal, _ reports: [OutcomeReport], term: Term) throws {
-        let keys = reports.referenceKeys(sealer.blindIndex)
+        let keys = state.hasWholeIndex ? [] : reports.referenceKeys(sealer.blindIndex)
         guard let known = payments(of: next) else {
             return lookUp(LookUp(keys: keys, payments: reports.map(\.id), atLeast: folded), for: next)
         }

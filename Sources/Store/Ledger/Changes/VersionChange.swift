@@ -28,6 +28,9 @@ public struct VersionChange: Change {
         if let timeline, state.timeline == nil {
             state.timeline = Timeline(id: timeline, isUpgraded: state.clusterVersion >= .v0_2)
         }
+        if state.clusterVersion < .v0_4, version >= .v0_4, state.transactionCount > 0 {
+            state.recall = Recall(payments: state.transactionCount, lastPurge: state.purges.due)
+        }
         state.clusterVersion = version
         if state.activity == nil { state.activity = Activity(startMicroseconds: entry.timeMicroseconds) }
         _ = RegistryChange.upgrade(version, isNew: isNew).apply(to: &state, entry)

@@ -8,10 +8,10 @@ extension ApplyBatch {
     /// - Parameter isFirst: the cluster is of version 0.1 and has no payments.
     func insertChanges(isFirst: Bool, _ connection: PostgresConnection) throws(PostgresError) {
         for entry in entries {
-            if let fill = entry.command?.change(as: CounterFill.self) {
+            if case .change(_, _, let change) = entry.command, let fill = StoredFill(change) {
                 try connection.query(
                     "INSERT INTO counter_fills VALUES ($1, $2)",
-                    [.bits(entry.index.rawValue), .bytea(fill.step.encoded)])
+                    [.bits(entry.index.rawValue), .bytea(fill.encoded)])
             }
             guard let (author, change) = entry.registryChange(isFirst: isFirst) else { continue }
             try connection.query(

@@ -119,7 +119,7 @@ struct ApplyBatch {
         case .outcomes(_, let outcomes): self.outcomes += outcomes.count
         case .audit: auditBlocks += 1
         case .change(_, _, let change):
-            if entry.registryChange(isFirst: false) != nil || change is CounterFill { changes += 1 }
+            if entry.registryChange(isFirst: false) != nil || StoredFill(change) != nil { changes += 1 }
             if change is StreamChange { streamMoves += 1 }
         case .reviews(_, let reviews):
             self.reviews += reviews.count

@@ -10,7 +10,7 @@ public struct SettledPayment: Sendable, Equatable {
     let userKey: UInt64
     let body: [UInt8]
     let acceptedAtMicroseconds: Int64
-    let ruling: Ruling
+    var ruling: Ruling
     let verdict: Verdict?
     let outcome: OutcomeReport?
 
@@ -95,11 +95,16 @@ extension PostgresConnection {
             FROM (SELECT * FROM transactions \(range.condition) OFFSET 0) t \(LaterFacts.outcome(before: then))
             WHERE t.log_index < \(start) ORDER BY t.occurred_at DESC, t.log_index DESC, t.position DESC
             """, range.parameters)
-        return try rows.mapRows { row throws(PostgresError) in
+        return try rows.settledPayments()
+    }
+}
+
+extension PostgresResult {
+    func settledPayments() throws(PostgresError) -> [SettledPayment] {
+        try mapRows { row throws(PostgresError) in
             try SettledPayment(
-                id: rows.id(row, 0), userKey: rows.bits(row, 1), body: rows.bytea(row, 2),
-                acceptedAtMicroseconds: rows.timestamp(row, 3), ruling: rows.ruling(row, 4),
-                verdict: rows.optional(row, 5, rows.verdict), outcome: rows.outcome(row, 6, of: rows.id(row, 0)))
+                id: id(row, 0), userKey: bits(row, 1), body: bytea(row, 2), acceptedAtMicroseconds: timestamp(row, 3),
+                ruling: ruling(row, 4), verdict: optional(row, 5, verdict), outcome: outcome(row, 6, of: id(row, 0)))
         }
     }
 }
