@@ -179,7 +179,7 @@ extension GenerationalMap {
     }
 
     /// The old generation first, so a key's present value comes last.
-    func forEachWrite(_ body: (Key, Value) -> Void) {
+    package func forEachWrite(_ body: (Key, Value) -> Void) {
         for generation in [old, young] {
             for (key, value) in zip(generation.keys, generation.values) { body(key, value) }
         }

@@ -166,6 +166,9 @@ struct NodeBackend: GatewayBackend, NodePart {
         result.problems = problems.isEmpty ? nil : problems
         if !ThisProgram.isOptimised { result.unoptimised = true }
         result.repair = core.transfer.repair.status
+        result.recall = coordinator.known(\.recall).map {
+            RecallStatus(stage: $0.hasIndex ? .profiles : .index, percent: $0.percent, customers: $0.customers)
+        }
         return result
     }
 

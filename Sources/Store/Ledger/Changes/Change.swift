@@ -19,6 +19,8 @@ public protocol Change: ByteCodable, Sendable, Equatable {
     func resealed(by resealer: Resealer) -> Self
     /// What only the leader can do before the entry exists: complete the change, or return an answer without making it.
     mutating func prepare(for state: ControlState, by leader: LeaderView) -> Outcome?
+    /// The same for a change that depends on more than the `ControlState`. It follows `prepare`.
+    mutating func reconcile(with state: borrowing LedgerState) -> Outcome?
     /// Reads no clock and no database. Unless the outcome's effect is `changed`, the ledger drops all that it did.
     func apply(to state: inout ControlState, _ entry: ChangeEntry) throws(SecurityError) -> Outcome
     /// Follows an `apply` that has changed something.
@@ -31,6 +33,7 @@ extension Change {
     public var byteCount: Int { 2_048 }
     public var rowCount: Int { 0 }
     public mutating func prepare(for state: ControlState, by leader: LeaderView) -> Outcome? { nil }
+    public mutating func reconcile(with state: borrowing LedgerState) -> Outcome? { nil }
     public func apply(to profiles: inout Profiles) {}
     public func effectivePart(given outcome: Outcome) -> Self { self }
 

@@ -14,6 +14,7 @@ extension LedgerState {
         let time = max(nowMicroseconds, timeMicroseconds)
         var change = proposed
         if let outcome = change.prepare(for: control, by: leader) { return Taken(outcome) }
+        if let outcome = change.reconcile(with: self) { return Taken(outcome) }
         var changed = control
         let outcome = try change.apply(
             to: &changed, ChangeEntry(author: author, timeMicroseconds: time, sealer: leader.sealer))
@@ -25,6 +26,7 @@ extension LedgerState {
         (control, timeMicroseconds) = (changed, time)
         change.apply(to: &profiles)
         adoptCounters()
+        undo.retired = retireMaps(at: time)
         keepPending(undo)
         return Taken(
             .change(timeMicroseconds: time, author: author, change.effectivePart(given: outcome)), outcome, undo)
@@ -54,5 +56,6 @@ extension LedgerState {
         control = changed
         change.apply(to: &profiles)
         adoptCounters()
+        retireMaps(at: entry.timeMicroseconds)
     }
 }

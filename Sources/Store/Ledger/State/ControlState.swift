@@ -9,13 +9,15 @@ public struct ControlState: Sendable, Equatable {
     public static let kinds: [any Change.Type] = [
         RegistryChange.self, AccessChange.self, KeyChange.self, PrivacyChange.self, PurgeChange.self, StreamChange.self,
         ChangeList<DeliveryChange>.self, ChangeList<BackupNote>.self, TrainingNote.self, VersionChange.self,
-        CounterFill.self, BlockSetting.self, RecordSweep.self,
+        CounterFill.self, BlockSetting.self, RecordSweep.self, RecallStep.self,
     ]
 
     /// What all nodes keep to.
     public internal(set) var clusterVersion = ClusterVersion.v0_1
     /// Nil before version 0.4.
     public internal(set) var timeline: Timeline?
+    /// Nil unless one is under way.
+    public internal(set) var recall: Recall?
     /// Payments taken since the log began.
     public internal(set) var transactionCount: UInt64 = 0
     /// Payments over time. Nil before version 0.2.
@@ -73,12 +75,16 @@ public struct ControlState: Sendable, Equatable {
             Part(.v0_4, \.registry.ownRates), Part(.v0_4, \.registry.ratesMark),
             Part(.v0_4, \.registry.alertRanking), Part(.v0_4, \.budgets.active.ranking),
             Part(.v0_4, \.budgets.shadow.ranking), Part(.v0_4, \.watches.all),
-            Part(.v0_4, \.privacy.unsweptCount),
+            Part(.v0_4, \.privacy.unsweptCount), Part(.v0_4, \.recall),
         ]
     }
 
     /// The last purge that nodes can make. That of an erasure waits until the records are swept.
-    public var possiblePurge: UInt64 { privacy.unswept.first.map { $0.purge - 1 } ?? purges.due }
+    public var possiblePurge: UInt64 {
+        // Until then every checkpoint has the maps of earlier versions, with the references of erased customers.
+        if let recall, !recall.hasIndex { return recall.lastPurge }
+        return privacy.unswept.first.map { $0.purge - 1 } ?? purges.due
+    }
 
     /// How this model does; nil: it is not kept.
     public func report(of model: ModelID) -> ModelReport? { reports[model] }

@@ -240,6 +240,7 @@ public struct LedgerState: Sendable {
     }
 
     private mutating func rollBack(_ undo: LedgerUndo) {
+        if let retired = undo.retired { restore(retired) }
         for change in undo.profiles.reversed() { profiles.undo(change) }
         for change in undo.index.labels.reversed() { takenLabels.undo(change) }
         if let counters = undo.counters { profiles.counters.undo(counters) }

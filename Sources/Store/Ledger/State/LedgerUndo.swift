@@ -9,6 +9,7 @@ public struct LedgerUndo: Sendable {
     let timeMicroseconds: Int64
     package let control: ControlState
     var index = IndexUndo()
+    var retired: RetiredMaps?
     var verdicts: [GenerationalMap<TransactionID, Recent<RecentLabel>>.Undo] = []
     var standings: [GenerationalMap<TransactionID, Recent<AlertStanding>>.Undo] = []
     var outcomes: [GenerationalMap<TransactionID, Recent<OutcomeReport>>.Undo] = []
