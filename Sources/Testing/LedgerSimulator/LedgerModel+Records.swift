@@ -44,7 +44,7 @@ extension LedgerModel {
     /// The index has every payment that version 0.4 has stored, and every counter that is filled is exact.
     func checkNothingIsForgotten(in state: LedgerState) throws(Violation) {
         guard version >= .v0_4 else { return }
-        for (id, payment) in payments where payment.version >= .v0_4 {
+        for (id, payment) in payments where payment.version >= .v0_4 || state.hasWholeIndex {
             let keys = [RecordKey(.id, bits: id.rawValue)] + payment.references.map { RecordKey(.key, bits: $0.digest) }
             try require(keys.allSatisfy { !state.records[bytes: $0].isEmpty }, "index: a stored payment is forgotten")
         }

@@ -34,7 +34,7 @@ package struct MemoryStore: Equatable, Sendable {
     package private(set) var applied = LogIndex.zero
     private(set) var payments: [TransactionID: Payment] = [:]
     private(set) var letters: [Letter] = []
-    private var keys: [IdempotencyKey: KnownKey] = [:]
+    private(set) var keys: [IdempotencyKey: KnownKey] = [:]
 
     package init() {}
 

@@ -81,7 +81,10 @@ final class SimulatedHistory {
                     given[name, default: []].append(part)
                 }
             }
-            if let command = observed.first?.take.command { try model.noteLosses(in: state, by: command) }
+            if let command = observed.first?.take.command {
+                try model.noteLosses(in: state, by: command)
+                try model.checkRecall(by: command, in: state, store)
+            }
             for answer in answers[entry.index] ?? [] { try check(answer, given, model) }
             if let found = states[entry.index] {
                 let bytes = state.encode()

@@ -14,6 +14,8 @@ enum Counted {
     static let storeOpened = "a saved store was opened"
     static let idSwept = "a sweep found the id of a deleted payment"
     static let erasureSwept = "an erased customer was searched for"
+    static let profileRecalled = "a profile was recalled"
+    static let recallFinished = "a recall was finished"
     static let storedAgain = "a deleted payment was stored again"
     static let droppedUnread = "an erased customer's record was dropped"
     static let expired = "a payment expired"
