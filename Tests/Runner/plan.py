@@ -136,7 +136,8 @@ class Plan:
         # A mutant compiles few files, and leaves a core idle. What only calculates takes that time.
         upgrades = list(self._upgrades()) * self._wants("upgrades")
         yield [[self._mutants()] * self._wants("mutants"), simulators * is_full + [old for old, _ in upgrades]], 2
-        yield [[upgrade for _, upgrade in upgrades]], 1
+        recalls = [self._recall() for _, upgrade in upgrades if upgrade.name == "upgrades 0.3.0"]
+        yield [[upgrade for _, upgrade in upgrades] + recalls], 1
 
     def _shell(self, name: str, *words: str) -> Step:
         """Runs a function of tools.sh."""
@@ -241,6 +242,16 @@ class Plan:
         command += ["--minutes", 15] if self.speed == "full" else ["--short"]
         environment = self._environment() | {"REDOUBT_TEST_PORT_OFFSET": str(self.port_offset)}
         return Step("faults disasters", command, environment)
+
+    def _recall(self) -> Step:
+        """It needs the program of 0.3.0, and has the ports of the first area."""
+        environment = self._environment() | {
+            "PYTHONPATH": str(REPOSITORY / "Tests/System/harness"),
+            "REDOUBT_TEST_PORT_OFFSET": str(self.port_offset),
+            "REDOUBT_TEST_RELEASED": str(self.scratch / "redoubt-0.3.0"),
+        }
+        command = [sys.executable, "Tests/Runner/area.py", "Tests/System/upgrades"]
+        return Step("upgrades 0.3.0 recall", command, environment)
 
     def _upgrades(self) -> Iterator[tuple[Step, Step]]:
         """For each release, its build and the upgrade from it."""
