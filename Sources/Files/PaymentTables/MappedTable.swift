@@ -211,6 +211,9 @@ final class MappedTable {
             let names = source.columns.map { columns.header[$0].shown } + constant
             say(role.name, names.joined(separator: ", else "))
         }
+        for name in options.mapping.ignored where name != "*" && columns.places(name).isEmpty {
+            say("Warning:", "there is no column '\(name.shown)' to ignore")
+        }
     }
 
     func reportRows(_ counts: String, times: String = "") {

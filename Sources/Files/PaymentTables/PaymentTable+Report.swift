@@ -69,9 +69,6 @@ extension PaymentTable {
         {
             table.say("assumed", "$ is \(code); --currency changes that")
         }
-        for name in table.options.mapping.ignored where name != "*" && table.columns.places(name).isEmpty {
-            table.say("Warning:", "there is no column '\(name.shown)' to ignore")
-        }
         if let id = table.columns[.id], has(.reference), !table.columns.keys.contains("acceptedat") {
             table.say(
                 "Warning:",

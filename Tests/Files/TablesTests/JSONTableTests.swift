@@ -22,6 +22,13 @@ struct JSONTableTests {
         ]
     }
 
+    @Test func `takes Python's words for what is no finite number as missing`() throws {
+        for text in layouts([#"{"a":-Infinity,"b":Infinity,"c":NaN,"d":-1}"#]) {
+            #expect(try TableFixture.cells(fixture.write(text)) == [["", "", "", "-1"]])
+        }
+        #expect(throws: TableError.self) { try TableFixture.cells(fixture.write(#"{"a":-Inf}"#)) }
+    }
+
     @Test("reads the same in every layout, and survives any change")
     func random() throws {
         for seed: UInt64 in seeds(30) {

@@ -46,7 +46,7 @@ package struct JSONCursor {
         /// For requests.
         case strict
         /// For the rows of files that other programs have written. `NaN`, which Python writes for a missing number, counts
-        /// as null. Strings need not be UTF-8, and values may be nested more deeply.
+        /// as null, and so does its `Infinity`. Strings need not be UTF-8, and values may be nested more deeply.
         case lenient
 
         /// A payment has one level, so many more in a request can only be a mistake.
@@ -112,6 +112,11 @@ package struct JSONCursor {
         switch current {
         case UInt8(ascii: "\""):
             return .string(try string())
+        case UInt8(ascii: "I") where mode == .lenient,
+            UInt8(ascii: "-") where mode == .lenient && position + 1 < count && base[position + 1] == UInt8(ascii: "I"):
+            _ = take(UInt8(ascii: "-"))
+            try literal("Infinity")
+            return .null
         case UInt8(ascii: "-"), UInt8(ascii: "0")...UInt8(ascii: "9"):
             return try number()
         case UInt8(ascii: "n"):
