@@ -113,7 +113,10 @@ struct EvaluateCommand: AsyncParsableCommand {
         } else if train != nil || test != nil || (history && forest != nil) {
             throw ValidationError("--train, --test and --history belong to --data.")
         }
-        if curves != nil, forest != nil { throw ValidationError("--curves belongs to --data and --generated.") }
+        if curves != nil, forest != nil { throw ValidationError("--curves belongs to --data, --generated and --life.") }
+        if let curves, !["", "svg"].contains(URL(fileURLWithPath: curves).pathExtension.lowercased()) {
+            throw ValidationError("--curves writes SVG, so the file must end with .svg.")
+        }
         if forest != nil, scores != nil || rules.rules != nil {
             throw ValidationError("--rules and --scores belong to --data, --generated and --life.")
         }
@@ -200,7 +203,7 @@ struct EvaluateCommand: AsyncParsableCommand {
 
     private func evaluateForest(_ path: String) throws {
         let mapping = try tables.reading().mapping
-        let table = try LabelledTable(path: path, file: mapping.file, forms: mapping.forms)
+        let table = try LabelledTable(path: path, file: mapping.file, forms: mapping.forms, ignored: mapping.ignored)
         if !table.otherColumns.isEmpty {
             StandardError.line("left out, because they are no numbers: \(table.otherColumns.joined(separator: ", "))")
         }

@@ -33,6 +33,7 @@ struct EvaluationCommandTests {
             ("evaluate --data d --delay -1 \(windows)", "--delay"),
             ("evaluate --data d --seeds 0 \(windows)", "--seeds"),
             ("evaluate --generated 1 \(windows)", "--train"), ("evaluate --forest t.csv --curves c.svg", "--curves"),
+            ("evaluate --generated 1 --curves c.png", ".svg"),
             ("train --output m", "--data"), ("train --data d", "--output"),
             ("train --data d --node n.yaml --output m", "--node"),
             ("train --generated 1 --output m --costs 1,2", "--costs"),

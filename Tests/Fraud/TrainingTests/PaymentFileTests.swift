@@ -118,11 +118,15 @@ struct PaymentFileTests {
         #expect(error?.description.contains(message) == true, "\(error?.description ?? "")")
     }
 
-    private func table(_ text: String) throws -> LabelledTable {
+    private func table(_ text: String, ignored: [String] = []) throws -> LabelledTable {
         let path = FileManager.default.temporaryDirectory.appendingPathComponent("\(UUID().uuidString).csv").path
         defer { try? FileManager.default.removeItem(atPath: path) }
         try Data(text.utf8).write(to: URL(fileURLWithPath: path))
-        return try LabelledTable(path: path)
+        return try LabelledTable(path: path, ignored: ignored)
+    }
+
+    @Test func `A table's ignored columns are no features`() throws {
+        #expect(try table("Time,label,b\n1,0,2\n", ignored: ["time", "typo"]).features.columns == ["b"])
     }
 
     @Test("A table's column named label tells the anomalies, wherever it stands")

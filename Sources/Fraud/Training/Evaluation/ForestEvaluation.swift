@@ -12,13 +12,20 @@ public struct LabelledTable: Sendable {
     private static let labels = ["label", "class", "isfraud", "txfraud", "fraud", "outlier", "anomaly"]
 
     /// The column `label`, or one with another usual name for it, marks anomalies with 1. All others that have a name and
-    /// hold numbers are features.
-    public init(path: String, file: FileOptions = FileOptions(), forms: CellForms = CellForms()) throws(TableError) {
+    /// hold numbers are features, unless they are `ignored`.
+    public init(path: String, file: FileOptions = FileOptions(), forms: CellForms = CellForms(), ignored: [String] = [])
+        throws(TableError)
+    {
         let reader = try TableReader(path: path, options: file) { header throws(TableError) in
             _ = try Self.columns(header)
         }
         let (header, cells) = (reader.header, CellReader(reader, forms: forms))
-        let (label, candidates) = try Self.columns(header)
+        var (label, candidates) = try Self.columns(header)
+        for name in ignored where name != "*" {
+            let named = header.indices.filter { header[$0].lowercased() == name.lowercased() }
+            if named.isEmpty { file.notice("Warning: there is no column '\(name)' to ignore") }
+            candidates.removeAll(where: named.contains)
+        }
         cells.numbers = candidates
         var columns = candidates
         var others: [(column: Int, text: String)] = []
