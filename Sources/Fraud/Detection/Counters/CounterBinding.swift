@@ -21,8 +21,8 @@ struct CounterBinding: Sendable, Equatable {
         lists.lists = all.lists.filter { definition.code.listNames.contains($0.name) }
         readsRegistry = converts || !definition.code.listNames.isEmpty
         let isPlainSum = definition.shape.measure == .sum && !definition.isMoney
-        let takesEventsBack = !definition.reads.subtracting(.decision).isEmpty || definition.code.asksForAbsentFields
-        isReversible = all.version >= .v0_4 && takesEventsBack && (isPlainSum || definition.longestSeconds != nil)
+        isReversible =
+            all.version >= .v0_4 && definition.takesEventsBack && (isPlainSum || definition.longestSeconds != nil)
     }
 
     /// Zero if the counter depends on its text alone.
@@ -48,6 +48,9 @@ extension RuleCode {
 }
 
 extension CounterDefinition {
+    /// Whether a later label or outcome can undo what an event has added.
+    var takesEventsBack: Bool { !reads.subtracting(.decision).isEmpty || code.asksForAbsentFields }
+
     /// The definition that runs with these lists and rates.
     ///
     /// - Parameter running: one of these is kept if it fits, which saves hashing its lists.

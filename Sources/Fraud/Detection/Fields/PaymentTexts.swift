@@ -50,6 +50,12 @@ public final class PaymentTexts: Sendable, Equatable {
         PaymentTexts(bytes, places, fieldsFrom: fieldsStart, hash: hash, laterCode: Array(code.utf8))
     }
 
+    var withoutOutcomeCode: PaymentTexts {
+        var places = places
+        places[Part.outcomeCode.rawValue] = 0..<0
+        return PaymentTexts(bytes, places, fieldsFrom: fieldsStart, hash: hash)
+    }
+
     private func text(at place: Range<Int>) -> ArraySlice<UInt8>? { place.isEmpty ? nil : bytes[place] }
 
     public static func == (one: PaymentTexts, other: PaymentTexts) -> Bool {

@@ -74,6 +74,14 @@ package struct FlatTrees: Sendable, Equatable {
         return moved
     }
 
+    /// Only these trees.
+    subscript(trees: Range<Int>) -> FlatTrees {
+        var part = FlatTrees(height: height, columnCount: columnCount)
+        part.nodes = Array(nodes[(trees.lowerBound << height)..<(trees.upperBound << height)])
+        part.values = Array(values[(trees.lowerBound << (height + 1))..<(trees.upperBound << (height + 1))])
+        return part
+    }
+
     /// Keeps only the first `count` trees.
     package mutating func truncate(to count: Int) {
         precondition(0...self.count ~= count, "there are fewer trees")
