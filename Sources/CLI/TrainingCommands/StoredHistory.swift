@@ -14,7 +14,9 @@ struct StoredHistory: HistorySource {
     /// As it is at the end.
     let registry: DetectionRegistry
     private let configuration: NodeConfiguration
-    private let history: LedgerHistory
+    let history: LedgerHistory
+    let sealer: Sealer
+    private(set) var isFromFile = false
     private var place = LedgerHistory.Place()
     private var opener: HistoryOpener
     private var items: ArraySlice<LedgerHistoryItem> = []
@@ -27,7 +29,8 @@ struct StoredHistory: HistorySource {
         configuration = try NodeConfiguration.load(path: configurationPath)
         history = try LedgerHistory(connectionString: configuration.postgres)
         registry = try history.registry()
-        opener = HistoryOpener(sealer: Sealer(try KeyRing.load(path: configuration.sealingKeyPath)), readsTexts: true)
+        sealer = Sealer(try KeyRing.load(path: configuration.sealingKeyPath))
+        opener = HistoryOpener(sealer: sealer, readsTexts: true)
         frauds = Set(try history.latestFrauds(upTo: configuration.learning.payments).map(Self.number))
     }
 
@@ -47,7 +50,9 @@ struct StoredHistory: HistorySource {
     func mayBeFraud(_ number: Int) -> Bool { frauds.contains(number) }
 
     /// The own fields of the latest payments.
-    mutating func survey() throws -> FieldSurvey {
+    func survey() throws -> FieldSurvey {
+        // An opener remembers the latest arrival, so the replay's must not see these payments first.
+        var opener = HistoryOpener(sealer: sealer, readsTexts: true)
         var survey = FieldSurvey()
         try history.read(after: history.entry(beforeLatest: Self.surveyedEvents)) { item in
             if case .transaction(let transaction) = item { survey.add(try opener.event(of: transaction)) }
@@ -84,6 +89,8 @@ struct StoredHistory: HistorySource {
         case .transaction(let transaction):
             let event = try opener.event(of: transaction)
             eventsRead += 1
+            // An imported payment is stored with its own time.
+            isFromFile = transaction.acceptedAtMicroseconds == event.occurredAtMicroseconds
             guard event.kind == .payment else { return .other(event, transaction.ruling) }
             return .payment(event, number: Self.number(transaction.id), ruling: transaction.ruling)
         case .label(let label):
@@ -92,7 +99,7 @@ struct StoredHistory: HistorySource {
             return .outcome(try opener.event(of: new), number: Self.number(new.report.id))
         case .change(let entry):
             _ = registrySoFar.apply(entry.change, author: entry.author, timeMicroseconds: entry.changedAtMicroseconds)
-            return nil
+            return .listsChanged
         case .fill: return nil
         }
     }

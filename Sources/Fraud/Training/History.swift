@@ -41,6 +41,8 @@ public enum HistoryItem: Sendable {
     case outcome(OutcomeEvent, number: Int?)
     /// The label of the payment with this number.
     case label(LabelEvent, number: Int)
+    /// `HistorySource.lists` may have changed.
+    case listsChanged
 }
 
 /// Payments and labels in the order in which they took effect.
@@ -49,15 +51,19 @@ public protocol HistorySource {
     mutating func next() throws(TrainingError) -> HistoryItem?
     /// The share of the items that `next` has returned, 0...1; nil if unknown.
     var fraction: Double? { get }
-    /// Whether the payment is going to be labelled as a fraud. It only keeps such rows from being thinned out.
+    /// Whether the payment is going to be labelled as a fraud. Such a row is thinned out last, and the check for leaks
+    /// does not count it as honest. No model learns from it.
     func mayBeFraud(_ number: Int) -> Bool
     /// The lists as they were at the last item; nil if the source does not know.
     var lists: ValueLists? { get }
+    /// Whether the last payment is a row of a file. Its outcome then counts as reported right after the decision.
+    var isFromFile: Bool { get }
 }
 
 extension HistorySource {
     public func mayBeFraud(_ number: Int) -> Bool { false }
     public var lists: ValueLists? { nil }
+    public var isFromFile: Bool { true }
 }
 
 /// Payments in memory. A label takes effect before the first payment that is not earlier than the label, or else after the last payment.
@@ -116,14 +122,14 @@ public struct HistoryReplay: Sendable {
         let mayBeFraud: Bool
         /// The lists of the payment's time. Today's would show who has been listed for this very fraud.
         let lists: ValueLists?
-
-        /// As far as it was known after the decision.
-        public var course: Course { Course(ruling, event.outcome) }
+        /// Known right after the decision, also where `event` lacks it.
+        fileprivate(set) var outcome: PaymentOutcome?
 
         package init(
             number: Int, event: PaymentEvent, observation: Observation, history: TokenSequence,
             ruling: Ruling = .approve, mayBeFraud: Bool = false, lists: ValueLists? = nil
         ) {
+            outcome = event.outcome
             self.lists = lists
             self.ruling = ruling
             self.mayBeFraud = mayBeFraud
@@ -135,11 +141,13 @@ public struct HistoryReplay: Sendable {
     }
 
     private var profiles: Profiles
+    private let today: ValueLists
 
     /// Limits the remembered users and merchants; see `Profiles`.
     public init(users: Int, merchants: Int, rules: RuleProgram = .standard, lists: ValueLists = ValueLists()) {
         profiles = Profiles(users: max(2, users), merchants: max(2, merchants))
         profiles.counters.adopt(rules, lists: lists)
+        today = lists
     }
 
     /// Reads the source to its end. `progress` is called from time to time.
@@ -149,18 +157,25 @@ public struct HistoryReplay: Sendable {
         outcome: (PaymentOutcome?, _ number: Int) -> Void = { _, _ in }
     ) throws(TrainingError) {
         var items = 0
+        followLists(of: source)
         while let item = try source.next() {
             switch item {
             case .payment(let event, let number, let ruling):
+                let sent = source.isFromFile && event.outcome != nil ? event.withoutOutcome : event
                 var observation = profiles.observe(event)
-                observation.counts = profiles.counters.take(event)
+                observation.counts = profiles.counters.take(sent)
                 let history = profiles[user: event.userKey]?.sequence ?? TokenSequence()
-                payment(
-                    Visit(
-                        number: number, event: event, observation: observation, history: history, ruling: ruling,
-                        mayBeFraud: source.mayBeFraud(number), lists: source.lists))
+                var visit = Visit(
+                    number: number, event: sent, observation: observation, history: history, ruling: ruling,
+                    mayBeFraud: source.mayBeFraud(number), lists: source.lists)
+                visit.outcome = event.outcome
+                payment(visit)
                 profiles.fold(event, observation.token, ruling)
-                if profiles.counters.readDecisions { profiles.counters.note(ruling, of: event) }
+                if profiles.counters.readDecisions { profiles.counters.note(ruling, of: sent) }
+                if sent.outcome != event.outcome {
+                    profiles.counters.fold(OutcomeEvent(PaymentFacts(sent, ruling), becomes: event))
+                }
+            case .listsChanged: followLists(of: source)
             case .other(let event, let ruling): profiles.counters.fold(event, ruling)
             case .outcome(let event, let number):
                 if let number { outcome(event.after.event.outcome, number) }
@@ -173,5 +188,9 @@ public struct HistoryReplay: Sendable {
             items += 1
             if items.isMultiple(of: 1 << 14) { progress(source.fraction) }
         }
+    }
+
+    private mutating func followLists(of source: some HistorySource) {
+        if let lists = source.lists { profiles.counters.follow(lists, today: today) }
     }
 }

@@ -89,7 +89,7 @@ struct RecordedHistoryTests {
             switch item {
             case .payment(_, let number, _): order.append("p\(number)")
             case .label(let label, let number): order.append("\(label.verdict == .fraud ? "f" : "g")\(number)")
-            case .other, .outcome: break
+            case .other, .outcome, .listsChanged: break
             }
         }
         return order

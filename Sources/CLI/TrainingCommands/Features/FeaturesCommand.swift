@@ -96,7 +96,7 @@ struct FeaturesCommand: AsyncParsableCommand, Sendable {
         var progress = ProgressLine()
         defer { progress.finish() }
         if let node {
-            let source = try StoredFeatures(configurationPath: node, backfills: backfill)
+            let source = try StoredFeatures(source: StoredHistory(configurationPath: node), backfills: backfill)
             return try source.write(period(), to: file) { progress.show(fraction: $0, $1) }
         }
         let source = try RecordedFeatures(

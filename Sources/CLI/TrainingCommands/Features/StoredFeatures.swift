@@ -2,40 +2,32 @@ import Basics
 import Detection
 import Ledger
 import LedgerStore
-import Node
 import Security
 import Training
 
 /// The features of the payments in a node's PostgreSQL.
 ///
-/// Nodes store no features, so the history is replayed with the code that decided. A first pass finds the own fields, because
-/// Parquet needs its columns in advance. Deleted payments leave no trace that a replay could notice. So each payment is
+/// Nodes store no features, so the history is replayed with the code that decided. Parquet needs its columns in advance,
+/// and gets those of a training. Deleted payments leave no trace that a replay could notice. So each payment is
 /// also scored again: a score that differs from the stored one shows that its features differ too.
 struct StoredFeatures {
-    private let history: LedgerHistory
-    private let sealer: Sealer
-    private let capacities: LedgerConfiguration
-    private let backfills: Bool
-    private let labelled: StoredHistory
+    let source: StoredHistory
+    let backfills: Bool
 
-    init(configurationPath: String, backfills: Bool) throws {
-        let configuration = try NodeConfiguration.load(path: configurationPath)
-        sealer = Sealer(try KeyRing.load(path: configuration.sealingKeyPath))
-        history = try LedgerHistory(connectionString: configuration.postgres)
-        capacities = LedgerConfiguration(
-            users: configuration.limits.usersRemembered, merchants: configuration.limits.merchantsRemembered)
-        self.backfills = backfills
-        labelled = try StoredHistory(configurationPath: configurationPath)
-    }
+    private var history: LedgerHistory { source.history }
+    private var sealer: Sealer { source.sealer }
 
     func write(_ period: Range<Int64>, to output: FileWriter, progress: (Double?, String) -> Void) throws
         -> FeatureReport
     {
-        let today = try history.registry()
-        let survey = try survey { progress($0, "finding own fields") }
+        let today = source.registry
+        let options = source.trainingOptions
+        let capacities = LedgerConfiguration(users: options.users, merchants: options.merchants)
+        progress(nil, "finding own fields")
+        let survey = try source.survey()
         progress(nil, "looking for fields that give the label away")
-        let (rules, leaks) = try HistoryTraining(labelled.trainingOptions).withoutLeaks(
-            survey.extending(today.programWithInputs), in: labelled)
+        let (rules, leaks) = try HistoryTraining(options).withoutLeaks(
+            survey.extending(today.programWithInputs), in: source)
         var definitions = FeatureDefinitions(of: rules, carried: today.modelInputs.carried)
         if !backfills { definitions.removeCounters(notIn: today.programWithInputs) }
         var file = FeatureFile(output, definitions, history: history)
@@ -76,15 +68,6 @@ struct StoredFeatures {
         }
         return try file.finish(
             warnings: gaps.warnings(payments: file.payments) + survey.warnings(for: today.program) + leaks)
-    }
-
-    private func survey(progress: (Double) -> Void) throws -> FieldSurvey {
-        var survey = FieldSurvey()
-        var opener = HistoryOpener(sealer: sealer, readsTexts: true)
-        try read(progress: progress) { item in
-            if case .transaction(let stored) = item { survey.add(try opener.event(of: stored)) }
-        }
-        return survey
     }
 
     private func read(progress: (Double) -> Void, _ body: (LedgerHistoryItem) throws -> Void) throws {

@@ -47,9 +47,7 @@ extension RuleProgram {
 }
 
 extension Counters {
-    /// Whether a counter that the model reads still lacks stored payments.
-    public func areFilling(for model: DetectionModel) -> Bool { areFilling(for: model.ownInputs) }
-
+    /// Whether a counter among these inputs still lacks stored payments.
     package func areFilling(for inputs: [OwnInput]) -> Bool {
         inputs.compactMap(index).contains { entries[$0].filling != nil }
     }

@@ -105,7 +105,7 @@ public struct TrainingSamples: Sendable {
                 number: number, stratum: stratum, draw: draw,
                 victim: visit.observation.modelFeatures.showsAttack ? day : person,
                 points: Float(rules.evaluate(context, phase: .beforeModel).points), ruling: visit.ruling,
-                outcome: event.outcome))
+                outcome: visit.outcome))
     }
 
     public mutating func setOutcome(_ outcome: PaymentOutcome?, of number: Int) {

@@ -1,0 +1,28 @@
+extension Counters {
+    /// For a training's replay, which can't count a window again as a node does when a list changes.
+    ///
+    /// Each event counts by the list as it was at the event's time. A counter that takes events back begins again instead,
+    /// because it would take back what it has never added.
+    ///
+    /// - Parameter today: only its rates and its version count.
+    package mutating func follow(_ lists: ValueLists, today: ValueLists) {
+        var mixed = today
+        mixed.lists = lists.lists
+        let bound = definitions.map { $0.bound(to: mixed) }
+        let kept = zip(bound, entries).map { definition, entry in
+            guard definition.takesEventsBack, definition.identity != entry.identity else { return entry }
+            return Entry(identity: definition.identity, counter: Counter(definition.shape), filling: nil)
+        }
+        run(bound, kept)
+    }
+}
+
+extension PaymentEvent {
+    /// As a checkout sends it, before the issuer has answered.
+    package var withoutOutcome: PaymentEvent {
+        var event = self
+        event.outcome = nil
+        event.texts = texts?.withoutOutcomeCode
+        return event
+    }
+}
