@@ -40,8 +40,7 @@ public struct HistoryTraining: Sendable {
         let now = times.upperBound
         samples.presumeGenuine(at: now, samples.labelDelays(at: now, presumedDays: options.presumedAfterDays))
         if let active = options.active { samples.keepBlocks(of: active) }
-        samples.selectInputs().warnings.forEach(warn)
-        return try train(samples) { progress(0.2 + 0.8 * $0, $1) }
+        return try train(samples, warn: warn) { progress(0.2 + 0.8 * $0, $1) }
     }
 
     /// Learns from several streams, each as its own cluster would see it. They share no users or merchants. The profiles
@@ -76,10 +75,12 @@ public struct HistoryTraining: Sendable {
     }
 
     private func train(
-        _ samples: TrainingSamples, progress: ModelTrainer.Progress
+        _ samples: TrainingSamples, warn: (String) -> Void = { _ in }, progress: ModelTrainer.Progress
     ) throws(TrainingError) -> DetectionModel {
-        try ModelTrainer(options.trainer).train(
+        let fit = try ModelTrainer(options.trainer).fit(
             samples, name: options.name, createdAtMicroseconds: options.createdAtMicroseconds, progress: progress)
+        fit.warnings.forEach(warn)
+        return fit.model
     }
 
     /// Replays the source, and returns the times from its earliest payment to its latest payment or label.

@@ -82,8 +82,15 @@ public struct ModelTrainer: Sendable {
         try fit(samples, name: name, createdAtMicroseconds: createdAtMicroseconds, progress: progress).model
     }
 
-    /// With what trees say of each tested row that were not trained on the row's fold.
-    typealias Fit = (model: DetectionModel, probabilities: [Float], warnings: [String])
+    struct Fit {
+        var model: DetectionModel
+        /// For each tested row, from trees that were not trained on the row's fold.
+        var probabilities: [Float]
+        let warnings: [String]
+        /// The prior's trees in the model count so much, and give the tested rows these margins.
+        let priorWeight: Float
+        let priorMargins: [Float]
+    }
 
     /// - Parameter testing: the rows for calibration and thresholds; nil: those of the training.
     func fit(
@@ -107,7 +114,8 @@ public struct ModelTrainer: Sendable {
         let (transformer, logits) = self.transformer(samples, learnt.rows + tested.rows, isKept: hasFewFrauds, progress)
         let trainer = ModelTrainer(fusionOptions(for: samples, learnt.rows, hasFewFrauds: hasFewFrauds))
         let chosen = options.isPortable ? .empty : samples.selectInputs()
-        let prior = options.prior?.fusion.scaled(by: hasFewFrauds ? 1 : 0.3).widened(
+        let priorWeight: Float = hasFewFrauds ? 1 : 0.3
+        let prior = options.prior?.fusion.scaled(by: priorWeight).widened(
             to: FusionColumns.count + 2 * chosen.indexes.count)
         @Sendable func examples(_ part: TrainingSamples.Selection, _ inputs: [OwnInput]) -> BoostedTreesTrainer.Examples
         {
@@ -150,7 +158,9 @@ public struct ModelTrainer: Sendable {
             fusion: prior?.adding(own.scaled(by: trust)) ?? own,
             calibration: calibration, thresholds: thresholds.with(doubtful: doubtful, clear: options.clearProbability),
             ownInputs: inputs)
-        return (model.withoutUnreadInputs(), probabilities, chosen.warnings)
+        return Fit(
+            model: model.withoutUnreadInputs(), probabilities: probabilities, warnings: chosen.warnings,
+            priorWeight: priorWeight, priorMargins: fitted.prior)
     }
 
     // MARK: - Forest

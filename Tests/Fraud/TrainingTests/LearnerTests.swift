@@ -39,7 +39,7 @@ private struct Shop {
 
     func step(
         day: Int, active: DetectionModel?, shadow: DetectionModel? = nil, rejected: DetectionModel? = nil,
-        previous: DetectionModel? = nil
+        previous: DetectionModel? = nil, shipped: DetectionModel? = nil
     ) throws
         -> Learner.Step
     {
@@ -53,7 +53,7 @@ private struct Shop {
                 samples.label(number, label.verdict, atMicroseconds: label.labelledAtMicroseconds)
             })
         var options = Learner.Options()
-        (options.trainer.prior, options.trainer.fusions) = (try shippedModel.get(), 1)
+        (options.trainer.prior, options.trainer.fusions) = (try shipped ?? shippedModel.get(), 1)
         var models = Learner.Models(active: active, shadow: shadow)
         models.rejected = rejected
         models.previous = previous
@@ -143,6 +143,29 @@ extension Learner.Step {
         let step = try blocking.step(day: 12, active: backwards(model), shadow: model)
         #expect(step.needsPerson && step.detail.hasPrefix("it might approve 10 of 10 payments"))
         #expect(try !shop.step(day: 12, active: backwards(model), shadow: model).needsPerson)
+    }
+
+    /// No order is above 99 euros, and nearly all above 90 are honest.
+    @Test(arguments: [(500, true), (90, false)])
+    func `and blocks what the shipped model blocks, unless that went well`(euros: Float, blocks: Bool) throws {
+        let original = try shippedModel.get()
+        var trees = FlatTrees(height: Learner.Options().trainer.fusion.height, columnCount: FusionColumns.count)
+        trees.beginTree()
+        trees.setSplit(1, column: Int(Feature.amount.rawValue), threshold: euros, value: 0)
+        trees.setLeaf(2, value: -3)
+        trees.setLeaf(3, value: 4)
+        let shipped = DetectionModel(
+            header: original.header, forest: original.forest, transformer: original.transformer,
+            fusion: BoostedTrees(trees: trees, base: 0), calibration: .identity, thresholds: original.thresholds)
+        let model = try #require(try shop.step(day: 9, active: shipped, shipped: shipped).model)
+        let honest = shop.payments[1].event
+        var event = PaymentEvent(
+            userKey: 1, merchantKey: 1, amountMinor: 60_000, currency: honest.currency, minorUnitExponent: 2,
+            occurredAtMicroseconds: honest.occurredAtMicroseconds)
+        event.texts = PaymentFiles.texts([], OwnFields([.init("shipping", "way 1"), .init("limit", "2000")]))
+        let assessment = Detector(model: model, rules: shop.rules, lists: ValueLists(), cacheCapacity: 1)
+            .assess(event, Profiles(capacity: 2).observe(event), history: TokenSequence())
+        #expect((assessment.ruling.decision == .block) == blocks)
     }
 
     /// The same model with the opposite opinion.

@@ -15,6 +15,8 @@ public struct BoostedTrees: Sendable, Equatable {
     private let base: Float
     /// The expected margin for an unknown row.
     public let bias: Float
+    /// Trees that are made from these have none.
+    private(set) var floor: MarginFloor?
 
     package init(trees: FlatTrees, base: Float) {
         self.trees = trees
@@ -45,30 +47,47 @@ public struct BoostedTrees: Sendable, Equatable {
         return BoostedTrees(trees: trees, base: base + other.base)
     }
 
+    /// The same trees with a least margin.
+    ///
+    /// - Parameters:
+    ///   - prior: the trees with which these begin.
+    ///   - slope: with `offset`, turns the margin of `prior` into the least one.
+    package func withFloor(by prior: BoostedTrees, slope: Float, offset: Float) -> BoostedTrees {
+        var floored = self
+        floored.floor = MarginFloor(
+            first: prior.treeCount, of: trees, slope: slope, offset: offset + slope * prior.base)
+        return floored
+    }
+
     /// The log odds of label 1; `row` has `columnCount` values.
-    public func margin(_ row: UnsafeBufferPointer<Float>) -> Float { base + trees.sum(row) }
+    public func margin(_ row: UnsafeBufferPointer<Float>) -> Float {
+        floor?.margin(row, base: base) ?? base + trees.sum(row)
+    }
 
     /// Identical to `margin` for each row. The rows start `stride` values apart (nil: the number of columns).
     public func margins(
         _ rows: UnsafeBufferPointer<Float>, stride: Int? = nil, into margins: UnsafeMutableBufferPointer<Float>
     ) {
+        if let floor { return floor.margins(rows, stride: stride ?? columnCount, base: base, into: margins) }
         trees.sums(rows, stride: stride ?? columnCount, into: margins)
         for row in margins.indices { margins[row] = base + margins[row] }
     }
 
     /// The margin of each row.
-    public func margins(_ table: FeatureTable) -> [Float] { trees.sums(table).map { base + $0 } }
+    public func margins(_ table: FeatureTable) -> [Float] {
+        floor?.margins(table, base: base) ?? trees.sums(table).map { base + $0 }
+    }
 
     /// How much each column contributes to the margin of `row`: the changes of the expected output by its comparisons
     /// (A. Saabas, "Interpreting random forests", 2014). The sum of all contributions and `bias` is the margin, except
-    /// for rounding.
+    /// for rounding. Where a floor gives the margin, only its trees contribute.
     public func contributions(_ row: UnsafeBufferPointer<Float>, into columns: UnsafeMutableBufferPointer<Float>) {
         columns.update(repeating: 0)
-        trees.addContributions(row, into: columns)
+        (floor?.trees(raising: row, base: base) ?? trees).addContributions(row, into: columns)
     }
 
     /// Bytes in memory.
-    package var byteCount: Int { trees.byteCount }
+    package var byteCount: Int { trees.byteCount * (floor == nil ? 1 : 2) }
 
     /// For rows with more columns at their end.
     package func widened(to columnCount: Int) -> BoostedTrees {
@@ -96,6 +115,7 @@ extension BoostedTrees {
     /// The limit of a tree's absolute output. It keeps sums finite.
     static let maximumOutput: Float = 1000
 
+    /// Without the floor, which comes last in a model.
     package func encode(into writer: inout ByteWriter) {
         writer.write(base)
         trees.encode(into: &writer)
@@ -109,6 +129,10 @@ extension BoostedTrees {
             throw MalformedBytes(offset: reader.offset, reason: "a tree gives more than \(Self.maximumOutput)")
         }
         self.init(trees: trees, base: base)
+    }
+
+    mutating func decodeFloor(from reader: inout ByteReader) throws(MalformedBytes) {
+        floor = try MarginFloor(from: &reader, of: trees)
     }
 }
 

@@ -67,6 +67,13 @@ public struct DetectionModel: Sendable, Equatable {
             thresholds: thresholds, ownInputs: ownInputs)
     }
 
+    /// Not for an imported model.
+    package func with(_ fusion: BoostedTrees) -> DetectionModel {
+        DetectionModel(
+            header: header, forest: forest, transformer: transformer, fusion: fusion, calibration: calibration,
+            thresholds: thresholds, ownInputs: ownInputs)
+    }
+
     /// Bytes in memory, without the header.
     package var byteCount: Int {
         forest.byteCount + fusion.byteCount + transformer.parameters.count * MemoryLayout<Float>.stride
@@ -86,7 +93,7 @@ extension DetectionModel {
     /// The artifact: magic (8 bytes), checksum of the content (8), and the content: fingerprint of the columns (8),
     /// header, forest, transformer, fusion, calibration, thresholds, and since format 2 the thresholds for a budget and
     /// the own inputs. Since format 3 counters have their definitions, and an imported model ends with its trees.
-    /// Equal models have equal bytes.
+    /// Another model ends with its fusion's floor, if it has one. Equal models have equal bytes.
     public func encode() -> [UInt8] {
         let content = self.content
         var writer = ByteWriter(reservingCapacity: content.count + 16)
@@ -129,7 +136,7 @@ extension DetectionModel {
         header = try ModelHeader(from: &reader)
         let forest = try IsolationForest(from: &reader)
         transformer = try Transformer(from: &reader)
-        let fusion = try BoostedTrees(from: &reader)
+        var fusion = try BoostedTrees(from: &reader)
         calibration = try Calibration(from: &reader)
         thresholds = try DecisionThresholds(from: &reader)
         var inputs: [OwnInput] = []
@@ -142,7 +149,13 @@ extension DetectionModel {
         guard format < 3 || known >= Feature.count(in: .v0_4) else {
             throw MalformedBytes(offset: 7, reason: "the model's format does not fit its features")
         }
-        if format > 2, !reader.isAtEnd { imported = try ImportedFusion(from: &reader, ownInputs: inputs) }
+        if format > 2, !reader.isAtEnd {
+            if fusion.treeCount == 0 {
+                imported = try ImportedFusion(from: &reader, ownInputs: inputs)
+            } else {
+                try fusion.decodeFloor(from: &reader)
+            }
+        }
         guard forest.columnCount == known, fusion.columnCount == known + FusionColumns.engines + 2 * inputs.count,
             (format > 1) == (known >= Feature.count(in: .v0_3)), reader.isAtEnd
         else { throw MalformedBytes(offset: reader.offset, reason: "the model's parts don't fit together") }
@@ -166,6 +179,7 @@ extension DetectionModel {
         writer.write(UInt16(ownInputs.count))
         for input in ownInputs { input.encode(into: &writer) }
         imported?.encode(into: &writer)
+        fusion.floor?.encode(into: &writer)
         return writer.bytes
     }
 }

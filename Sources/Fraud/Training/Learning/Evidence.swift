@@ -9,6 +9,9 @@ struct Evidence {
     /// An alert's label within this time is an analyst's verdict.
     private static let verdictTime = 7 * CalendarDay.microseconds
 
+    /// No new model needs a higher probability for a block.
+    static let highestBlock: Float = 0.97
+
     let samples: TrainingSamples
     let selection: TrainingSamples.Selection
     let delays: LabelDelays
@@ -80,7 +83,8 @@ struct Evidence {
             }
             return min(max(new[keyPath: path], tooMany.map { scores[$0].nextUp } ?? 0), limit)
         }
-        let raised = DecisionThresholds(review: level(\.review, atMost: 0.9), block: level(\.block, atMost: 0.97))
+        let raised = DecisionThresholds(
+            review: level(\.review, atMost: 0.9), block: level(\.block, atMost: Self.highestBlock))
         // Budget and clear cases count together, so a better model gets room for more of either. What it adds to the
         // count is in part frauds that nobody has reported.
         let most = 1.15 * goodStopped(payments, rivalScores, rival)

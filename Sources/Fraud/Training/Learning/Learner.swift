@@ -137,31 +137,39 @@ public struct Learner: Sendable {
     /// - Parameter learntUntil: when the active model was trained on this cluster's payments.
     private func train(_ evidence: Evidence, active: DetectionModel?, learntUntil: Int64?) throws(TrainingError) -> Step
     {
-        let fit = try ModelTrainer(options.trainer).fit(
+        var fit = try ModelTrainer(options.trainer).fit(
             evidence.samples, name: Self.namePrefix + "\(CalendarDay(atMicroseconds: evidence.now))",
             createdAtMicroseconds: evidence.now, testing: evidence.selection)
-        var model = fit.model
+        var shippedScores: [Float]?
         // Not the active model: it has seen these payments, and would pass its errors on to all that follow.
-        if let reference = options.trainer.prior {
-            model = model.with(
-                evidence.thresholds(
-                    model.thresholds, fit.probabilities, like: reference.thresholds, evidence.scores(of: reference)))
+        if let shipped = options.trainer.prior {
+            ShippedFloor(shipped: shipped, evidence: evidence).apply(to: &fit)
+            let scores = evidence.scores(of: shipped)
+            fit.model = fit.model.with(
+                evidence.thresholds(fit.model.thresholds, fit.probabilities, like: shipped.thresholds, scores))
+            shippedScores = scores
         }
-        var step = contest(model, fit.probabilities, evidence, active: active, since: learntUntil)
+        var step = contest(
+            fit.model, fit.probabilities, evidence, active: active, since: learntUntil, shippedScores: shippedScores)
         step.action = step.action == .activate ? .replace : .shadow
-        step.model = model
+        step.model = fit.model
         step.warnings = fit.warnings
         return step
     }
 
     /// The step is `activate` or `wait`.
+    ///
+    /// - Parameter shippedScores: nil unless they are known already.
     private func contest(
-        _ model: DetectionModel, _ scores: [Float], _ evidence: Evidence, active: DetectionModel?, since: Int64? = nil
+        _ model: DetectionModel, _ scores: [Float], _ evidence: Evidence, active: DetectionModel?, since: Int64? = nil,
+        shippedScores: [Float]? = nil
     ) -> Step {
-        let trial = evidence.trial(scores, against: evidence.scores(of: active), since: since)
+        let isShippedActive = options.trainer.prior?.header.id == active?.header.id
+        let activeScores = (isShippedActive ? shippedScores : nil) ?? evidence.scores(of: active)
+        let trial = evidence.trial(scores, against: activeScores, since: since)
         guard trial.isWon else { return Step(action: .wait, detail: "\(trial)") }
-        if let shipped = options.trainer.prior, shipped.header.id != active?.header.id {
-            let second = evidence.trial(scores, against: evidence.scores(of: shipped))
+        if let shipped = options.trainer.prior, !isShippedActive {
+            let second = evidence.trial(scores, against: shippedScores ?? evidence.scores(of: shipped))
             guard second.isWon else { return Step(action: .wait, detail: "beside the model that ships \(second)") }
         }
         guard let doubt = active.flatMap({ releasedBlocks(of: $0, by: model, evidence.samples) }) else {
