@@ -85,6 +85,40 @@ import Testing
         }
     }
 
+    @Test func `counts where the shadow would decide otherwise, beside one active model`() throws {
+        let business = try business()
+        let strict = try ModelFixture.model(
+            rules: "rules: []\ncounters: {all: {by: user, within: 1d}}", blocking: "counters.all", above: 0)
+        let shadow = ModelID(strict.header.id)!
+        try business.change(RegistryChange.putModel(id: shadow, artifact: strict.encode()))
+        try business.change(RegistryChange.shadowModel(shadow))
+        try business.post(["", "", "amount=900", "kind=login"].map { business.record(try business.transaction($0)) })
+        let restarted = try LedgerState(decoding: business.follower.encode(), configuration: LedgerConfiguration())
+        let decisions = try #require(restarted.control.watches[shadow]).inShadow
+        #expect(decisions.active == id && decisions.payments == 3)
+        #expect(decisions[made: .approve, shadow: .block] == 2 && decisions[made: .block, shadow: .block] == 1)
+        try business.change(RegistryChange.activateModel(nil))
+        try business.tell("authorised")
+        #expect(business.follower.control.watches[shadow]?.inShadow.payments == 1)
+        #expect(business.agrees)
+    }
+
+    @Test(arguments: [
+        ("is better", "waits for approval (request 12)"),
+        ("is worse than the one before it", "is taken back if request 12 is approved"),
+    ])
+    func `shows what has become of the training's request`(finding: String, question: String) {
+        let subject = "the model \(id) \(finding)"
+        let note = TrainingNote(
+            node: 1, hasFailed: false, detail: "\(subject) and \(question); this and that", timeMicroseconds: 2)
+        let rejected = note.updated { $0 == 12 ? .rejected : nil }
+        #expect(rejected.detail == "\(subject): request 12 was rejected; this and that")
+        #expect(rejected.waitingModel == nil && !rejected.hasLapsed)
+        #expect(rejected.updated { _ in .rejected } == rejected)
+        #expect(note.updated { _ in .expired }.hasLapsed)
+        #expect(note.updated { _ in .pending } == note)
+    }
+
     @Test func `shows a waiting model and the training's rollback, until a person acts`() {
         var registry = DetectionRegistry()
         func apply(_ change: RegistryChange, by author: String = "redoubt", at time: Int64) {

@@ -9,6 +9,7 @@ package struct ModelWatch: Sendable, Equatable {
     /// Since the model was last put to use.
     package fileprivate(set) var scores = ScoreHistory()
     package fileprivate(set) var frauds = FraudForecast()
+    package fileprivate(set) var inShadow = ShadowDecisions()
 }
 
 /// A model's probability for a payment. An outcome that changes the payment's course carries it.
@@ -58,6 +59,7 @@ package struct ModelWatches: Sendable, Equatable {
             }
             if let shadow, let score = records[position].scores.shadow {
                 all[shadow].add(score.probability, events[position], ruling, score.missingInputs, time)
+                all[shadow].inShadow.add(ruling.decisionForAlerts, by: models.active, shadow: score.decision)
             }
         }
     }
@@ -96,12 +98,13 @@ extension ModelWatch {
 }
 
 extension ModelWatch: ByteCodable {
-    package func encode(into writer: inout ByteWriter) { writer.put(model, scores, frauds) }
+    package func encode(into writer: inout ByteWriter) { writer.put(model, scores, frauds, inShadow) }
 
     package init(from reader: inout ByteReader) throws(MalformedBytes) {
         model = try reader.next()
         scores = try reader.next()
         frauds = try reader.next()
+        inShadow = try reader.next()
     }
 }
 

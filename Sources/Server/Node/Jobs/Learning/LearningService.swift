@@ -100,7 +100,7 @@ final class LearningService: Service, NodePart {
         }
     }
 
-    private var lastNote: TrainingNote? { coordinator.known { $0.training } }
+    private var lastNote: TrainingNote? { coordinator.known { $0.updatedTraining } }
 
     /// False if it has not come to its end.
     private func step() async -> Bool {
@@ -210,7 +210,7 @@ final class LearningService: Service, NodePart {
         let wasRolledBack = last?.rollback == true && last?.author != Self.author.name
         if settings.asksFirst || step.needsPerson || wasRolledBack { return byCommand }
         // One request for approval is enough.
-        if let asked = openQuestion(about: id), asked != byCommand { return asked }
+        if let asked = openQuestion(about: id), asked != byCommand, lastNote?.hasLapsed == false { return asked }
         try await waitForCounters(of: id, step)
         let now = try await coordinator.models.models()
         guard now.active == step.active, now.shadow == id.description else {
@@ -236,7 +236,7 @@ final class LearningService: Service, NodePart {
     private func takeBack(_ step: LearningStep) async throws -> String {
         let subject = "the model \(step.active ?? "") is worse than the one before it"
         // With four eyes, one request is enough.
-        if let asked = lastNote?.detail, asked.hasPrefix(subject) { return String(asked.prefix { $0 != ";" }) }
+        if let asked = lastNote, asked.detail.hasPrefix(subject), !asked.hasLapsed { return asked.headline }
         let receipt = try await coordinator.registry.change(.rollBackModel, author: Self.author)
         let state = receipt.approval.map { "is taken back if request \($0) is approved" } ?? "is taken back"
         record(receipt, "\(subject) and \(state): \(step.detail)")
@@ -246,10 +246,9 @@ final class LearningService: Service, NodePart {
     private static func filling(_ id: ModelID) -> String { "the model \(id) takes over when its counters are filled" }
     private static func question(about id: ModelID) -> String { "the model \(id) is better and waits for " }
 
-    /// What an earlier step, at any node, has asked people to do about this model.
+    /// What an earlier step, at any node, has asked people to do about this model, or what they have answered.
     private func openQuestion(about id: ModelID) -> String? {
-        guard let detail = lastNote?.detail, detail.hasPrefix(Self.question(about: id)) else { return nil }
-        return String(detail.prefix { $0 != ";" })
+        lastNote.flatMap { $0.detail.hasPrefix("the model \(id) is better") ? $0.headline : nil }
     }
 
     private func drop(_ id: ModelID, because reason: String) async throws {
