@@ -43,6 +43,10 @@ public struct ModelSummary: Codable, Equatable, Sendable {
     public var report: Report?
     /// Nil until the cluster has version 0.4.
     public var health: ModelHealth?
+    /// Nodes before version 0.4 send neither this nor the next.
+    public var thresholds: ModelThresholds?
+    /// Nil unless it has scored in the shadow.
+    public var inShadow: ShadowComparison?
 
     public init(
         id: String, name: String, state: State, bytes: Int, createdAt: String, trainedFrom: String?, trainedTo: String?,

@@ -5209,6 +5209,31 @@ components:
             recall: { type: number }
             psi: { type: number, description: "Drift of its scores, the population stability index; above 0.25 a shift. Absent with too few payments." }
         health: { $ref: "#/components/schemas/ModelHealth" }
+        thresholds:
+          description: The probabilities at which its decisions change.
+          type: object
+          required: [doubtful, clear, review, block]
+          properties:
+            doubtful: { type: number, description: A payment competes for the alert budget. }
+            clear: { type: number, description: It is reviewed on top of the budget. }
+            review: { type: number, description: It is reviewed in a cluster without a budget. }
+            block: { type: number }
+        in_shadow:
+          description: Where it would have decided otherwise than the last model beside which it scored in the shadow. From cluster version 0.4 on.
+          type: object
+          required: [payments, differences]
+          properties:
+            beside: { $ref: "#/components/schemas/ModelID" }
+            payments: { type: integer, description: All that both have judged. }
+            differences:
+              type: array
+              items:
+                type: object
+                required: [active, shadow, payments]
+                properties:
+                  active: { enum: [approve, review, block, challenge] }
+                  shadow: { enum: [approve, review, block, challenge] }
+                  payments: { type: integer }
     ModelHealth:
       description: Whether a model is well. From cluster version 0.4 on. `too_few` means too few to tell.
       type: object

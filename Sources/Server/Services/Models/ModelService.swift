@@ -17,7 +17,7 @@ public struct ModelService: LedgerService {
             (state.control, state.changes, state.timeMicroseconds)
         }
         let registry = control.registry
-        let training = control.training
+        let training = control.updatedTraining
         var models: [ModelSummary] = []
         for model in registry.models { models.append(try ModelSummary(model, control, changes, at: time)) }
         var collection = ModelCollection(
@@ -111,9 +111,29 @@ extension ModelSummary {
             pushedBy: stored.mark.author, pushedAt: RFC3339.text(stored.mark.timeMicroseconds),
             logIndex: changes.index(of: stored.mark.revision)?.rawValue,
             report: control.report(of: stored.id).flatMap { Report($0) })
+        thresholds = ModelThresholds(
+            doubtful: model.thresholds.doubtful, clear: model.thresholds.clear, review: model.thresholds.review,
+            block: model.thresholds.block)
         guard let watch = control.watches[stored.id] else { return }
+        inShadow = ShadowComparison(watch.inShadow)
         report?.psi = watch.scores.drift.index
         health = ModelHealth(watch, ownInputs: model.ownInputs.map(\.name), at: time)
+    }
+}
+
+extension ShadowComparison {
+    fileprivate init?(_ decisions: ShadowDecisions) {
+        guard decisions.payments > 0 else { return nil }
+        var differences: [Difference] = []
+        for made in Decision.allCases {
+            for shadow in Decision.allCases where shadow != made {
+                let payments = decisions[made: made, shadow: shadow]
+                if payments > 0 {
+                    differences.append(Difference(active: made.name, shadow: shadow.name, payments: payments))
+                }
+            }
+        }
+        self.init(beside: decisions.active?.description, payments: decisions.payments, differences: differences)
     }
 }
 
