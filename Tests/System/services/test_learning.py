@@ -50,6 +50,47 @@ class Learning(ClusterTest):
         self.assertEqual(cluster.redoubt("rules", "backtest", "--version", "as-they-were")["report"]["changed"], 0)
 
     @only_full
+    def test_a_rejected_request_waits_no_more(self):
+        cluster = self.taught(enabled=True)
+        cluster.redoubt("approvals", "on")
+        eventually("a request", lambda: cluster.ask("GET", "/models").get("waiting"), seconds=400)
+        cluster.redoubt("approvals", "reject", 1)
+        models = cluster.ask("GET", "/models")
+        self.assertEqual((models.get("active"), models.get("waiting")), (None, None))
+        self.assertIn("request 1 was rejected", models["training"]["detail"])
+
+    @only_full
+    def test_a_node_takes_back_a_model_that_turns_out_worse(self):
+        cluster = self.start(learning={"enabled": True})
+        good, bad = (self.push(cluster, shipping) for shipping in ("locker", "express"))
+        for verb, model in ("activate", good), ("activate", bad), ("shadow", good):
+            cluster.redoubt("model", verb, model)
+        for number in range(300):
+            self.decide(cluster, number, "home" if number % 15 else "locker")
+        compared = cluster.run(PROGRAM, "model", "compare")
+        self.assertRegex(compared, r"(?s)block from +0.9 +0.9.*decided 20 of 300 .* instead of approve: 20")
+        self.assertIn("Thresholds of the active model: doubtful from 0.1", cluster.run(PROGRAM, "model", "list"))
+        for number in range(300):
+            label = {"label": "legitimate" if number % 15 else "fraud"}
+            cluster.ask("POST", f"/transactions/order-{number}/label", json.dumps(label))
+        eventually("a rollback", lambda: cluster.ask("GET", "/models").get("taken_back"), seconds=400)
+        self.assertEqual(cluster.ask("GET", "/models")["active"], good)
+
+    def push(self, cluster, suspect):
+        """Returns the id of a model that has the name of a cluster's own, and suspects this way of shipping."""
+        table, model = self.folder / "orders.csv", self.folder / "own.model"
+        rows = ["timestamp,user_id,merchant,amount,currency,shipping,is_fraud"]
+        for number in range(1000):
+            shipping = {0: "locker", 5: "express"}.get(number % 10, "home")
+            rows.append(f"{1700000000 + number * 3600},{number},Shop,20,EUR,{shipping},{int(shipping == suspect)}")
+        table.write_text("\n".join(rows))
+        rules = self.folder / "rules.yaml"
+        rules.write_text(RULES)
+        cluster.run(PROGRAM, "train", "--data", table, "--rules", rules, "--name", "learned by hand", "--output", model)
+        cluster.redoubt("model", "push", model)
+        return cluster.ask("GET", "/models")["models"][-1]["id"]
+
+    @only_full
     def test_earlier_logins_take_no_payment_from_a_training(self):
         cluster = self.taught(logins=1500)
         cluster.digest()

@@ -244,7 +244,8 @@ extension ModelCollection: CommandResult {
                     report?.recall?.rounded(places: 4), report?.psi?.rounded(places: 4), model.pushedAt,
                 ]
             })
-        let lines = [table] + (active == nil ? ["No model is active: rules decide alone."] : []) + healthLines
+        let lines =
+            [table] + (active == nil ? ["No model is active: rules decide alone."] : []) + thresholdLines + healthLines
         return lines.joined(separator: "\n") + step
     }
 }
@@ -267,10 +268,13 @@ extension ModelComparison: CommandResult {
         for name in Set(a.metrics.keys).union(b.metrics.keys).sorted() {
             row(name, { $0.metrics[name]?.rounded(places: 4) }, difference[name])
         }
+        for (name, path) in ModelThresholds.names {
+            row(name, { $0.thresholds.map { Double($0[keyPath: path]).rounded(places: 4) } })
+        }
         row("scored here", { $0.report?.scored })
         row("precision here", { $0.report?.precision?.rounded(places: 4) }, difference["live_precision"])
         row("recall here", { $0.report?.recall?.rounded(places: 4) }, difference["live_recall"])
         row("drift (PSI)", { $0.report?.psi?.rounded(places: 4) })
-        return TextTable.text(["", a.id, b.id, "DIFFERENCE"], rows)
+        return TextTable.text(["", a.id, b.id, "DIFFERENCE"], rows) + "\n\n" + decisionsText
     }
 }
