@@ -11,15 +11,17 @@ extension LedgerModel {
         guard !hasExpired, let now = payments.values.map(\.occurredAt).max() else { return }
         let filters: [(name: String, isMeant: (Payment) -> Bool)] = [
             ("events", { _ in true }), ("declines", { $0.outcome == .declined }),
-            ("frauds", { $0.label?.verdict == .fraud }),
+            ("frauds", { $0.label?.verdict == .fraud }), ("carried", { $0.outcome == .authorised }),
             ("failed_frauds", { $0.label?.verdict == .fraud && $0.details["fields.cvc"] == "fail" }),
         ]
         let slot = 90 * SimulatedTime.day / 60
+        var indexes = state.registry.program.counterNames
+        indexes["carried"] = state.profiles.counters.index(of: SimulatedModels.counter)
         for (name, isMeant) in filters {
-            guard let entry = state.registry.program.counterNames[name].map({ state.profiles.counters.entries[$0] }),
+            guard let entry = indexes[name].map({ state.profiles.counters.entries[$0] }),
                 entry.isExact(at: now)
             else { continue }
-            count(Counted.recounted)
+            count(name == "carried" ? Counted.carried : Counted.recounted)
             for user in LedgerClients.userKeys {
                 let own = payments.values.count {
                     $0.user == user && now / slot - $0.occurredAt / slot <= 60 && isMeant($0)

@@ -16,6 +16,8 @@ package struct MemoryStore: Equatable, Sendable {
         let ruling: Ruling
         var references: [IdempotencyKey]
         let index: LogIndex
+        let judged: JudgedPayment
+        let predictions: [ModelPrediction]
         var label: LedgerLabel?
         var sources = LabelSources()
         var alert: AlertStanding?
@@ -58,10 +60,11 @@ package struct MemoryStore: Equatable, Sendable {
             guard let row = payments[id] else { continue }
             known.payments[id] = KnownPayment(
                 userKey: row.userKey, body: row.amendments.newest() ?? row.body,
-                judged: JudgedPayment(isFlagged: row.ruling.isFlagged),
+                judged: row.judged,
                 verdict: row.label?.verdict, alert: row.alert)
             known.payments[id]?.sources = row.sources
             known.payments[id]?.ruling = row.ruling
+            known.payments[id]?.predictions = row.predictions
             known.payments[id]?.outcome = row.outcomes.newest()
             known.payments[id]?.fingerprint = row.fingerprint
             known.labelledAtMicroseconds[id] = row.label?.labelledAtMicroseconds
@@ -93,9 +96,9 @@ package struct MemoryStore: Equatable, Sendable {
         applied = entry.index
         guard entry.kind == .command else { return }
         switch try Command.decode(entry.payload) {
-        case .transactions(let time, let groups, _):
+        case .transactions(let time, let groups, let models):
             for group in groups {
-                try insert(group.records, raisesAlerts: true)
+                try insert(group.records, by: models, raisesAlerts: true)
                 if let key = group.key {
                     keys[key.key] = KnownKey(
                         first: key.first, count: key.count, fingerprint: key.fingerprint, acceptedAtMicroseconds: time)
@@ -104,7 +107,7 @@ package struct MemoryStore: Equatable, Sendable {
                 letters += group.deadLetters.map { Letter(partition: partition, letter: $0, createdAt: time) }
             }
         case .import(_, let batch):
-            try insert(batch.records, raisesAlerts: false)
+            try insert(batch.records, by: batch.models, raisesAlerts: false)
             try insert(batch.labels.map(\.label))
         case .labels(_, let labels): try insert(labels)
         case .outcomes(_, let outcomes): for outcome in outcomes { try insert(outcome) }
@@ -117,7 +120,9 @@ package struct MemoryStore: Equatable, Sendable {
         }
     }
 
-    private mutating func insert(_ records: [LedgerRecord], raisesAlerts: Bool) throws(Violation) {
+    private mutating func insert(_ records: [LedgerRecord], by models: JudgingModels, raisesAlerts: Bool)
+        throws(Violation)
+    {
         for record in records {
             try require(payments[record.id] == nil, "exactly once: \(record.id) is stored a second time")
             try require(
@@ -126,6 +131,7 @@ package struct MemoryStore: Equatable, Sendable {
             payments[record.id] = Payment(
                 fingerprint: record.fingerprint, userKey: record.userKey, occurredAt: record.occurredAtMicroseconds,
                 body: record.body, ruling: record.ruling, references: Array(record.references), index: applied,
+                judged: models.judgement(of: record), predictions: models.predictions(for: record),
                 alert: record.ruling.isAlert && raisesAlerts ? .new : nil)
         }
     }

@@ -23,6 +23,7 @@ struct ModelSettings: Equatable {
     var holds: Set<UInt64> = []
     var erasures: Set<UInt64> = []
     private var rules: String?
+    private var models = ExpectedModels()
     /// The entries of each list, with their ends.
     private var lists: [String: [UInt64: Int64]] = [:]
     private var analystsMayBlock = false
@@ -82,7 +83,7 @@ struct ModelSettings: Equatable {
             effect == .changed, is: webhooks.removeValue(forKey: name) != nil, "answer: whether a webhook was removed")
     }
 
-    /// False if it concerns a list that is not there.
+    /// False if it concerns a list that is not there, or a model that does not allow it.
     @discardableResult
     private mutating func make(_ change: RegistryChange) -> Bool {
         switch change {
@@ -103,7 +104,7 @@ struct ModelSettings: Equatable {
             for key in keys { lists[name]?[key] = nil }
             if name == BlockKind.user.list, lists[name]?.isEmpty == true { lists[name] = nil }
         case .deleteList(let name): lists[name] = nil
-        default: break
+        default: return models.make(change)
         }
         return true
     }
@@ -137,6 +138,7 @@ struct ModelSettings: Equatable {
     }
 
     func compare(with state: LedgerState) throws(Violation) {
+        try models.compare(with: state)
         try require(state.privacy.retention, is: retention, "content: the retention policy")
         try require(Set(state.privacy.heldUsers), is: holds, "content: the set of holds")
         try require(state.privacy.erasureCount, is: UInt64(erasures.count), "content: the number of erasures")

@@ -12,6 +12,7 @@ enum Counted {
     static let droppedUnread = "an erased customer's record was dropped"
     static let expired = "a payment expired"
     static let recounted = "a counter was recounted"
+    static let carried = "a model's counter was recounted"
     static let evicted = "a counter made room"
     static let blocked = "a block stopped a payment"
     static let withdrawn = "a label was taken back"
@@ -28,6 +29,7 @@ enum Counted {
         + [
             ("RegistryChange", "putRules putList addToList removeFromList deleteList"),
             ("RegistryChange", "setAlertLimit setAlertRanking setObserving"),
+            ("RegistryChange", "putModel activateModel shadowModel rollBackModel removeModel"),
             ("AccessChange", "revoke lift request close expire"), ("KeyChange", "activate reseal finishResealing"),
             ("PrivacyChange", "setRetention expire hold release erase"), ("PurgeChange", "begin report"),
         ].flatMap { kind, cases in cases.split(separator: " ").map { "\(kind).\($0)" } }
@@ -35,7 +37,7 @@ enum Counted {
     static let all: [String] =
         [
             clockOff, undo, snapshot, lookUp, storedAgain, droppedUnread, expired, recounted, evicted, blocked,
-            withdrawn, reportRestored, amended, resent,
+            withdrawn, reportRestored, amended, resent, carried,
         ]
         + (entries + ControlState.kinds.map { $0.kind.name }).map(entry)
         + LedgerState().memoryTurns.map { turn($0.memory) }
