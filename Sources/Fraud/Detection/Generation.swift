@@ -65,6 +65,20 @@ public struct Generation<Key: MapKey, Value: Sendable>: Sendable {
         slots.withUnsafeBufferPointer { prefetchMemory(at: $0.baseAddress! + Int(hash(key) & mask)) }
     }
 
+    /// Fetches the entry that is probably the key's. Reads only slots.
+    @inline(__always)
+    func prefetchEntry(_ key: Key) {
+        let hash = hash(key)
+        var slot = Int(hash & mask)
+        while slots[slot] != 0, (slots[slot] ^ hash) & ~mask != 0 { slot = (slot &+ 1) & Int(mask) }
+        // A new entry would go to the end.
+        let position = slots[slot] == 0 ? count : Int(slots[slot] & mask) - 1
+        keys.withUnsafeBufferPointer { prefetchMemory(at: $0.baseAddress! + position, bytes: MemoryLayout<Key>.size) }
+        values.withUnsafeBufferPointer {
+            prefetchMemory(at: $0.baseAddress! + position, bytes: MemoryLayout<Value>.size)
+        }
+    }
+
     /// The key must be new.
     @inlinable
     mutating func append(_ key: Key, _ value: Value) {

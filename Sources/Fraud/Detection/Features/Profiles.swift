@@ -76,8 +76,8 @@ public struct Profiles: Sendable {
 
     /// To be called before each payment. Fetches the records of many payments at once.
     public func prefetch(_ events: [PaymentEvent], from position: Int) {
-        let count = 256
-        guard position.isMultiple(of: count) else { return }
+        let count = 64
+        guard version >= .v0_4, position.isMultiple(of: count) else { return }
         records.prefetch(keys(of: events[position...].prefix(count)))
     }
 

@@ -92,3 +92,25 @@ struct CachedRecord: Sendable {
 }
 
 typealias RecordTable = Generation<RecordKey, CachedRecord>
+
+extension RecordTable {
+    /// Has the processor fetch a record's parts. It reads the references as addresses, because to retain one would wait
+    /// for it. A wrong guess would cost only time.
+    @inline(__always)
+    func prefetchRecord(at position: Int) {
+        values.withUnsafeBytes { all in
+            @discardableResult
+            func prefetch(field: Int, bytes: Int) -> Bool {
+                let offset = position * MemoryLayout<CachedRecord>.stride + field * MemoryLayout<UnsafeRawPointer>.size
+                guard let address = all.load(fromByteOffset: offset, as: UnsafeRawPointer?.self) else { return false }
+                prefetchMemory(at: address, bytes: 16 + bytes)
+                return true
+            }
+            let isParty =
+                prefetch(field: 0, bytes: UserProfile.byteCount) || prefetch(field: 1, bytes: MerchantProfile.byteCount)
+            prefetch(field: 2, bytes: MemoryLayout<OriginProfile>.size)
+            prefetch(field: 3, bytes: MemoryLayout<StoredCell>.stride * (isParty ? 24 : 8))
+            prefetch(field: 4, bytes: 64)
+        }
+    }
+}

@@ -39,6 +39,22 @@ struct RecordLayer: Sendable {
 
     var isEmpty: Bool { size.bytes == 0 }
 
+    /// Has the processor fetch the records that this layer has, and removes their keys.
+    ///
+    /// A record is three steps away: slot, entry, parts. Each step is taken for all keys before the next, so that they
+    /// wait for memory together.
+    func prefetch(removingFrom keys: inout [RecordKey]) {
+        tables.withUnsafeBufferPointer { tables in
+            for key in keys { tables[key.shard].prefetch(key) }
+            for key in keys { tables[key.shard].prefetchEntry(key) }
+            keys.removeAll { key in
+                guard let position = tables[key.shard].find(key).position else { return false }
+                tables[key.shard].prefetchRecord(at: position)
+                return true
+            }
+        }
+    }
+
     /// Freeing a large layer takes tens of milliseconds, for which no payment should wait.
     consuming func freeInBackground() {
         guard size.bytes > 4 << 20 else { return }

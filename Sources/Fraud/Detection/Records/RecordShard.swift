@@ -54,9 +54,11 @@ public struct RecordShard: Sendable {
         }
 
         var buffer = ByteWriter()
-        for (change, before) in zip(changes, before) {
+        for (number, change) in changes.enumerated() {
+            let later = changes[min(number + 4, changes.count - 1)]
+            unwritten[later.table].prefetchRecord(at: later.position)
             try withBytes(of: change, in: &buffer) { bytes in
-                let old = before ?? RecordChecksum()
+                let old = before[number] ?? RecordChecksum()
                 let new = RecordChecksum(change.key, bytes)
                 summary.replace(old, by: new)
                 try visit(change, bytes, new, new != old)

@@ -31,6 +31,7 @@ public final class RecordWrite: Sendable {
         var summaries = base.summaries
         var checksums = layer.tables.map { [RecordChecksum](repeating: RecordChecksum(), count: $0.count) }
         var journal = base.journal
+        var highestID = base.highestID
         if clock > 0 {
             journal.addWrite(
                 at: clock, keyCount: layer.tables.reduce(0) { $0 + $1.count },
@@ -42,6 +43,7 @@ public final class RecordWrite: Sendable {
                     let shard = RecordShard(index: index, unwritten: [table], erasures: erasures[index], stored: base)
                     summaries[index] = try shard.summarise { change, bytes, checksum, differs in
                         checksums[index][change.position] = checksum
+                        if change.key.kind == .id { highestID = max(highestID, change.key.high) }
                         if differs { try put(change.key.storeKey, bytes) }
                     }
                     try writePages(ofShard: index, &journal, put)
@@ -49,11 +51,13 @@ public final class RecordWrite: Sendable {
                 var contents = ByteWriter()
                 ShardSummary.encode(summaries, into: &contents)
                 journal.encode(into: &contents)
+                contents.write(highestID)
                 try contents.bytes.withUnsafeBytes { try put(StoredRecords.contentsKey, $0) }
                 try storage.check()
             }
         }
-        let result = Result(stored: StoredRecords(storage, store, summaries, journal), checksums: checksums)
+        let result = Result(
+            stored: StoredRecords(storage, store, summaries, journal, highestID: highestID), checksums: checksums)
         written.withLock { $0 = result }
     }
 

@@ -67,13 +67,10 @@ public struct Records: Sendable {
     }
 
     /// Reads those that are not in memory from the store, all at once.
-    public func prefetch(_ keys: @autoclosure () -> [RecordKey]) {
-        guard stored.store != nil else { return }
-        var missing = keys()
-        for layer in [young] + sealed {
-            for key in missing { layer.tables[key.shard].prefetch(key) }
-            missing.removeAll { layer.tables[$0.shard].find($0).position != nil }
-        }
+    public func prefetch(_ keys: [RecordKey]) {
+        var missing = keys
+        young.prefetch(removingFrom: &missing)
+        for layer in sealed.indices { sealed[layer].prefetch(removingFrom: &missing) }
         stored.prefetch(missing)
     }
 

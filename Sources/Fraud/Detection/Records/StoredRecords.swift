@@ -34,7 +34,7 @@ public final class RecordStorage: Sendable {
 
 /// The records in a store after one write. They never change, so all threads share what was read of them lately.
 public final class StoredRecords: Sendable {
-    /// The key under which the store has its summaries and its journal's table of contents.
+    /// The key under which the store has its summaries, its journal's table of contents and `highestID`.
     static let contentsKey = StoreKey(prefix: .max, high: .max)
     /// So many keys are worth a thread.
     private static let keysOfReader = 256
@@ -44,31 +44,39 @@ public final class StoredRecords: Sendable {
     public let store: (any KeyValueStore)?
     public let summaries: [ShardSummary]
     let journal: ChangeJournal
+    /// No transaction id in the store begins with more. Ids begin with their time, so a new one needs no read.
+    let highestID: UInt64
     private let view: (any KeyValueView)?
     private let fetched = Mutex(FetchedRecords())
 
     init(
-        _ storage: RecordStorage?, _ store: (any KeyValueStore)?, _ summaries: [ShardSummary], _ journal: ChangeJournal
+        _ storage: RecordStorage?, _ store: (any KeyValueStore)?, _ summaries: [ShardSummary], _ journal: ChangeJournal,
+        highestID: UInt64
     ) {
         self.storage = storage
         self.store = store
         self.summaries = summaries
         self.journal = journal
+        self.highestID = highestID
         view = store?.view()
     }
 
     convenience init(emptyIn storage: RecordStorage?) {
-        self.init(storage, nil, Array(repeating: ShardSummary(), count: Records.shardCount), ChangeJournal())
+        self.init(
+            storage, nil, Array(repeating: ShardSummary(), count: Records.shardCount), ChangeJournal(), highestID: 0)
     }
 
     convenience init(opening store: any KeyValueStore, in storage: RecordStorage) throws {
         var contents: [UInt8] = []
         try store.view().read([Self.contentsKey]) { contents = Array($1) }
-        let (summaries, journal) = try contents.withUnsafeBytes { bytes in
+        let (summaries, journal, highestID) = try contents.withUnsafeBytes { bytes in
             var reader = ByteReader(bytes)
-            return (try ShardSummary.decodeAll(from: &reader), try ChangeJournal(from: &reader))
+            return (
+                try ShardSummary.decodeAll(from: &reader), try ChangeJournal(from: &reader),
+                try reader.read(UInt64.self)
+            )
         }
-        self.init(storage, store, summaries, journal)
+        self.init(storage, store, summaries, journal, highestID: highestID)
     }
 
     /// Removes all that these records have replaced from the store's files. False while older ones are still being read.
@@ -96,14 +104,19 @@ public final class StoredRecords: Sendable {
 
     // MARK: Reading
 
+    private func mayHave(_ key: RecordKey) -> Bool { view != nil && (key.kind != .id || key.high <= highestID) }
+
     subscript(key: RecordKey) -> CachedRecord {
-        guard view != nil else { return CachedRecord() }
+        guard mayHave(key) else { return CachedRecord() }
         return fetched.withLock { $0.use(key, limit: fetchedBytes) } ?? fetch([key])[0]
     }
 
     /// Threads share many keys, so that they wait for the disk together.
     func prefetch(_ keys: [RecordKey]) {
-        let missing = fetched.withLock { fetched in keys.filter { fetched.use($0, limit: fetchedBytes) == nil } }
+        let missing = fetched.withLock { fetched in
+            keys.filter { mayHave($0) && fetched.use($0, limit: fetchedBytes) == nil }
+        }
+        guard !missing.isEmpty else { return }
         let sorted = missing.map(\.storeKey).sorted()
         let distinct = sorted.indices.compactMap {
             $0 > 0 && sorted[$0 - 1] == sorted[$0] ? nil : RecordKey(sorted[$0])

@@ -68,6 +68,7 @@ extension LedgerState {
     }
 
     func prefetch(_ payments: some Sequence<IndexedPayment>) {
+        guard hasRecords else { return }
         records.prefetch(
             payments.reduce(into: []) { keys, payment in
                 keys.append(RecordKey(payment.id))
