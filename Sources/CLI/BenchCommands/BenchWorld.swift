@@ -15,7 +15,7 @@ struct BenchWorld {
         features.reserve(rows: events.count)
         labels = events.map { $0.isFraud ? 1 : 0 }
         // With twice the needed capacity no profile is evicted.
-        var profiles = Profiles(users: 4 * users, merchants: 4 * users)
+        var profiles = Profiles()
         for payment in events {
             let observation = profiles.observe(payment.event)
             observation.features.withUnsafeValues { features.append(row: $0) }

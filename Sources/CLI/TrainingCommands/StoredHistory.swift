@@ -1,9 +1,11 @@
 import Basics
 import Detection
+import Glibc
 import Ledger
 import LedgerStore
 import Node
 import Security
+import Tables
 import Training
 
 /// The payments and labels in a node's PostgreSQL, in the order of the log. Its memory does not grow with their number.
@@ -34,11 +36,20 @@ struct StoredHistory: HistorySource {
         frauds = Set(try history.latestFrauds(upTo: configuration.learning.payments).map(Self.number))
     }
 
+    /// In the node's data directory, unless this user may not write there.
+    var storage: StateStorage {
+        let own = configuration.stateStorage
+        let storage = StateStorage(
+            directory: access(own.directory, W_OK) == 0 ? own.directory : TemporaryFile.defaultFolder,
+            configuration: own.configuration, cacheBytes: own.cacheBytes / 3)
+        storage.removeLeftovers()
+        return storage
+    }
+
     /// As the node is configured.
     var trainingOptions: HistoryTraining.Options {
         var options = HistoryTraining.Options()
-        options.users = configuration.limits.usersRemembered
-        options.merchants = configuration.limits.merchantsRemembered
+        options.storage = storage.makeRecordStorage()
         options.bounds = TrainingSamples.Bounds(
             rows: configuration.learning.payments, days: configuration.learning.days)
         options.presumedAfterDays = configuration.learning.presumedDays

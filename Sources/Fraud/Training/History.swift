@@ -143,9 +143,9 @@ public struct HistoryReplay: Sendable {
     private var profiles: Profiles
     private let today: ValueLists
 
-    /// Limits the remembered users and merchants; see `Profiles`.
-    public init(users: Int, merchants: Int, rules: RuleProgram = .standard, lists: ValueLists = ValueLists()) {
-        profiles = Profiles(users: max(2, users), merchants: max(2, merchants))
+    /// - Parameter storage: nil keeps all profiles and counters in memory.
+    public init(rules: RuleProgram = .standard, lists: ValueLists = ValueLists(), in storage: RecordStorage? = nil) {
+        profiles = Profiles(in: storage)
         profiles.counters.adopt(rules, lists: lists)
         today = lists
     }
@@ -185,6 +185,7 @@ public struct HistoryReplay: Sendable {
                 if event.isNews { profiles.fold(event) }
                 profiles.counters.fold(event)
             }
+            do { try profiles.records.flushIfFull() } catch { throw TrainingError("the profiles on disk: \(error)") }
             items += 1
             if items.isMultiple(of: 1 << 14) { progress(source.fraction) }
         }

@@ -14,9 +14,8 @@ public struct HistoryTraining: Sendable {
         public var active: DetectionModel?
         /// No label can be later than this time.
         public var clockMicroseconds = PaymentEvent.occurredAtRange.upperBound
-        /// How many users and merchants the profiles remember. Use the limits of the nodes that will run the model.
-        public var users = 1_000_000
-        public var merchants = 1_000_000
+        /// For a history that is not in memory itself.
+        public var storage: RecordStorage?
         public var name = "model"
         public var createdAtMicroseconds: Int64 = 0
         public var trainer = ModelTrainer.Options()
@@ -89,8 +88,7 @@ public struct HistoryTraining: Sendable {
         _ source: inout some HistorySource, into samples: inout TrainingSamples, firstNumber: Int = 0,
         progress: (Double) -> Void = { _ in }
     ) throws(TrainingError) -> ClosedRange<Int64> {
-        var replay = HistoryReplay(
-            users: options.users, merchants: options.merchants, rules: samples.rules, lists: samples.lists)
+        var replay = HistoryReplay(rules: samples.rules, lists: samples.lists, in: options.storage)
         var first = Int64.max
         var last: Int64 = 0
         try replay.run(

@@ -35,10 +35,15 @@ package struct DataDirectory: Sendable {
     /// This file exists from `redoubt recover` until the node has begun its new timeline.
     var recovered: String { path + "/recovered" }
 
+    /// The stores that processes work with. Only their copies in checkpoints outlast a process.
+    static func state(in path: String) -> String { path + "/state" }
+
     /// Creates missing directories, accessible only to the owner.
     package init(_ path: String) throws {
         self.path = path
-        for directory in [path, log, checkpoints, snapshots, keptSnapshots] { try Self.make(directory) }
+        for directory in [path, log, Self.state(in: path), checkpoints, snapshots, keptSnapshots] {
+            try Self.make(directory)
+        }
     }
 
     private static func make(_ directory: String) throws {

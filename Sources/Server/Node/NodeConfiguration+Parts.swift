@@ -21,13 +21,13 @@ extension NodeConfiguration {
     }
 
     /// What a busy node needs beside its caches of the state: requests, the log's tail, batches for PostgreSQL, models.
-    private static let workingBytes = 640 << 20
+    private static let workingBytes = 512 << 20
 
-    /// A quarter of the rest is left for a backtest or a snapshot, and for the allocator.
+    /// A seventh of the rest is left for the secondary state of a backtest or a snapshot.
     package var stateStorage: StateStorage {
         StateStorage(
-            directory: dataDirectory + "/state", configuration: capacities,
-            cacheBytes: (limits.memoryBytes - Self.workingBytes) / 4 * 3)
+            directory: DataDirectory.state(in: dataDirectory), configuration: capacities,
+            cacheBytes: (limits.memoryBytes - Self.workingBytes) / 7 * 6)
     }
 
     var transferLimits: TransferLimits {

@@ -3,7 +3,7 @@ import Logging
 
 /// The system's limit of open files for this process. Each connection of a client is one.
 enum OpenFiles {
-    /// For the log, PostgreSQL, Kafka, other nodes, and connections that are just being closed.
+    /// For the log, the state's store, PostgreSQL, Kafka, other nodes, and connections that are just being closed.
     private static let others = 1_024
 
     /// Raises the limit as far as necessary and allowed. Returns how many connections there can be.

@@ -1,5 +1,5 @@
 import Basics
-import Detection
+package import Detection
 import Ledger
 import LedgerStore
 package import Raft
@@ -47,6 +47,9 @@ extension Coordinator {
             try await Task.sleep(for: .milliseconds(100))
         }
     }
+
+    /// For the profiles and counters of one replay of the history. Its files end with it.
+    package func storageForReplay() -> RecordStorage? { options.storage?.secondary.makeRecordStorage() }
 
     /// Spares the next start a long replay. Before version 0.4 the checkpoint would take longer than that.
     package func checkpointBeforeStop() async {

@@ -14,20 +14,21 @@ public struct LedgerHistoryReplay {
     private var trialCounters: TrialCounters?
     private var version: ClusterVersion { opener.version }
     private var hasPayments = false
-    /// The rulings that were counted instead of the stored ones. Labels and outcomes must revise these.
-    private var otherRulings: [TransactionID: Ruling] = [:]
+    private var hasOtherRulings = false
 
     /// - Parameters:
-    ///   - configuration: the cluster's: what is forgotten when depends on it.
+    ///   - configuration: the cluster's. It says what versions before 0.4 have forgotten.
+    ///   - storage: nil keeps all profiles and counters in memory.
     ///   - merchantNames: for merchants that lists have by their names.
     ///   - trial: rules whose counters count from the beginning, beside those of the registry.
     ///   - today: the lists and rates with which they count.
     public init(
-        configuration: LedgerConfiguration, sealer: Sealer, merchantNames: BlindIndex? = nil, trial: RuleProgram? = nil,
+        configuration: LedgerConfiguration, in storage: RecordStorage? = nil, sealer: Sealer,
+        merchantNames: BlindIndex? = nil, trial: RuleProgram? = nil,
         today: ValueLists = ValueLists()
     ) {
         (self.sealer, self.trial) = (sealer, trial)
-        profiles = Profiles(users: configuration.users, merchants: configuration.merchants, version: .v0_1)
+        profiles = Profiles(users: configuration.users, merchants: configuration.merchants, version: .v0_1, in: storage)
         if let trial { trialCounters = TrialCounters(trial, today: today, in: &profiles.counters) }
         opener = HistoryOpener(sealer: sealer, merchantNames: merchantNames)
         opener.version = .v0_1
@@ -51,6 +52,24 @@ public struct LedgerHistoryReplay {
         _ item: LedgerHistoryItem, of history: LedgerHistory,
         _ body: (Moment, borrowing LedgerHistoryReplay) throws -> Ruling
     ) throws {
+        try fold(item, of: history, body)
+        try profiles.records.flushIfFull()
+    }
+
+    /// The ruling that was counted instead of the stored one, which labels and outcomes must revise. A trial may change
+    /// every payment, so these are records too.
+    private subscript(otherRulingOf id: TransactionID) -> Ruling? {
+        get { hasOtherRulings ? profiles.records.decoded(RecordKey(.id, bits: id.rawValue)) : nil }
+        set {
+            hasOtherRulings = true
+            profiles.records[bytes: RecordKey(.id, bits: id.rawValue)] = newValue?.encoded ?? []
+        }
+    }
+
+    private mutating func fold(
+        _ item: LedgerHistoryItem, of history: LedgerHistory,
+        _ body: (Moment, borrowing LedgerHistoryReplay) throws -> Ruling
+    ) throws {
         switch item {
         case .transaction(let transaction):
             let event = try opener.event(of: transaction)
@@ -64,22 +83,22 @@ public struct LedgerHistoryReplay {
                     countsOfTheTime: trialCounters?.ofTheTime(counts) ?? counts, history: tokens), self)
             profiles.fold(event, observation.token, ruling)
             hasPayments = true
-            if ruling != transaction.ruling { otherRulings[transaction.id] = ruling }
+            if ruling != transaction.ruling { self[otherRulingOf: transaction.id] = ruling }
             guard profiles.counters.readDecisions else { return }
             profiles.counters.note(ruling, of: event)
         case .label(var label):
-            if let ruling = otherRulings[label.id] { label.progress.ruling = ruling }
+            if let ruling = self[otherRulingOf: label.id] { label.progress.ruling = ruling }
             let event = try opener.event(of: label)
             guard event.isNews else { return }
             profiles.fold(event)
             profiles.counters.fold(event)
         case .outcome(var new, _):
-            if let ruling = otherRulings[new.report.id] { new.ruling = ruling }
+            if let ruling = self[otherRulingOf: new.report.id] { new.ruling = ruling }
             profiles.fold(try opener.event(of: new))
         case .fill(.profiles(let stretch), _):
             var payments = try history.idleConnection.payments(of: stretch)
             for index in payments.indices {
-                if let ruling = otherRulings[payments[index].id] { payments[index].ruling = ruling }
+                if let ruling = self[otherRulingOf: payments[index].id] { payments[index].ruling = ruling }
             }
             let known = profiles.paymentCounts(of: payments.map(\.userKey))
             profiles.restore(try payments.customers(beyond: known, sealer).map(\.recalled))

@@ -37,7 +37,7 @@ import Training
         _ = try today.apply(.create(name: "thieves", kind: .user))
         _ = try today.apply(.add(keys: [7], to: "thieves"))
         var story = Story(isFromFile: isFromFile, today: today)
-        var replay = HistoryReplay(users: 2, merchants: 2, rules: rules, lists: today)
+        var replay = HistoryReplay(rules: rules, lists: today)
         var counts: [Double] = []
         try replay.run(&story, payment: { counts += $0.observation.counts.values })
         #expect(counts == right)

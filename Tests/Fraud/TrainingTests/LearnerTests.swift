@@ -44,7 +44,7 @@ private struct Shop {
         -> Learner.Step
     {
         var source = RecordedHistory(Array(payments.prefix(300 * day)))
-        var replay = HistoryReplay(users: 20_000, merchants: 2, rules: rules)
+        var replay = HistoryReplay(rules: rules)
         var samples = TrainingSamples(rules: rules, lists: ValueLists())
         try replay.run(
             &source, payment: { samples.append($0) },

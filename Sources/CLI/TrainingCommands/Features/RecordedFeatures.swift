@@ -30,10 +30,9 @@ struct RecordedFeatures {
         let definitions = FeatureDefinitions(of: rules)
         let sources = definitions.sources(in: rules)
         let lists = ValueLists()
-        let capacities = HistoryTraining.Options()
         var file = FeatureFile(output, definitions)
         var history = RecordedHistory(payments)
-        var replay = HistoryReplay(users: capacities.users, merchants: capacities.merchants, rules: rules)
+        var replay = HistoryReplay(rules: rules)
         var failure: (any Error)?
         func append(_ visit: HistoryReplay.Visit) {
             guard failure == nil, period.contains(visit.event.occurredAtMicroseconds) else { return }

@@ -22,7 +22,7 @@ struct StoredFeatures {
     {
         let today = source.registry
         let options = source.trainingOptions
-        let capacities = LedgerConfiguration(users: options.users, merchants: options.merchants)
+        let storage = source.storage
         progress(nil, "finding own fields")
         let survey = try source.survey()
         progress(nil, "looking for fields that give the label away")
@@ -32,7 +32,8 @@ struct StoredFeatures {
         if !backfills { definitions.removeCounters(notIn: today.programWithInputs) }
         var file = FeatureFile(output, definitions, history: history)
         var replay = LedgerHistoryReplay(
-            configuration: capacities, sealer: sealer, merchantNames: sealer.blindIndex, trial: backfills ? rules : nil,
+            configuration: storage.configuration, in: storage.makeRecordStorage(), sealer: sealer,
+            merchantNames: sealer.blindIndex, trial: backfills ? rules : nil,
             today: today.valueLists)
         // The replay's events have texts only if the rules of their time read any.
         var opener = HistoryOpener(sealer: sealer, readsTexts: true)

@@ -10,7 +10,7 @@ struct OfflineCluster {
     private let judge: Judge
     private let learner: Learner
     private var registry = DetectionRegistry()
-    private var profiles = Profiles(users: 1_000_000, merchants: 1_000_000)
+    private var profiles = Profiles()
     private var budgets = AlertBudgets()
     private var samples: TrainingSamples
     private var facts: [PaymentFacts] = []

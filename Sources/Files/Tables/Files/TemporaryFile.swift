@@ -7,10 +7,14 @@ public final class TemporaryFile {
     public private(set) var size = 0
     private let folder: String
 
-    public init() throws(TableError) {
+    public static var defaultFolder: String {
         let chosen = getenv("TMPDIR").map { String(cString: $0) } ?? ""
         // /tmp is often in memory, but it may be all that a container can write to.
-        let folder = !chosen.isEmpty ? chosen : access("/var/tmp", W_OK) == 0 ? "/var/tmp" : "/tmp"
+        return !chosen.isEmpty ? chosen : access("/var/tmp", W_OK) == 0 ? "/var/tmp" : "/tmp"
+    }
+
+    public init() throws(TableError) {
+        let folder = Self.defaultFolder
         var name = Array("\(folder)/redoubt-XXXXXX".utf8CString)
         let descriptor = mkstemp(&name)
         guard descriptor >= 0 else { throw Self.failure("made", in: folder) }

@@ -154,9 +154,7 @@ public struct Evaluation: Sendable {
         let known = payments.prefix { $0.event.occurredAtMicroseconds < windows.test.endMicroseconds }
         let learnt = learntTimes(known.first(where: \.isPayment)?.day)
         var source = RecordedHistory(Array(known))
-        let (users, merchants) = (Set(known.map(\.event.userKey)).count, Set(known.map(\.event.merchantKey)).count)
-        // The capacities also bound the profiles of devices and IP addresses.
-        var replay = HistoryReplay(users: max(4 * users, 200_000), merchants: max(4 * merchants, 200_000), rules: rules)
+        var replay = HistoryReplay(rules: rules)
         var samples = TrainingSamples(rules: rules, lists: ValueLists())
         var tested: [HistoryReplay.Visit] = []
         try replay.run(

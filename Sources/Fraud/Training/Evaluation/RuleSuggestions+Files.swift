@@ -6,9 +6,6 @@ extension RuleSuggestions {
     package static func of(
         _ payments: [LabelledPayment], rules: RuleProgram, model: DetectionModel?, progress: (Double) -> Void = { _ in }
     ) throws -> RuleSuggestions {
-        let (users, merchants) = (
-            Set(payments.map(\.event.userKey)).count, Set(payments.map(\.event.merchantKey)).count
-        )
         let detector = Detector(model: model, rules: rules, lists: ValueLists(), cacheCapacity: 10_000)
         var budget = AlertBudget()
         var rulings: [Ruling] = []
@@ -16,7 +13,7 @@ extension RuleSuggestions {
 
         // The first replay makes the decisions.
         func replay(_ program: RuleProgram, _ end: Int64, _ visit: Visitor) {
-            var profiles = Profiles(users: max(4 * users, 200_000), merchants: max(4 * merchants, 200_000))
+            var profiles = Profiles()
             profiles.counters.adopt(program)
             var source = RecordedHistory(payments)
             var number = -1

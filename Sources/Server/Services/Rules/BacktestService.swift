@@ -182,7 +182,8 @@ public final class BacktestService: LedgerService {
         }
         let today = try history.registry()
         var replay = LedgerHistoryReplay(
-            configuration: coordinator.capacities, sealer: sealer, merchantNames: blindIndex, trial: rules,
+            configuration: coordinator.capacities, in: coordinator.storageForReplay(), sealer: sealer,
+            merchantNames: blindIndex, trial: rules,
             today: today.valueLists)
         // With the model in the shadow, whose scores count when it takes over.
         let judge = Judge(trial: rules)

@@ -96,7 +96,8 @@ public final class SuggestionService: LedgerService {
             total = max(1, extent.payments)
             defer { (passes, done) = (passes + 1, 0) }
             var replay = LedgerHistoryReplay(
-                configuration: coordinator.capacities, sealer: sealer, trial: program,
+                configuration: coordinator.capacities, in: coordinator.storageForReplay(), sealer: sealer,
+                trial: program,
                 today: try history.registry().valueLists)
             try history.read(through: extent.last) { item in
                 try replay.take(item, of: history) { moment, _ in
