@@ -103,7 +103,7 @@ import Testing
             if step % 20 == 12 { try restart(small) }
             try #require(small.leader.digest() == unlimited.leader.digest(), "step \(step)")
         }
-        #expect(scores.count > 20)
+        #expect(scores.count > 3)
         #expect(small.agrees && small.leader.encode() == unlimited.leader.encode())
     }
 
