@@ -4592,6 +4592,14 @@ components:
               detail: { type: string }
               takes_out_of_service: { type: boolean, description: The node is not ready and does not lead. }
         repair: { $ref: "#/components/schemas/Repair" }
+        recall:
+          description: Present while an upgraded cluster brings back the customers that earlier versions had forgotten.
+          type: object
+          required: [stage, percent, customers]
+          properties:
+            stage: { enum: [index, profiles] }
+            percent: { type: integer, description: An estimate for both stages together. }
+            customers: { type: integer, description: The profiles that were rebuilt so far. }
         unoptimised: { type: boolean, description: Only present if the node's program was built without optimisation. }
         leader: { type: integer, description: Absent while none is known. }
         term: { type: integer }
@@ -5209,6 +5217,31 @@ components:
             recall: { type: number }
             psi: { type: number, description: "Drift of its scores, the population stability index; above 0.25 a shift. Absent with too few payments." }
         health: { $ref: "#/components/schemas/ModelHealth" }
+        thresholds:
+          description: The probabilities at which its decisions change.
+          type: object
+          required: [doubtful, clear, review, block]
+          properties:
+            doubtful: { type: number, description: A payment competes for the alert budget. }
+            clear: { type: number, description: It is reviewed on top of the budget. }
+            review: { type: number, description: It is reviewed in a cluster without a budget. }
+            block: { type: number }
+        in_shadow:
+          description: Where it would have decided otherwise than the last model beside which it scored in the shadow. From cluster version 0.4 on.
+          type: object
+          required: [payments, differences]
+          properties:
+            beside: { $ref: "#/components/schemas/ModelID" }
+            payments: { type: integer, description: All that both have judged. }
+            differences:
+              type: array
+              items:
+                type: object
+                required: [active, shadow, payments]
+                properties:
+                  active: { enum: [approve, review, block, challenge] }
+                  shadow: { enum: [approve, review, block, challenge] }
+                  payments: { type: integer }
     ModelHealth:
       description: Whether a model is well. From cluster version 0.4 on. `too_few` means too few to tell.
       type: object

@@ -1,9 +1,11 @@
 import Basics
 import Detection
+import Glibc
 import Ledger
 import LedgerStore
 import Node
 import Security
+import Tables
 import Training
 
 /// The payments and labels in a node's PostgreSQL, in the order of the log. Its memory does not grow with their number.
@@ -14,7 +16,9 @@ struct StoredHistory: HistorySource {
     /// As it is at the end.
     let registry: DetectionRegistry
     private let configuration: NodeConfiguration
-    private let history: LedgerHistory
+    let history: LedgerHistory
+    let sealer: Sealer
+    private(set) var isFromFile = false
     private var place = LedgerHistory.Place()
     private var opener: HistoryOpener
     private var items: ArraySlice<LedgerHistoryItem> = []
@@ -27,15 +31,25 @@ struct StoredHistory: HistorySource {
         configuration = try NodeConfiguration.load(path: configurationPath)
         history = try LedgerHistory(connectionString: configuration.postgres)
         registry = try history.registry()
-        opener = HistoryOpener(sealer: Sealer(try KeyRing.load(path: configuration.sealingKeyPath)), readsTexts: true)
+        sealer = Sealer(try KeyRing.load(path: configuration.sealingKeyPath))
+        opener = HistoryOpener(sealer: sealer, readsTexts: true)
         frauds = Set(try history.latestFrauds(upTo: configuration.learning.payments).map(Self.number))
+    }
+
+    /// In the node's data directory, unless this user may not write there.
+    var storage: StateStorage {
+        let own = configuration.stateStorage
+        let storage = StateStorage(
+            directory: access(own.directory, W_OK) == 0 ? own.directory : TemporaryFile.defaultFolder,
+            configuration: own.configuration, cacheBytes: own.cacheBytes / 3)
+        storage.removeLeftovers()
+        return storage
     }
 
     /// As the node is configured.
     var trainingOptions: HistoryTraining.Options {
         var options = HistoryTraining.Options()
-        options.users = configuration.limits.usersRemembered
-        options.merchants = configuration.limits.merchantsRemembered
+        options.storage = storage.makeRecordStorage()
         options.bounds = TrainingSamples.Bounds(
             rows: configuration.learning.payments, days: configuration.learning.days)
         options.presumedAfterDays = configuration.learning.presumedDays
@@ -47,7 +61,9 @@ struct StoredHistory: HistorySource {
     func mayBeFraud(_ number: Int) -> Bool { frauds.contains(number) }
 
     /// The own fields of the latest payments.
-    mutating func survey() throws -> FieldSurvey {
+    func survey() throws -> FieldSurvey {
+        // An opener remembers the latest arrival, so the replay's must not see these payments first.
+        var opener = HistoryOpener(sealer: sealer, readsTexts: true)
         var survey = FieldSurvey()
         try history.read(after: history.entry(beforeLatest: Self.surveyedEvents)) { item in
             if case .transaction(let transaction) = item { survey.add(try opener.event(of: transaction)) }
@@ -84,6 +100,8 @@ struct StoredHistory: HistorySource {
         case .transaction(let transaction):
             let event = try opener.event(of: transaction)
             eventsRead += 1
+            // An imported payment is stored with its own time.
+            isFromFile = transaction.acceptedAtMicroseconds == event.occurredAtMicroseconds
             guard event.kind == .payment else { return .other(event, transaction.ruling) }
             return .payment(event, number: Self.number(transaction.id), ruling: transaction.ruling)
         case .label(let label):
@@ -92,7 +110,7 @@ struct StoredHistory: HistorySource {
             return .outcome(try opener.event(of: new), number: Self.number(new.report.id))
         case .change(let entry):
             _ = registrySoFar.apply(entry.change, author: entry.author, timeMicroseconds: entry.changedAtMicroseconds)
-            return nil
+            return .listsChanged
         case .fill: return nil
         }
     }

@@ -14,9 +14,8 @@ public struct HistoryTraining: Sendable {
         public var active: DetectionModel?
         /// No label can be later than this time.
         public var clockMicroseconds = PaymentEvent.occurredAtRange.upperBound
-        /// How many users and merchants the profiles remember. Use the limits of the nodes that will run the model.
-        public var users = 1_000_000
-        public var merchants = 1_000_000
+        /// For a history that is not in memory itself.
+        public var storage: RecordStorage?
         public var name = "model"
         public var createdAtMicroseconds: Int64 = 0
         public var trainer = ModelTrainer.Options()
@@ -40,8 +39,7 @@ public struct HistoryTraining: Sendable {
         let now = times.upperBound
         samples.presumeGenuine(at: now, samples.labelDelays(at: now, presumedDays: options.presumedAfterDays))
         if let active = options.active { samples.keepBlocks(of: active) }
-        samples.selectInputs().warnings.forEach(warn)
-        return try train(samples) { progress(0.2 + 0.8 * $0, $1) }
+        return try train(samples, warn: warn) { progress(0.2 + 0.8 * $0, $1) }
     }
 
     /// Learns from several streams, each as its own cluster would see it. They share no users or merchants. The profiles
@@ -76,10 +74,12 @@ public struct HistoryTraining: Sendable {
     }
 
     private func train(
-        _ samples: TrainingSamples, progress: ModelTrainer.Progress
+        _ samples: TrainingSamples, warn: (String) -> Void = { _ in }, progress: ModelTrainer.Progress
     ) throws(TrainingError) -> DetectionModel {
-        try ModelTrainer(options.trainer).train(
+        let fit = try ModelTrainer(options.trainer).fit(
             samples, name: options.name, createdAtMicroseconds: options.createdAtMicroseconds, progress: progress)
+        fit.warnings.forEach(warn)
+        return fit.model
     }
 
     /// Replays the source, and returns the times from its earliest payment to its latest payment or label.
@@ -88,8 +88,7 @@ public struct HistoryTraining: Sendable {
         _ source: inout some HistorySource, into samples: inout TrainingSamples, firstNumber: Int = 0,
         progress: (Double) -> Void = { _ in }
     ) throws(TrainingError) -> ClosedRange<Int64> {
-        var replay = HistoryReplay(
-            users: options.users, merchants: options.merchants, rules: samples.rules, lists: samples.lists)
+        var replay = HistoryReplay(rules: samples.rules, lists: samples.lists, in: options.storage)
         var first = Int64.max
         var last: Int64 = 0
         try replay.run(

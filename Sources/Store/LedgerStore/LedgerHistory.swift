@@ -10,8 +10,7 @@ public enum LedgerHistoryItem: Sendable, Equatable {
     case label(HistoryLabel)
     case change(HistoryChange)
     case outcome(LedgerOutcome, LogIndex)
-    /// `LedgerHistory.payments(of:)` has its payments.
-    case fill(FillStep, LogIndex)
+    case fill(StoredFill, LogIndex)
 }
 
 public struct HistoryTransaction: Sendable, Equatable {
@@ -66,6 +65,7 @@ public final class LedgerHistory {
     /// Those with items that the database has.
     private let tables: [LedgerTable]
     private let hasAmendments: Bool
+    private var summarizedAt = ContinuousClock.now
 
     /// Log entries read at once: as many as hold about so many rows.
     private static let rowsAtOnce = 5_000
@@ -133,6 +133,11 @@ public final class LedgerHistory {
     /// end.
     public func next(_ place: inout Place) throws -> [LedgerHistoryItem]? {
         guard place.done < through.rawValue else { return nil }
+        // A vacuum may have had a partition at the beginning, as it does after an import.
+        if .now - summarizedAt > .seconds(30) {
+            try connection.query(Self.summarize)
+            summarizedAt = .now
+        }
         let last = min(through.rawValue, place.done + place.entries)
         // Large entries, as of an import, may follow many small ones.
         let limit = place.entries == 1 ? .max : 10 * Self.rowsAtOnce
@@ -321,7 +326,7 @@ public final class LedgerHistory {
             "SELECT step, log_index FROM counter_fills WHERE log_index > $1 AND log_index <= $2 ORDER BY 2 LIMIT $3",
             range)
         return try (0..<result.rowCount).map {
-            try (.fill(FillStep(decoding: result.bytea($0, 0)), result.index($0, 1)), 0)
+            try (.fill(StoredFill(decoding: result.bytea($0, 0)), result.index($0, 1)), 0)
         }
     }
 

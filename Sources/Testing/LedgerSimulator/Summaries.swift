@@ -8,10 +8,19 @@ enum Counted {
     static let undo = "a leader undid an entry"
     static let snapshot = "a snapshot was installed"
     static let lookUp = "a look-up"
+    static let cacheFull = "a full cache was written to the store"
+    static let writeFailed = "a write to the store failed"
+    static let checkpointCut = "a crash came between the store and the checkpoint"
+    static let storeOpened = "a saved store was opened"
+    static let idSwept = "a sweep found the id of a deleted payment"
+    static let erasureSwept = "an erased customer was searched for"
+    static let profileRecalled = "a profile was recalled"
+    static let recallFinished = "a recall was finished"
     static let storedAgain = "a deleted payment was stored again"
     static let droppedUnread = "an erased customer's record was dropped"
     static let expired = "a payment expired"
     static let recounted = "a counter was recounted"
+    static let carried = "a model's counter was recounted"
     static let evicted = "a counter made room"
     static let blocked = "a block stopped a payment"
     static let withdrawn = "a label was taken back"
@@ -28,6 +37,7 @@ enum Counted {
         + [
             ("RegistryChange", "putRules putList addToList removeFromList deleteList"),
             ("RegistryChange", "setAlertLimit setAlertRanking setObserving"),
+            ("RegistryChange", "putModel activateModel shadowModel rollBackModel removeModel"),
             ("AccessChange", "revoke lift request close expire"), ("KeyChange", "activate reseal finishResealing"),
             ("PrivacyChange", "setRetention expire hold release erase"), ("PurgeChange", "begin report"),
         ].flatMap { kind, cases in cases.split(separator: " ").map { "\(kind).\($0)" } }
@@ -35,8 +45,9 @@ enum Counted {
     static let all: [String] =
         [
             clockOff, undo, snapshot, lookUp, storedAgain, droppedUnread, expired, recounted, evicted, blocked,
-            withdrawn, reportRestored, amended, resent,
+            withdrawn, reportRestored, amended, resent, carried,
         ]
+        + [cacheFull, writeFailed, checkpointCut, storeOpened, idSwept, erasureSwept]
         + (entries + ControlState.kinds.map { $0.kind.name }).map(entry)
         + LedgerState().memoryTurns.map { turn($0.memory) }
         + [
