@@ -179,7 +179,7 @@ let package = Package(
             "Store/StateTransfer",
             [
                 "API", "Coordinator", "LedgerStore", "Ledger", "Replica", "PeerTransport", "RaftLog", "Raft",
-                "Postgres", "Basics", logging, metrics,
+                "Detection", "Postgres", "Basics", logging, metrics,
             ], settings: unoptimised),
         // One type for each feature, between the routes and the coordinator.
         .module(
@@ -205,7 +205,7 @@ let package = Package(
             "Store/Backup",
             [
                 "API", "HTTPSClient", "LedgerStore", "Ledger", "RaftLog", "Raft", "Security", "DiskStore", "Basics",
-                logging,
+                "Detection", logging,
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),
                 .product(name: "NIOSSL", package: "swift-nio-ssl"),
@@ -391,7 +391,7 @@ let package = Package(
             "Store/StateTransfer",
             [
                 "API", "Coordinator", "LedgerStore", "Ledger", "Replica", "RaftLog", "Raft", "Security", "NodeFixture",
-                "PostgresFixture", logging,
+                "PostgresFixture", "Basics", logging,
             ]),
         .tests(
             "Server/Services",
