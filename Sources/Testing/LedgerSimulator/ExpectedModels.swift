@@ -5,7 +5,7 @@ internal import Ledger
 /// `SimulatedHistory` compares between the nodes.
 struct ExpectedModels: Equatable {
     private var stored: Set<ModelID> = []
-    private var active: ModelID?
+    private(set) var active: ModelID?
     private var shadow: ModelID?
 
     /// False if the change must be refused.

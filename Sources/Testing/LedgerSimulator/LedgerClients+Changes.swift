@@ -31,7 +31,7 @@ extension RegistryChange: SimulatedChange {
         [
             operation { clients, _ in clients.ruleChange() }, operation(weight: 3) { $0.listChange($1) },
             operation { $0.blockChange($1) }, operation { clients, _ in clients.rankingChange() },
-            operation(weight: 3) { $0.modelChange($1.sequencer.state.registry) },
+            LedgerClients.Operation(weight: 3) { $0.changeModels(at: $1, $2.sequencer.state.registry) },
             operation { clients, _ in clients.version >= .v0_4 ? .changePlaceholders(clients.placeholders()) : nil },
         ]
     }

@@ -1,4 +1,5 @@
 internal import Basics
+internal import Coordinator
 internal import Detection
 internal import Ledger
 internal import RaftSimulator
@@ -43,10 +44,19 @@ enum SimulatedModels {
 }
 
 extension LedgerClients {
-    func modelChange(_ registry: DetectionRegistry) -> RegistryChange? {
-        guard version >= .v0_4 else { return nil }
+    /// Several changes at once, because a run is short.
+    func changeModels(at machine: LedgerMachine, _ registry: DetectionRegistry) {
+        guard version >= .v0_4, cluster.plan.hasLargeEntries else { return }
+        let pushes = SimulatedModels.all.filter { registry.model($0.id) == nil }.map {
+            RegistryChange.putModel(id: $0.id, artifact: $0.artifact)
+        }
+        for change in pushes + (0..<3).map({ _ in roleChange(registry) }) {
+            send(.change(author: "ada", change), to: machine)
+        }
+    }
+
+    private func roleChange(_ registry: DetectionRegistry) -> RegistryChange {
         let model = random.pick(SimulatedModels.all)
-        guard registry.model(model.id) != nil else { return .putModel(id: model.id, artifact: model.artifact) }
         return switch random.next(below: 10) {
         case 0..<4: .activateModel(model.id)
         case 4..<7: .shadowModel(model.id)

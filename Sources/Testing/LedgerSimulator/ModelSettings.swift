@@ -65,8 +65,10 @@ struct ModelSettings: Equatable {
             try require(
                 keys.allSatisfy { lists[name]?[$0] ?? .max <= latest }, "time: an entry of a list ends too early")
         }
-        let before = self
+        var before = self
         try require(make(change) == (effect != .refused), "answer: a change is answered as \(effect)")
+        // A model that does not decide needs no second person.
+        if models.active == before.models.active { before.models = models }
         try require(
             !needsApproval || author == "redoubt" || self == before,
             "four eyes: a change is made without a second person")

@@ -190,7 +190,7 @@ package struct PlanGenerator {
         shape.raft.maxUncommittedBytes *= 20
         shape.raft.snapshotChunkBytes *= 500
         shape.raft.maxInflightSnapshotBytes *= 500
-        shape.segmentBytes = 24 << 10
+        shape.segmentBytes = seed.isMultiple(of: 3) ? 128 << 10 : 24 << 10
         shape.compactionEntries = 1 + shape.compactionEntries / 5
         let hostileTime = generator.random.within(5...15) * second
         var plan = generator.plan(shape, hostileTime: 3 * hostileTime)
@@ -320,3 +320,8 @@ package typealias Microseconds = Int
 
 package let millisecond: Microseconds = 1_000
 package let second: Microseconds = 1_000_000
+
+extension Plan {
+    /// Whether a ledger's segments have room for a model. The other runs keep small ones, which fill more often.
+    package var hasLargeEntries: Bool { shape.segmentBytes >= 128 << 10 }
+}
