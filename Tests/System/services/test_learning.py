@@ -61,7 +61,7 @@ class Learning(ClusterTest):
 
     @only_full
     def test_a_node_takes_back_a_model_that_turns_out_worse(self):
-        cluster = self.start(learning={"enabled": True})
+        cluster = self.start(learning={"enabled": True, "minutes_between_steps": 1})
         good, bad = (self.push(cluster, shipping) for shipping in ("locker", "express"))
         for verb, model in ("activate", good), ("activate", bad), ("shadow", good):
             cluster.redoubt("model", verb, model)
