@@ -96,7 +96,8 @@ class Learning(ClusterTest):
         cluster.digest()
         files = "--node", cluster.home / "node-1/node.yaml", "--output", self.folder / "own.model"
         step = json.loads(cluster.run(PROGRAM, "learn", *files, "--payments", 1000))
-        self.assertIn("trained on 300 payments", step["detail"])
+        # The last nine are younger than any fraud was at its report, so they don't count as honest yet.
+        self.assertIn("trained on 291 payments", step["detail"])
 
     @only_full
     def test_a_better_model_waits_for_a_person(self):
