@@ -61,7 +61,7 @@ class Learning(ClusterTest):
 
     @only_full
     def test_a_node_takes_back_a_model_that_turns_out_worse(self):
-        cluster = self.start(learning={"enabled": True})
+        cluster = self.start(learning={"enabled": True, "minutes_between_steps": 1})
         good, bad = (self.push(cluster, shipping) for shipping in ("locker", "express"))
         for verb, model in ("activate", good), ("activate", bad), ("shadow", good):
             cluster.redoubt("model", verb, model)
@@ -96,7 +96,8 @@ class Learning(ClusterTest):
         cluster.digest()
         files = "--node", cluster.home / "node-1/node.yaml", "--output", self.folder / "own.model"
         step = json.loads(cluster.run(PROGRAM, "learn", *files, "--payments", 1000))
-        self.assertIn("trained on 300 payments", step["detail"])
+        # The last nine are younger than any fraud was at its report, so they don't count as honest yet.
+        self.assertIn("trained on 291 payments", step["detail"])
 
     @only_full
     def test_a_better_model_waits_for_a_person(self):
