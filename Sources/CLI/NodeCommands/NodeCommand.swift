@@ -1,5 +1,6 @@
 import ArgumentParser
 import ClientCommands
+import Glibc
 import Node
 
 struct NodeCommand: AsyncParsableCommand {
@@ -24,5 +25,7 @@ struct NodeCommand: AsyncParsableCommand {
             return
         }
         try await NodeService.run(configurationPath: config)
+        // The store may still be merging files that no start will read, and RocksDB's exit handlers would wait for that.
+        _exit(EXIT_SUCCESS)
     }
 }
