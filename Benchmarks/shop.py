@@ -63,7 +63,7 @@ class Shop:
     def script(self, name: str, *words: object) -> None:
         self.run(REPOSITORY / "cluster" / name, *words)
         lines = self.run("bash", "-c", 'source "$0" && env -0', self.home / "env").split("\0")
-        self.environment.update(line.split("=", 1) for line in lines if line.startswith("REDOUBT_"))
+        self.environment.update(dict(line.split("=", 1) for line in lines if line.startswith("REDOUBT_")))
 
     def shell(self, commands: str) -> None:
         """With the functions that the scripts in cluster/ share."""

@@ -206,7 +206,7 @@ package final class CheckpointWriter: Sendable {
 /// newest checkpoint has, so that writing checkpoints never costs more than writing the log.
 package struct CheckpointSchedule {
     private let bytesBetween: Int
-    /// Of the log since the last checkpoint.
+    /// The size of the log since the last checkpoint.
     private(set) var bytes = 0
     private(set) var last: LogIndex
 

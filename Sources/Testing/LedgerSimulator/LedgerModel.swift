@@ -72,7 +72,7 @@ struct LedgerModel {
     /// When each user's latest payment under version 0.4 occurred.
     var lastPayments: [UInt64: Int64] = [:]
     var latestEvent: Int64 = 0
-    /// Those who have not come back.
+    /// The customers who have not come back.
     var erasedUsers: Set<UInt64> = []
     /// Counts the changes of the above.
     private(set) var changes = 0

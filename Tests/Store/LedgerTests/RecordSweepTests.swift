@@ -79,7 +79,9 @@ import Testing
         #expect(business.leader.encode() == before)
 
         try business.sweep()
-        #expect(!hasMark() && business.leader.possiblePurge == business.leader.purges.due)
+        #expect(!hasMark() && business.leader.privacy.unswept.isEmpty)
+        // After an upgrade, the purge also waits for the recall of the index.
+        #expect((business.leader.possiblePurge == business.leader.purges.due) == (start == .v0_4))
         #expect(try business.recordCounts(.user, .device, .key, .ip, .network, .defrauded) == [1, 1, 1, 0, 0, 0])
         #expect(business.agrees)
     }

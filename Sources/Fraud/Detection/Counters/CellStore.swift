@@ -28,6 +28,8 @@ struct CellStore: Sendable {
     /// Bounds of all cells that it has ever had.
     private(set) var firstTick = Int32.max
     private(set) var lastSlot: Int64 = 0
+    /// Whether it has ever had a cell in the largest slot, which marks a split: see `Counter+Events`.
+    private(set) var hasSplitGroups = false
     /// The latest tick of an inherited cell.
     private var inheritedTick: Int32 = -1
 
@@ -145,7 +147,7 @@ struct CellStore: Sendable {
 
     private mutating func noteBounds(of cell: Cell) {
         firstTick = min(firstTick, cell.tick)
-        if cell.slot < .max { lastSlot = max(lastSlot, cell.slot) }
+        if cell.slot < .max { lastSlot = max(lastSlot, cell.slot) } else { hasSplitGroups = true }
     }
 
     // MARK: Cells of version 0.3
@@ -181,7 +183,7 @@ struct CellStore: Sendable {
 
 extension CellStore: ByteCodable {
     func encode(into writer: inout ByteWriter) {
-        writer.put(number, ownerKind, count, horizon, firstTick, lastSlot, inheritedTick)
+        writer.put(number, ownerKind, count, horizon, firstTick, lastSlot, hasSplitGroups, inheritedTick)
     }
 
     init(from reader: inout ByteReader) throws(MalformedBytes) {
@@ -190,6 +192,7 @@ extension CellStore: ByteCodable {
         horizon = try reader.next()
         firstTick = try reader.next()
         lastSlot = try reader.next()
+        hasSplitGroups = try reader.next()
         inheritedTick = try reader.next()
         guard number < .max, horizon >= 0, lastSlot >= 0 else {
             throw MalformedBytes(offset: reader.offset, reason: "an impossible counter")

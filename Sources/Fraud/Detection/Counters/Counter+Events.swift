@@ -30,6 +30,7 @@ extension Counter {
     }
 
     private func isSplit(_ node: Node, _ records: borrowing Records) -> Bool {
+        guard store?.hasSplitGroups == true else { return false }
         var isSplit = false
         forEachCell(inGroup: node.group, node.owner, in: Self.splitSlot...Self.splitSlot, records) { _ in isSplit = true
         }

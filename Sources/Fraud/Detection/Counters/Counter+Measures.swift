@@ -101,7 +101,8 @@ extension Counter {
     private mutating func addDistinct(
         _ event: Contribution, at slot: Int64, sign: Int32, isNews: Bool, _ records: inout Records
     ) {
-        let (value, start) = (key(event.cellKey, with: event.value), slot - slot % Self.epoch)
+        let value = key(event.cellKey, with: event.value)
+        let start = slot - slot % Self.epoch
         // The value's slots in the epoch before, this one and the next, a bit for each.
         var slots = SIMD3<UInt64>.zero
         forEachCell(of: value, in: max(0, start - Self.epoch)...start + 2 * Self.epoch - 1, records) { cell in

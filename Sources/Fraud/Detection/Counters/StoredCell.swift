@@ -1,6 +1,6 @@
 import Basics
 
-/// A cell in a `Record`, which has those of several counters.
+/// A cell in a `StateRecord`, which has those of several counters.
 struct StoredCell: Sendable {
     var cell: Cell
     /// `CellStore.number` of its counter.
@@ -13,7 +13,7 @@ struct StoredCell: Sendable {
 }
 
 extension [StoredCell] {
-    /// That of the first cell that is not before this one.
+    /// The position of the first cell that is not before this one.
     @inline(__always)
     func position(of counter: UInt32, _ group: UInt64 = 0, _ slot: Int64 = 0) -> Int {
         withUnsafeBufferPointer { cells in

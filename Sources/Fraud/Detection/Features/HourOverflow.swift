@@ -3,7 +3,7 @@
 enum HourOverflow {
     static let shape = CounterShape(
         measure: .sum, windowMicroseconds: Limits.hourMicroseconds, capacity: 1_000_000, isByUser: true)
-    /// Its `CellStore.number`.
+    /// The overflow's `CellStore.number`.
     static let number: UInt32 = 0
     fileprivate static let reach = shape.windowMicroseconds + CounterShape.graceMicroseconds
 }

@@ -4,7 +4,7 @@ import Basics
 public struct RecordExpiry: Sendable {
     /// By the number of each counter that exists.
     fileprivate let horizons: [UInt32: Int32]
-    fileprivate let erasedMarks: [UInt32]
+    fileprivate let erasedMarks: Set<UInt32>
     /// Profiles that were last used before this time have expired.
     fileprivate let cutoffMicroseconds: Int64
 
@@ -18,7 +18,7 @@ public struct RecordExpiry: Sendable {
     }
 
     public func examine(_ encoded: UnsafeRawBufferPointer) throws -> Finding {
-        let record = try Record(decoding: encoded)
+        let record = try StateRecord(decoding: encoded)
         return Finding(
             hasExpiredCells: record.cells.contains(where: hasExpired), hasErasedUser: hasErasedUser(record),
             hasExpiredProfile: hasExpiredProfile(record), bytes: record.bytes)
@@ -26,13 +26,13 @@ public struct RecordExpiry: Sendable {
 
     fileprivate func hasExpired(_ stored: StoredCell) -> Bool { stored.cell.tick < horizons[stored.counter] ?? .max }
 
-    fileprivate func hasErasedUser(_ record: Record) -> Bool {
+    fileprivate func hasErasedUser(_ record: StateRecord) -> Bool {
         var isThere = false
         record.origin?.value.forEachUser { if erasedMarks.contains($0) { isThere = true } }
         return isThere
     }
 
-    fileprivate func hasExpiredProfile(_ record: Record) -> Bool {
+    fileprivate func hasExpiredProfile(_ record: StateRecord) -> Bool {
         let lastUse =
             record.user?.lastOccurredAtMicroseconds ?? record.merchant?.state.lastUseMicroseconds
             ?? record.origin?.value.lastUseMicroseconds
@@ -91,7 +91,7 @@ extension Profiles {
         let stores = ([overflow] + counters.entries.map(\.counter)).compactMap(\.store)
         return RecordExpiry(
             horizons: Dictionary(stores.map { ($0.number, $0.horizon) }, uniquingKeysWith: min),
-            erasedMarks: erasedUsers.map(OriginProfile.mark), cutoffMicroseconds: cutoff)
+            erasedMarks: Set(erasedUsers.map(OriginProfile.mark)), cutoffMicroseconds: cutoff)
     }
 
     /// Removes a record's expired cells and erased customers. An origin without another customer loses its profile.
@@ -105,7 +105,7 @@ extension Profiles {
     /// Removes a record's profile, unless it was used again meanwhile.
     public mutating func expire(_ key: RecordKey, _ expiry: RecordExpiry) {
         guard records.read(key, { expiry.hasExpiredProfile($0) }) else { return }
-        records.update(key) { $0 = Record(cells: $0.cells) }
+        records.update(key) { $0 = StateRecord(cells: $0.cells) }
         let mark = OriginProfile.mark(ofUser: key.high)
         if key.kind == .user, records[fraudsOf: mark] > 0 { records[fraudsOf: mark] = 0 }
     }

@@ -11,7 +11,7 @@ extension Counters {
         let bound = definitions.map { $0.bound(to: mixed) }
         let kept = zip(bound, entries).map { definition, entry in
             guard definition.takesEventsBack, definition.identity != entry.identity else { return entry }
-            return Entry(identity: definition.identity, counter: Counter(definition.shape), filling: nil)
+            return self.entry(for: definition, among: [], filling: nil)
         }
         run(bound, kept)
     }

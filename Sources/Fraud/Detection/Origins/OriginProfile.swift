@@ -139,7 +139,7 @@ struct OriginProfile: BitwiseCopyable, Sendable {
     }
 
     /// False if nobody is left.
-    mutating func remove(users marks: [UInt32]) -> Bool {
+    mutating func remove(users marks: Set<UInt32>) -> Bool {
         var (kept, count) = (InlineArray<12, UInt32>(repeating: 0), 0)
         forEachUser { mark in
             guard !marks.contains(mark) else { return }

@@ -191,7 +191,7 @@ struct Origins: Sendable {
 
     /// Before version 0.4. It also removes the profiles that have no other customer.
     mutating func removeUsers(_ keys: [UInt64]) {
-        let marks = keys.map(OriginProfile.mark)
+        let marks = Set(keys.map(OriginProfile.mark))
         for place in maps.indices { maps[place].keep { $0.remove(users: marks) } }
         defrauded.remove(marks.map(UInt64.init))
     }

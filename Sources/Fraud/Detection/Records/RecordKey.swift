@@ -1,6 +1,6 @@
 public import Basics
 
-/// Names a `Record`. It holds keyed hashes or a transaction id, never a text.
+/// Names a `StateRecord`. It holds keyed hashes or a transaction id, never a text.
 public struct RecordKey: MapKey, Hashable, Comparable {
     public enum Kind: UInt8, Sendable, CaseIterable, ByteCodable {
         case user, merchant, device, ip, network

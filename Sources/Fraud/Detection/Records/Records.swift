@@ -48,7 +48,7 @@ public struct Records: Sendable {
 
     /// Waits for the disk unless the record is in memory or was prefetched.
     @inline(__always)
-    func read<Part>(_ key: RecordKey, _ part: (borrowing Record) -> Part) -> Part {
+    func read<Part>(_ key: RecordKey, _ part: (borrowing StateRecord) -> Part) -> Part {
         let shard = key.shard
         guard let position = young.tables[shard].find(key).position else { return part(unchanged(key).record) }
         return part(young.tables[shard].values[position].record)
@@ -86,8 +86,8 @@ public struct Records: Sendable {
     // MARK: Changing
 
     @inline(__always)
-    mutating func update<Result>(_ key: RecordKey, _ change: (inout Record) -> Result) -> Result {
-        func measure(_ record: inout Record) -> (result: Result, growth: Int) {
+    mutating func update<Result>(_ key: RecordKey, _ change: (inout StateRecord) -> Result) -> Result {
+        func measure(_ record: inout StateRecord) -> (result: Result, growth: Int) {
             let before = record.memoryBytes
             let result = change(&record)
             return (result, record.memoryBytes - before)
@@ -138,7 +138,7 @@ public struct Records: Sendable {
 
     /// Replaces a whole record by bytes from `RecordShard.scan`. No bytes remove it.
     public mutating func replace(_ key: RecordKey, by encoded: UnsafeRawBufferPointer) throws(MalformedBytes) {
-        let record = try Record(decoding: encoded)
+        let record = try StateRecord(decoding: encoded)
         update(key) { $0 = record }
     }
 

@@ -3,7 +3,7 @@ import CXXHash
 
 /// All that the state knows of one key: its profile, and its cells in every counter. So a payment costs one read and
 /// one write for each of its keys, however many counters there are. An empty record is the same as none.
-struct Record: Sendable {
+struct StateRecord: Sendable {
     var user: UserProfile?
     var merchant: MerchantProfile?
     var origin: Box<OriginProfile>?
@@ -24,7 +24,7 @@ struct Record: Sendable {
 }
 
 /// A byte that says which parts follow, and those parts. An empty record has no bytes at all.
-extension Record {
+extension StateRecord {
     private struct Parts: OptionSet {
         let rawValue: UInt8
 
@@ -82,12 +82,12 @@ struct RecordChecksum: Sendable, Equatable {
 
 /// A record in memory.
 struct CachedRecord: Sendable {
-    var record = Record()
+    var record = StateRecord()
     /// `Records.clock` at its last change.
     var changedAt: Int64 = 0
     /// The savepoint for which its earlier value is already kept.
     var savepoint: UInt64 = 0
-    /// That of the key's record in the store. Nil if that was still being written when this one replaced it.
+    /// The checksum of the stored record. Nil if that was still being written when this one replaced it.
     var stored: RecordChecksum? = RecordChecksum()
 }
 

@@ -133,7 +133,7 @@ public final class StoredRecords: Sendable {
         var records = [CachedRecord](repeating: CachedRecord(), count: keys.count)
         read(keys) { index, bytes in
             records[index] = CachedRecord(
-                record: try Record(decoding: bytes), stored: RecordChecksum(keys[index], bytes))
+                record: try StateRecord(decoding: bytes), stored: RecordChecksum(keys[index], bytes))
         }
         fetched.withLock { for (key, record) in zip(keys, records) { $0.add(key, record, limit: fetchedBytes) } }
         return records

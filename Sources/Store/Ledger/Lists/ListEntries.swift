@@ -38,7 +38,7 @@ struct ListEntries: Sendable, Equatable {
 
     subscript(key: UInt64) -> Entry? { serials[key].flatMap { bySerial[$0] } }
 
-    /// Those that exist, in the list's order.
+    /// The entries that exist, in the list's order.
     func entries(of keys: [UInt64]) -> [Entry] {
         Set(keys).compactMap { serials[$0] }.sorted().compactMap { bySerial[$0] }
     }

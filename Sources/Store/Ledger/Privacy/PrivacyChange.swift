@@ -97,7 +97,9 @@ extension PrivacyChange: Change {
             let erasure = Erasure(
                 number: state.privacy.erasureCount + 1, request: request, userKeys: keys, payments: payments,
                 purge: state.purges.due, author: author, timeMicroseconds: time)
-            state.privacy.erasures = (state.privacy.erasures + [erasure]).suffix(PrivacyState.erasuresKept)
+            // A restore may repeat more erasures than a leader would take, and each must stay until it is swept.
+            let kept = max(PrivacyState.erasuresKept, Int(state.privacy.unsweptCount))
+            state.privacy.erasures = (state.privacy.erasures + [erasure]).suffix(kept)
         case .erasuresBackedUp(let number): state.privacy.erasuresBackedUp = number
         }
         return .changed

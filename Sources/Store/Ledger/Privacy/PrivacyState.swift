@@ -78,7 +78,7 @@ extension PrivacyState: ByteCodable {
         retention = try reader.next()
         // A restore repeats later holds but no releases, and so may exceed the limit for new ones.
         holds = try reader.readArray()
-        erasures = try reader.readArray(atMost: Self.erasuresKept)
+        erasures = try reader.readArray()
         (erasuresBackedUp, deletions) = try (reader.next(), reader.next())
     }
 }

@@ -12,7 +12,7 @@ public struct RecordSweep: Change {
     /// A profile stays at least as long as its longest window, however soon retention deletes payments.
     private static let minimumProfileDays: UInt32 = 90
     /// More erasures wait for the next pass.
-    public static let erasuresOfPass = 200
+    public static let erasuresOfPass = 1_000
 
     /// These three are as they were when the search began.
     let timeMicroseconds: Int64

@@ -88,7 +88,7 @@ public struct DetectionRegistry: Sendable, Equatable {
         /// In the order in which they came.
         public func page(offset: Int, limit: Int) -> [Value] { values.page(offset: offset, limit: limit) }
 
-        /// Those that exist, in the order in which they came.
+        /// The entries that exist, in the order in which they came.
         public func entries(of keys: [UInt64]) -> [Value] { values.entries(of: keys) }
 
         public struct Value: Sendable, Equatable {
