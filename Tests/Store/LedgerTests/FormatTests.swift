@@ -90,7 +90,7 @@ import Testing
     @Test("The replicated state", arguments: ClusterVersion.allCases)
     func replicatedState(version: ClusterVersion) throws {
         let known: [ClusterVersion: String] = [
-            .v0_1: "c0274ccf53376e2e", .v0_2: "f84dbaa86ee7cbca", .v0_3: "7b97b44989719a14", .v0_4: "7de06a56c7085a78",
+            .v0_1: "c0274ccf53376e2e", .v0_2: "f84dbaa86ee7cbca", .v0_3: "7b97b44989719a14", .v0_4: "fb26c6762cdd2b55",
         ]
         let bytes = try state(version).encode()
         #expect(Int(bytes[0]) == version.version(of: .state))
@@ -101,7 +101,7 @@ import Testing
     func decisions(version: ClusterVersion) throws {
         var state = try state(version)
         let known: [ClusterVersion: String] = [
-            .v0_1: "085a660e94c0ee23", .v0_2: "0947f9cb90cadb87", .v0_3: "51ebd78075b55e70", .v0_4: "b60eb4c781a26159",
+            .v0_1: "085a660e94c0ee23", .v0_2: "0947f9cb90cadb87", .v0_3: "51ebd78075b55e70", .v0_4: "2ba93ca11bbe3288",
         ]
         var said: [UInt8] = []
         for (place, amount) in ["3.00", "700.00", "12000.00"].enumerated() {
@@ -187,7 +187,7 @@ import Testing
     @Test("Access, audit and privacy, in entries and in the state", arguments: ClusterVersion.allCases.dropFirst())
     func governed(version: ClusterVersion) throws {
         let known: [ClusterVersion: String] = [
-            .v0_2: "a024cda1cd96d3a1", .v0_3: "bdf3b07b3b82f4b9", .v0_4: "b5fb2f3f16320531",
+            .v0_2: "a024cda1cd96d3a1", .v0_3: "bdf3b07b3b82f4b9", .v0_4: "d1994068d3ea7cf3",
         ]
         let (entries, state) = try governance(version)
         #expect(text(entries) == "15f65dbc3fcbc147")
@@ -228,7 +228,7 @@ import Testing
 
     @Test(
         "Own data, counters and origins, in a body, in entries and in the state",
-        arguments: [(ClusterVersion.v0_3, "6f1c8ede06378a1a"), (.v0_4, "f19134609f260461")])
+        arguments: [(ClusterVersion.v0_3, "6f1c8ede06378a1a"), (.v0_4, "92db858c314b1bc8")])
     func ownData(version: ClusterVersion, knownProfiles: String) throws {
         let business = try Business(
             "fields: {card: id}\ncounters: {c: {by: ip, distinct: fields.card, within: 1h}}\nrules: []",
