@@ -25,7 +25,9 @@ struct QueryParameters: Sendable {
             }
             guard known.contains(name) else {
                 throw .invalid(
-                    name.shortened, "is not a parameter here; known are \(known.sorted().joined(separator: ", "))")
+                    name.shortened,
+                    "is not a parameter here"
+                        + (known.isEmpty ? "" : "; known are \(known.sorted().joined(separator: ", "))"))
             }
             guard values.updateValue(value, forKey: name) == nil else {
                 throw .invalid(name, "appears more than once")
