@@ -62,6 +62,8 @@ rocks_status rocks_scan(const rocks_view *view, rocks_key first, rocks_key last,
     Slice bound(after_last);
     ReadOptions options = view->options;
     options.iterate_upper_bound = &bound;
+    // Otherwise scrubbing would check the cache instead of the files, and push out what payments need.
+    options.fill_cache = false;
 
     std::unique_ptr<Iterator> cursor(view->store->db->NewIterator(options));
     size_t index = 0;

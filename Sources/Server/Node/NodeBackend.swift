@@ -93,7 +93,7 @@ struct NodeBackend: GatewayBackend, NodePart {
     private func problems(_ overview: ReplicaOverview.Content) -> [ClusterStatus.Problem] {
         var found: [ClusterStatus.Problem] = []
         if overview.disk == .full { found.append(.init(kind: "log_disk", detail: "the log's disk is full")) }
-        if let detail = coordinator.checkpoints.stateProblem { found.append(.init(kind: "state", detail: detail)) }
+        if let detail = core.stateProblem { found.append(.init(kind: "state", detail: detail)) }
         let progress = store.progress
         let obstacle =
             progress.obstacle ?? (progress.state != .ready && space.isDatabaseFull ? "PostgreSQL's disk is full" : nil)

@@ -27,6 +27,8 @@ final class NodeCore: Sendable {
     let access: AccessService
     let backtests: BacktestService
     let suggestions: SuggestionService
+    /// If it is set, the sequencer must be stopped before the replica starts.
+    let lostState: LostState?
     private let log: RaftLog
 
     init(
@@ -52,8 +54,10 @@ final class NodeCore: Sendable {
         self.log = log
         let recovery = StateRecovery(configuration, end: end)
         let fold = try recovery.newestFold(founding: identity.founding)
-        try recovery.finish(with: fold, logBase: recovered.baseIndex, history: history)
-        try Self.check(recovered, against: fold, logger)
+        let lost = try recovery.finish(with: fold, logBase: recovered.baseIndex, history: history)
+        lostState = lost
+        let committed = lost?.index ?? fold.index
+        try Self.check(recovered, against: committed, logger)
 
         let pace = Pace(bytesPerSecond: configuration.limits.backgroundBytesPerSecond)
         var storeOptions = LedgerStoreOptions(connectionString: configuration.postgres)
@@ -67,7 +71,8 @@ final class NodeCore: Sendable {
         ) { from, through, maxBytes in try log.entries(from: from, through: through, maxBytes: maxBytes) }
 
         replica = Replica(
-            loop: loop, log: log, recovered: recovered, membership: (fold.index, fold.membership), commit: fold.index,
+            loop: loop, log: log, recovered: recovered, membership: (committed, lost?.membership ?? fold.membership),
+            commit: committed,
             options: configuration.replicaOptions(as: identity.node, in: directory, pace: pace), logger: logger)
         listener.attach(replica)
         var options = configuration.coordinatorOptions(as: identity.node)
@@ -88,7 +93,7 @@ final class NodeCore: Sendable {
         access = AccessService(coordinator)
         backtests = BacktestService(coordinator)
         suggestions = SuggestionService(coordinator)
-        var recalled = fold.index
+        var recalled = committed
         while recalled < recovered.lastIndex {
             let entries = try log.entries(from: recalled.next, through: recovered.lastIndex, maxBytes: 8 << 20)
             access.recallRevocations(in: entries)
@@ -96,18 +101,21 @@ final class NodeCore: Sendable {
         }
     }
 
-    static func check(_ recovered: RecoveredLog, against fold: CommittedFold, _ logger: Logger) throws {
-        guard recovered.baseIndex <= fold.index else {
-            throw NodeFault.checkpointMissing(logStartsAfter: recovered.baseIndex, checkpoint: fold.index)
+    /// Why the state takes no changes; nil if it does.
+    var stateProblem: String? { lostState?.problem ?? coordinator.checkpoints.stateProblem }
+
+    static func check(_ recovered: RecoveredLog, against checkpoint: LogIndex, _ logger: Logger) throws {
+        guard recovered.baseIndex <= checkpoint else {
+            throw NodeFault.checkpointMissing(logStartsAfter: recovered.baseIndex, checkpoint: checkpoint)
         }
-        guard fold.index <= recovered.lastIndex else {
-            throw NodeFault.logBehindCheckpoint(logEndsAt: recovered.lastIndex, checkpoint: fold.index)
+        guard checkpoint <= recovered.lastIndex else {
+            throw NodeFault.logBehindCheckpoint(logEndsAt: recovered.lastIndex, checkpoint: checkpoint)
         }
         logger.info(
             "log recovered",
             metadata: [
                 "first": "\(recovered.baseIndex.next)", "entries": "\(recovered.outlines.count)",
-                "term": "\(recovered.hardState.term)", "checkpoint": "\(fold.index)",
+                "term": "\(recovered.hardState.term)", "checkpoint": "\(checkpoint)",
             ])
     }
 

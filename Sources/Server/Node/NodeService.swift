@@ -111,8 +111,11 @@ public enum NodeService {
             core, membershipManager: membershipManager, administrator: administrator, upgrade: upgrade,
             clockWatch: clockWatch, backupsEnd: backupsEnd, bootClaimDriver: bootClaimDriver)
         core.coordinator.start()
+        // A stopped sequencer refuses all proposals and reads.
+        if core.lostState != nil { core.coordinator.sequencer.stop() }
         try await bootClaimDriver.handOver(to: core, cluster: events)
         await administrator.start()
+        await StateWatch(core: core).tick()
         await core.transfer.scrubber.damageReport.tick()
 
         let backups = try BackupScheduler(core, configurationPath: configurationPath, members: membershipManager)

@@ -118,6 +118,10 @@ final class ReadinessWatch: NodePart {
             coordinator.setStanding(.outsider(reason))
             return reason
         }
+        if let problem = core.lostState?.problem {
+            coordinator.setStanding(.outsider(problem))
+            return problem
+        }
         let held = min(coordinator.foldedIndex, store.appliedIndex)
         let silence =
             overview.status.leader == nil

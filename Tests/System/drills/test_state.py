@@ -82,27 +82,40 @@ class State(ClusterTest):
         self.assertGreaterEqual(len(self.found(kept)), 3)
 
     def damage(self, node):
+        """Checkpoints share their files with the store."""
         table = max(tables(self.nodes, node), key=lambda file: file.stat().st_size)
         with table.open("r+b") as file:
             file.seek(table.stat().st_size // 3)
             file.write(bytes(range(256)) * 64)
 
-    def test_a_damaged_store_is_rebuilt_from_the_log_or_else_from_a_snapshot(self):
+    def wait_for_event(self, words, node):
+        history = self.nodes.home / f"node-{node}/data/history.jsonl"
+        eventually(words, lambda: words in history.read_text())
+
+    def test_a_store_that_loses_a_file_is_rebuilt_from_the_log(self):
         node = self.follower()
-        for sign in ("the state is rebuilt", "begins a new life"):
-            if sign == "the state is rebuilt":
-                self.nodes.ask("POST", "/cluster/snapshot", node=node)
-            else:
-                # The purge removes the log and all checkpoints but one.
-                self.nodes.redoubt("users", "erase", "grace")
-            self.nodes.shell(f"stop_node {node}")
-            self.damage(node)
-            self.nodes.shell(f"start_node {node}")
-            history = self.nodes.home / f"node-{node}/data/history.jsonl"
-            eventually(sign, lambda sign=sign, history=history: sign in history.read_text())
-            eventually("the node", lambda: is_ready(self.nodes, node))
-            self.assertEqual(self.known_payments("ada", node), 3)
-            self.nodes.digest()
+        self.nodes.ask("POST", "/cluster/snapshot", node=node)
+        for table in self.nodes.home.glob(f"node-{node}/data/state/*/*.sst"):
+            table.unlink()
+        self.assertTrue(self.nodes.redoubt("users", "erase", "grace")["complete"])
+        self.wait_for_event("the state is rebuilt", node)
+        self.assertEqual(self.known_payments("ada", node), 3)
+
+    def test_a_node_whose_state_is_lost_votes_until_it_is_replaced(self):
+        # The purge removes the log and all checkpoints but one.
+        self.nodes.redoubt("users", "erase", "grace")
+        self.damage(3)
+        self.wait_for_event("state is lost", 3)
+        self.nodes.shell("stop_node 2")
+        eventually("a leader with its vote", lambda: self.nodes.request("GET", "/health/leader")[0] == 200)
+        self.pay("ada", 3)
+        self.assertEqual([one["kind"] for one in self.nodes.ask("GET", "/cluster", node=3)["problems"]], ["state"])
+        self.assertEqual(self.nodes.request("GET", "/users/ada/profile?consistency=local", node=3)[0], 503)
+        self.nodes.shell("start_node 2")
+        eventually("the second node", lambda: is_ready(self.nodes, 2))
+        self.nodes.script("replace", 3)
+        eventually("the new node", lambda: is_ready(self.nodes, 3))
+        self.assertEqual(self.known_payments("ada", 3), 4)
 
     def test_a_leader_that_cannot_write_its_state_says_so_and_goes_on_later(self):
         node = self.nodes.leader()

@@ -18,6 +18,9 @@ struct NodeJobs: NodePart {
     var core: NodeCore { backend.core }
 
     var all: [any Service] {
+        if core.lostState != nil {
+            return [Job(loops: [{ await checkEverySecond() }, { await upkeep.run() }]), tokenKeys]
+        }
         let purger = Purger(core)
         let jobs: [(any Service)?] = [
             Job(loops: [{ await checkEverySecond() }]),

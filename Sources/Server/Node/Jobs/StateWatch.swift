@@ -14,7 +14,13 @@ struct StateWatch: NodePart {
     let core: NodeCore
 
     /// To be called once a second. A node that can't write stops folding when its cache is full, so it must not lead.
-    func tick() async { await replica.setMayLead(coordinator.checkpoints.stateProblem == nil, because: .state) }
+    func tick() async {
+        // A checkpoint notices a file that has vanished, which an open store goes on reading.
+        if let error = coordinator.checkpoints.failure?.error, case FileError.damaged = error {
+            coordinator.options.storage?.onFailure(error)
+        }
+        await replica.setMayLead(core.stateProblem == nil, because: .state)
+    }
 
     /// Reads all records again and again. That finds damage in those that no payment reads, while other nodes have them.
     func keepScrubbing() async {

@@ -68,7 +68,7 @@ struct RecoveredTimeline: Codable {
 
         let fold = try StateRecovery(configuration, end: end).newestFold(founding: identity.founding)
         if fold.index < LogIndex(base) {
-            try NodeCore.check(found, against: fold, logger)
+            try NodeCore.check(found, against: fold.index, logger)
             var state = fold.state
             try foldRest(of: log, into: &state, sealer: Sealer(keys))
             try await moveDatabase(of: configuration, log, state.timeline, keys, logger)

@@ -11,7 +11,8 @@ import Raft
 ///
 /// A node can neither judge nor fold without a record, so it restarts as soon as it reads damage. Checkpoints share files
 /// with the store, and may have the same damage. That start therefore reads each checkpoint's records whole before it
-/// uses one. If the log reaches back to none that is sound, the node begins a new life and gets a snapshot.
+/// uses one. If the log reaches back to none that is sound, the state is lost. The node then only votes and replicates until
+/// it is replaced: its log is whole, and the others may need it for their majority.
 struct StateRecovery {
     private static let isEnding = DispatchSemaphore(value: 1)
 
@@ -70,16 +71,30 @@ struct StateRecovery {
         directory.setAside(damage)
     }
 
-    /// Ends the repair, if this start is one. A node without another voter keeps its files for the operator.
+    /// Ends the repair, if this start is one. Returns nil unless the state is lost and other voters can go on.
     ///
     /// - Parameter logBase: the index before the log's first entry.
-    func finish(with fold: CommittedFold, logBase: LogIndex, history: History) throws {
-        guard let damage = directory.stateDamage else { return }
-        if logBase > fold.index {
-            if directory.knownMembers.voters.count > 1 { end.beginNewLife(because: damage) }
-            return
+    func finish(with fold: CommittedFold, logBase: LogIndex, history: History) throws -> LostState? {
+        guard let damage = directory.stateDamage else { return nil }
+        guard logBase > fold.index else {
+            history.record(
+                .content, term: .zero, index: nil, "the state is rebuilt after entry \(fold.index): \(damage)")
+            try directory.setStateDamage(nil)
+            return nil
         }
-        history.record(.content, term: .zero, index: nil, "the state is rebuilt after entry \(fold.index): \(damage)")
-        try directory.setStateDamage(nil)
+        let heads = try FileSystem.names(in: directory.checkpoints).filter { $0.hasSuffix(".damaged") }.sorted()
+            .compactMap { try? LedgerCheckpoint.load(path: "\(directory.checkpoints)/\($0)", clusterID: clusterID) }
+        guard let head = heads.last, directory.knownMembers.voters.count > 1 else { return nil }
+        let problem = "this node's state is lost, and it only votes: replace it while the others are well. \(damage)"
+        end.logger.critical("the state can't be rebuilt", metadata: ["reason": "\(problem)"])
+        history.record(.content, term: .zero, index: nil, problem)
+        return LostState(problem: problem, index: head.index, membership: head.membership)
     }
+}
+
+/// What consensus needs of a checkpoint whose records are damaged.
+struct LostState: Sendable {
+    let problem: String
+    let index: LogIndex
+    let membership: Membership
 }
