@@ -113,8 +113,8 @@ spec:
             preStop:
               exec: { command: [/opt/redoubt/cluster/container/pod-stop] }
           resources:
-            requests: { cpu: "1", memory: 2Gi }
-            limits: { memory: 2Gi }
+            requests: { cpu: "1", memory: 3Gi }
+            limits: { memory: 3Gi }
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
