@@ -1,5 +1,3 @@
-import Security
-
 /// What a counter counts: its compiled key, filter and value.
 public final class CounterDefinition: Sendable {
     struct Expression: Sendable {
@@ -9,6 +7,14 @@ public final class CounterDefinition: Sendable {
         /// Equal for equal expressions.
         let meaning: UInt64
         let plain: PlainExpression?
+
+        /// False for an id or a text of the event.
+        var isComputed: Bool {
+            switch type {
+            case .key, .text: false
+            default: true
+            }
+        }
     }
 
     /// What becomes known of an event after rules have read its counters.
@@ -81,35 +87,6 @@ public final class CounterDefinition: Sendable {
         return Double(shape.windowMicroseconds) / 1e6
     }
 
-    /// Nil if the event lacks the key.
-    func contribution(of context: borrowing RuleContext) -> Contribution? {
-        var hashes = TextHashes()
-        return contribution(of: context, &hashes)
-    }
-
-    /// - Parameter hashes: what other counters have found for this event.
-    func contribution(of context: borrowing RuleContext, _ hashes: inout TextHashes) -> Contribution? {
-        guard let key = key(of: context, &hashes) else { return nil }
-        var event = Contribution(
-            key: key.key, timeMicroseconds: context.event.occurredAtMicroseconds, effect: .nothing, owner: key.owner)
-        if holds(parts.reset, context) == true {
-            event.effect = .resets
-        } else if holds(parts.filter, context) != false, let value = value(context, &hashes) {
-            (event.value, event.effect) = (value, .counts)
-        }
-        return event
-    }
-
-    /// Nil if the event lacks it.
-    @inline(__always)
-    func key(of context: borrowing RuleContext, _ hashes: inout TextHashes) -> CellKey? {
-        guard let first = hash(parts.keys[0], context, &hashes) else { return nil }
-        guard parts.keys.count > 1 else { return CellKey(owner: first, key: first) }
-        guard let second = hash(parts.keys[1], context, &hashes) else { return nil }
-        let pair = shape.key(first, with: second)
-        return CellKey(owner: shape.isByUser ? first : pair, key: pair)
-    }
-
     /// The kind of the records that have its cells.
     var ownerKind: RecordKey.Kind {
         if shape.isByUser { return .user }
@@ -129,50 +106,5 @@ public final class CounterDefinition: Sendable {
         // 0.1 and 0.2 must be 0.3.
         return ((isMoney && currency == nil ? value * CurrencyScale.unitsPerEuro(event.currency) : value) * 1e4)
             .rounded() / 1e4
-    }
-
-    /// Nil without a condition.
-    @inline(__always)
-    private func holds(_ condition: Expression?, _ context: borrowing RuleContext) -> Bool? {
-        guard let condition else { return nil }
-        return evaluate(condition, context) == 1
-    }
-
-    @inline(__always)
-    private func evaluate(_ expression: Expression, _ context: borrowing RuleContext) -> Double {
-        if let plain = expression.plain { return plain.value(context, binding.lists.rates) }
-        guard binding.readsRegistry else { return code.value(of: expression.code, context) }
-        var bound = copy context
-        bound.lists = binding.lists
-        return code.value(of: expression.code, bound)
-    }
-
-    private func value(_ context: borrowing RuleContext, _ hashes: inout TextHashes) -> UInt64? {
-        guard let expression = parts.value else { return 0 }
-        guard shape.measure != .distinct else { return hash(expression, context, &hashes) }
-        let number = evaluate(expression, context)
-        guard number.magnitude <= RuleLexer.largestNumber else { return nil }
-        if scale != 1 { return (number * scale).rounded().bitPattern }
-        return (isMoney && currency == nil ? number / CurrencyScale.unitsPerEuro(context.event.currency) : number)
-            .bitPattern
-    }
-
-    private func hash(_ expression: borrowing Expression, _ context: borrowing RuleContext, _ hashes: inout TextHashes)
-        -> UInt64?
-    {
-        switch expression.type {
-        case .key(let kind):
-            let key = context.event.key(kind)
-            return key == 0 ? nil : key
-        case .text(let text):
-            if let known = hashes.hash(of: expression.meaning) { return known }
-            guard let key = context.event.texts.flatMap(text.key) else { return nil }
-            hashes.keep(key, of: expression.meaning)
-            return key
-        default:
-            // Adding zero makes -0 and 0 the same.
-            let number = evaluate(copy expression, context) + 0
-            return number.isNaN ? nil : context.event.texts?.hash.key(of: UInt128(number.bitPattern))
-        }
     }
 }

@@ -27,7 +27,10 @@ public struct Counters: Sendable {
         /// Whether it has all events of the window that ends at this time.
         @inline(__always)
         public func isExact(at time: Int64) -> Bool {
-            counter.window(endingAt: time).lowerBound * counter.slotMicroseconds > missingThroughMicroseconds
+            let missing = missingThroughMicroseconds
+            // The first test spares most events a division.
+            return time - (counter.reach + 1) * counter.slotMicroseconds > missing
+                || counter.window(endingAt: time).lowerBound * counter.slotMicroseconds > missing
         }
     }
 
@@ -46,8 +49,11 @@ public struct Counters: Sendable {
     var records = Records()
     /// The `CellStore.number` of the next new counter. Nil before version 0.4.
     private var nextNumber: UInt32?
-    /// One definition for each key that has no profile, and so is not fetched with the profiles.
-    private var otherKeys: [CounterDefinition] = []
+    private(set) var plan = CounterPlan([])
+    /// The keys that have no profile, and so are not fetched with the profiles.
+    private var otherKeys: [CounterPlan.Step] = []
+    /// The keys of the counters that read the decision. Nil if a key itself may depend on it.
+    private(set) var decisionKeys: [CounterPlan.Step]?
 
     public init() { moveToRecords() }
 
@@ -91,18 +97,20 @@ public struct Counters: Sendable {
     mutating func run(_ definitions: [CounterDefinition], _ entries: [Entry]) {
         self.definitions = definitions
         self.entries = entries
-        readDecisions = definitions.contains { $0.reads.contains(.decision) }
-        var seen = Set<[UInt64]>()
-        otherKeys = definitions.filter { $0.ownerKind == .value && seen.insert($0.parts.keys.map(\.meaning)).inserted }
+        plan = CounterPlan(definitions)
+        otherKeys = plan.distinctKeys { $0.ownerKind == .value }
+        let deciding = definitions.filter { $0.reads.contains(.decision) }
+        readDecisions = !deciding.isEmpty
+        let hasComputedKey = deciding.contains { $0.parts.keys.contains(where: \.isComputed) }
+        decisionKeys = hasComputedKey ? nil : plan.distinctKeys { $0.reads.contains(.decision) }
     }
 
     /// Adds the records that the event needs beside those of its profiles.
     func addKeys(of event: PaymentEvent, to keys: inout [RecordKey]) {
         guard !otherKeys.isEmpty else { return }
-        let context = RuleContext(event)
-        var hashes = TextHashes()
-        for definition in otherKeys {
-            if let key = definition.key(of: context, &hashes) { keys.append(RecordKey(.value, key.owner)) }
+        var reader = CounterPlan.Reader(plan, RuleContext(event))
+        for step in otherKeys {
+            if let key = reader.key(step) { keys.append(RecordKey(.value, key.owner)) }
         }
     }
 
@@ -114,26 +122,37 @@ public struct Counters: Sendable {
     /// Counts an event that is to be judged. `note(_:of:)` must follow if `readDecisions` is true.
     public mutating func take(_ event: PaymentEvent) -> Counts {
         var counts = Counts()
+        guard !entries.isEmpty else { return counts }
         counts.values = Array(repeating: .nan, count: entries.count)
-        forEachContribution(of: RuleContext(event)) { place, entry, definition, own, records in
-            let time = own.timeMicroseconds
-            let isDue = !definition.reads.contains(.decision)
-            if isDue, definition.includesPresent { entry.counter.add(own, to: &records) }
-            counts.values[place] = entry.counter.value(of: own.cellKey, at: time, in: records) / definition.scale
+        let time = event.occurredAtMicroseconds
+        var reader = CounterPlan.Reader(plan, RuleContext(event))
+        forEachCounter { place, entry, step, records in
+            entry.counter.advance(to: time)
+            guard let key = reader.key(step) else { return }
+            let own = step.reads.contains(.decision) ? nil : reader.contribution(step)
+            if let own, step.includesPresent { entry.counter.add(own, to: &records) }
+            counts.values[place] = entry.counter.value(of: key, at: time, in: records) / step.scale
             if !entry.isExact(at: time) { counts.inexact.append(place) }
-            if isDue, !definition.includesPresent { entry.counter.add(own, to: &records) }
+            if let own, !step.includesPresent { entry.counter.add(own, to: &records) }
         }
         return counts
     }
 
     public mutating func note(_ ruling: Ruling, of event: PaymentEvent) {
-        replace(nil, by: RuleContext(PaymentFacts(event, ruling)), in: .decision)
+        var reader = CounterPlan.Reader(plan, RuleContext(PaymentFacts(event, ruling)))
+        forEachCounter { _, entry, step, records in
+            guard step.reads.contains(.decision), let own = reader.contribution(step) else { return }
+            entry.counter.add(own, to: &records)
+        }
     }
 
     /// Counts an event that was judged, with the same effect as `take` and `note`.
     public mutating func fold(_ event: PaymentEvent, _ ruling: Ruling) {
-        forEachContribution(of: RuleContext(PaymentFacts(event, ruling))) { _, entry, _, own, records in
-            entry.counter.add(own, to: &records)
+        guard !entries.isEmpty else { return }
+        var reader = CounterPlan.Reader(plan, RuleContext(PaymentFacts(event, ruling)))
+        forEachCounter { _, entry, step, records in
+            entry.counter.advance(to: event.occurredAtMicroseconds)
+            if let own = reader.contribution(step) { entry.counter.add(own, to: &records) }
         }
     }
 
@@ -148,29 +167,20 @@ public struct Counters: Sendable {
     }
 
     @inline(__always)
-    private mutating func forEachContribution(
-        of context: @autoclosure () -> RuleContext,
-        _ body: (Int, inout Entry, CounterDefinition, Contribution, inout Records) -> Void
-    ) {
-        guard !entries.isEmpty else { return }
-        let context = context()
-        var hashes = TextHashes()
-        for (place, definition) in definitions.enumerated() {
-            entries[place].counter.advance(to: context.event.occurredAtMicroseconds)
-            guard let own = definition.contribution(of: context, &hashes) else { continue }
-            body(place, &entries[place], definition, own, &records)
-        }
+    private mutating func forEachCounter(_ body: (Int, inout Entry, CounterPlan.Step, inout Records) -> Void) {
+        for (place, step) in plan.steps.enumerated() { body(place, &entries[place], step, &records) }
     }
 
-    private mutating func replace(_ old: RuleContext?, by new: RuleContext, in fact: CounterDefinition.LaterFacts) {
-        for (place, definition) in definitions.enumerated() where definition.reads.contains(fact) {
-            let before = old.flatMap { definition.contribution(of: $0) }
-            let after = definition.contribution(of: new)
-            guard before != after else { continue }
-            if let before, definition.shape.measure != .last {
-                entries[place].counter.add(before, sign: -1, to: &records)
-            }
-            if let after { entries[place].counter.add(after, to: &records) }
+    private mutating func replace(_ old: RuleContext, by new: RuleContext, in fact: CounterDefinition.LaterFacts) {
+        var oldReader = CounterPlan.Reader(plan, old)
+        var newReader = CounterPlan.Reader(plan, new)
+        forEachCounter { _, entry, step, records in
+            guard step.reads.contains(fact) else { return }
+            let before = oldReader.contribution(step)
+            let after = newReader.contribution(step)
+            guard before != after else { return }
+            if let before, step.shape.measure != .last { entry.counter.add(before, sign: -1, to: &records) }
+            if let after { entry.counter.add(after, to: &records) }
         }
     }
 

@@ -60,11 +60,17 @@ public struct FillOrder: Sendable {
     public var counterCount: Int { definitions.count }
 
     public func parts(of events: [SettledEvent]) -> [FillPart] {
-        definitions.map { definition in
-            var all = events.compactMap { definition.contribution(of: $0.context) }
-            if !namesOwners { for index in all.indices { all[index].owner = nil } }
-            return FillPart(identity: definition.identity, contributions: all.filter { $0.effect != .nothing })
+        let plan = CounterPlan(definitions)
+        var contributions = [[Contribution]](repeating: [], count: definitions.count)
+        for event in events {
+            var reader = CounterPlan.Reader(plan, event.context)
+            for (index, step) in plan.steps.enumerated() {
+                guard var own = reader.contribution(step) else { continue }
+                if !namesOwners { own.owner = nil }
+                contributions[index].append(own)
+            }
         }
+        return zip(definitions, contributions).map { FillPart(identity: $0.identity, contributions: $1) }
     }
 }
 

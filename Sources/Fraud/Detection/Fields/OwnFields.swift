@@ -127,11 +127,15 @@ public struct OwnFields: Sendable, Equatable {
 
     /// Where the value with this name is among the fields from `start` on; empty if there is none.
     static func value(of name: [UInt8], in bytes: [UInt8], from start: Int = 0) -> Range<Int> {
+        let all = bytes.span
+        let wanted = name.span
         var start = start
-        while start < bytes.count {
+        while start < all.count {
             let value = value(ofFieldAt: start, in: bytes)
-            if bytes[start] == name.count, name.indices.allSatisfy({ name[$0] == bytes[start + 4 + $0] }) {
-                return value
+            if all[start] == wanted.count {
+                var equal = 0
+                while equal < wanted.count, wanted[equal] == all[start + 4 + equal] { equal += 1 }
+                if equal == wanted.count { return value }
             }
             start = value.upperBound
         }

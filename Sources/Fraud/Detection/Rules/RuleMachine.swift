@@ -101,7 +101,7 @@ struct RuleMachine {
     }
 
     @inline(__always)
-    private static func combined(_ operation: RuleInstruction.Operation, _ left: Double, _ right: Double) -> Double {
+    static func combined(_ operation: RuleInstruction.Operation, _ left: Double, _ right: Double) -> Double {
         switch operation {
         case .add: finite(left + right)
         case .subtract: finite(left - right)

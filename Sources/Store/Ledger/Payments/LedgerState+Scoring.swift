@@ -10,6 +10,7 @@ struct Scoring {
     private var mode: Ruling.Mode
     private var ownTimes: [Int64] = []
     private var lessons = Lessons()
+    private var undecided = UndecidedEvents()
     private(set) var tokens: [Token] = []
     private var judged: [Judge.Judged] = []
 
@@ -34,8 +35,7 @@ struct Scoring {
         undo.profiles.append(change!)
         tokens.append(token)
         if let ownTime { ownTimes.append(ownTime) }
-        guard state.profiles.counters.readDecisions, let last = finish(&state).last else { return }
-        state.profiles.counters.note(last.decision.ruling, of: event)
+        undecided.append(event, in: state.profiles.counters)
     }
 
     /// Judges the events that follow in this mode.
@@ -45,9 +45,13 @@ struct Scoring {
         mode = new
     }
 
-    /// Brings the profiles of this event up to date.
+    /// Brings the profiles and counters of this event up to date.
     mutating func prepare(for event: PaymentEvent, _ state: inout LedgerState) {
-        if lessons.areDue(before: event, in: state.profiles) { finish(&state) }
+        if lessons.areDue(before: event, in: state.profiles)
+            || undecided.areDue(before: event, in: state.profiles.counters)
+        {
+            finish(&state)
+        }
     }
 
     /// The ruling of an event that was taken.
@@ -61,7 +65,9 @@ struct Scoring {
     mutating func finish(_ state: inout LedgerState) -> [Judge.Judged] {
         let terms = state.control.registry.alertTerms(at: time, ownTimes: ownTimes)
         let latest = judge.judgeStaged(&state.control.budgets, terms, mode: mode)
-        state.profiles.learn(&lessons, latest.map(\.decision.ruling))
+        let rulings = latest.map(\.decision.ruling)
+        state.profiles.learn(&lessons, rulings)
+        undecided.count(rulings, in: &state.profiles.counters)
         judged += latest
         ownTimes = []
         return judged
