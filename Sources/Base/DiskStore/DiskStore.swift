@@ -7,8 +7,6 @@ import Glibc
 /// A store works in a folder of its own, which it deletes at its end. RocksDB never changes a table file, so working
 /// folders and saved folders share them by hard links: saving and opening copy no records.
 public final class DiskStore: KeyValueStore, @unchecked Sendable {
-    public static let defaultCacheBytes = 192 << 20
-
     /// RocksDB and the shim do the locking.
     let handle: OpaquePointer?
     private let folder: WorkingFolder

@@ -46,6 +46,15 @@ BlockBasedTableOptions table_options(size_t cache_bytes) {
 
 }  // namespace
 
+/// A look-up asks every sorted run, and about half of them are single batches. Their filters are small enough to stay
+/// whole in the cache, which spares each key the search for its part.
+Options redoubt::batch_options(Options options) {
+    BlockBasedTableOptions table = *options.table_factory->GetOptions<BlockBasedTableOptions>();
+    table.partition_filters = false;
+    options.table_factory.reset(NewBlockBasedTableFactory(table));
+    return options;
+}
+
 Options redoubt::store_options(size_t cache_bytes) {
     Options options;
     options.create_if_missing = true;

@@ -73,7 +73,8 @@ struct rocks_batch {
     explicit rocks_batch(rocks_store *store)
         : store(store),
           path(store->db->GetName() + "/batch-" + std::to_string(store->batch_count++)),
-          writer(EnvOptions(store->options), store->options, nullptr, /* invalidate_page_cache */ false) {}
+          writer(EnvOptions(store->options), batch_options(store->options), nullptr,
+                 /* invalidate_page_cache */ false) {}
 
     ~rocks_batch() { unlink(path.c_str()); }
 

@@ -39,6 +39,7 @@ class EncodedKey {
 class CompactionListener;
 
 rocksdb::Options store_options(size_t cache_bytes);
+rocksdb::Options batch_options(rocksdb::Options of_store);
 rocks_status report(const rocksdb::Status &status);
 
 }  // namespace redoubt

@@ -1,4 +1,6 @@
 // Reading. A view is a snapshot of RocksDB.
+#include <rocksdb/perf_level.h>
+
 #include <algorithm>
 
 #include "store.hh"
@@ -35,6 +37,8 @@ rocks_status rocks_read(const rocks_view *view, const rocks_key *keys, size_t co
     // As many as RocksDB looks up together. Each value that is held pins a block.
     constexpr size_t group_size = 32;
     DB &db = *view->store->db;
+    // Each thread otherwise counts its comparisons and cache hits.
+    SetPerfLevel(PerfLevel::kDisable);
     EncodedKey encoded[group_size];
     Slice slices[group_size];
     PinnableSlice values[group_size];

@@ -81,7 +81,7 @@ public struct Generation<Key: MapKey, Value: Sendable>: Sendable {
 
     /// The key must be new.
     @inlinable
-    mutating func append(_ key: Key, _ value: Value) {
+    mutating func append(_ key: Key, _ value: consuming Value) {
         if 2 * count >= slots.count {
             slots = [UInt32](repeating: 0, count: 2 * slots.count)
             for position in keys.indices {

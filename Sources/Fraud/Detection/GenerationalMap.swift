@@ -52,13 +52,6 @@ public struct GenerationalMap<Key: MapKey, Value: Sendable>: Sendable {
     @inlinable
     public func hasRoom(for writes: Int) -> Bool { young.count + writes <= generationCapacity }
 
-    /// Says that the key will be used soon. The memory for many keys arrives in about the time of one.
-    @inlinable
-    public func prefetch(_ key: Key) {
-        young.prefetch(key)
-        old.prefetch(key)
-    }
-
     /// Amortised O(1).
     @inlinable
     public mutating func set(_ key: Key, _ value: Value) -> Undo {

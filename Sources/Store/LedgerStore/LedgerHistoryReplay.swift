@@ -73,6 +73,7 @@ public struct LedgerHistoryReplay {
         switch item {
         case .transaction(let transaction):
             let event = try opener.event(of: transaction)
+            profiles.prefetch(event)
             var observation = profiles.observe(event)
             let counts = profiles.counters.take(event)
             observation.counts = trialCounters?.ofTrial(counts) ?? counts

@@ -75,10 +75,15 @@ public struct Profiles: Sendable {
     }
 
     /// To be called before each payment. Fetches the records of many payments at once.
-    public func prefetch(_ events: [PaymentEvent], from position: Int) {
+    public mutating func prefetch(_ events: [PaymentEvent], from position: Int) {
         let count = 64
         guard version >= .v0_4, position.isMultiple(of: count) else { return }
         records.prefetch(keys(of: events[position...].prefix(count)))
+    }
+
+    /// Fetches the records of one payment together.
+    public mutating func prefetch(_ event: PaymentEvent) {
+        if records.hasStorage { prefetch([event], from: 0) }
     }
 
     private func keys(of events: ArraySlice<PaymentEvent>) -> [RecordKey] {

@@ -42,8 +42,7 @@ extension RecalledProfile: ByteCodable {
 extension Profiles {
     /// The number of payments in each of these customers' profiles; zero without one.
     public func paymentCounts(of users: [UInt64]) -> [UInt64: Int64] {
-        records.prefetch(users.map { RecordKey(.user, $0) })
-        return users.reduce(into: [:]) { $0[$1] = self[user: $1]?.count ?? 0 }
+        users.reduce(into: [:]) { $0[$1] = self[user: $1]?.count ?? 0 }
     }
 
     /// Replaces the customers' profiles. Their cells in counters stay.

@@ -44,7 +44,7 @@ struct ChangeJournal: Sendable {
     static func page(of table: RecordTable, at clock: Int64) -> [UInt8] {
         var page = ByteWriter()
         ProfileWriter.append(to: &page, atMost: table.count * (RecordKey.maximumByteCount + 10)) { writer in
-            for position in table.keys.indices {
+            for position in table.keys.indices where table.values[position].isChanged {
                 table.keys[position].encode(into: &writer)
                 writer.writeVarint(UInt64(clamping: (clock - table.values[position].changedAt) / 1_000))
             }

@@ -26,7 +26,7 @@ public struct CacheSize: Sendable {
     }
 }
 
-/// The records that have changed between two writes to the store.
+/// The records that were changed or fetched between two writes to the store.
 ///
 /// Each shard has a table of its own. So neither growth nor the first change after a copy touches all of them at once.
 struct RecordLayer: Sendable {
@@ -34,22 +34,29 @@ struct RecordLayer: Sendable {
 
     var tables = noTables
     var size = CacheSize()
-    /// By shard and position. Nil until the layer is in the store.
-    var checksums: [[RecordChecksum]]?
+    /// `CachedRecord.stored` by shard and position. Nil until the layer is in the store.
+    var checksums: [[RecordChecksum?]]?
 
     var isEmpty: Bool { size.bytes == 0 }
+
+    /// A record of a sealed layer, as the young layer begins with it.
+    @inline(__always)
+    func unchanged(inShard shard: Int, at position: Int) -> CachedRecord {
+        CachedRecord(record: tables[shard].values[position].record, stored: checksums?[shard][position])
+    }
 
     /// Has the processor fetch the records that this layer has, and removes their keys.
     ///
     /// A record is three steps away: slot, entry, parts. Each step is taken for all keys before the next, so that they
     /// wait for memory together.
-    func prefetch(removingFrom keys: inout [RecordKey]) {
+    func prefetch(removingFrom keys: inout [RecordKey], found: (RecordKey, _ position: Int) -> Void) {
         tables.withUnsafeBufferPointer { tables in
             for key in keys { tables[key.shard].prefetch(key) }
             for key in keys { tables[key.shard].prefetchEntry(key) }
             keys.removeAll { key in
                 guard let position = tables[key.shard].find(key).position else { return false }
                 tables[key.shard].prefetchRecord(at: position)
+                found(key, position)
                 return true
             }
         }

@@ -22,7 +22,7 @@ public struct RecordShard: Sendable {
         var changes: [Change] = []
         for table in unwritten.indices {
             for (position, key) in unwritten[table].keys.enumerated()
-            where table == 0 || unwritten[0].find(key).position == nil {
+            where unwritten[table].values[position].isChanged && (table == 0 || unwritten[0][key]?.isChanged != true) {
                 changes.append(Change(key: key, table: table, position: position))
             }
         }

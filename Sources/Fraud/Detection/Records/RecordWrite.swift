@@ -5,7 +5,7 @@ import Synchronization
 public final class RecordWrite: Sendable {
     struct Result {
         let stored: StoredRecords
-        let checksums: [[RecordChecksum]]
+        let checksums: [[RecordChecksum?]]
     }
 
     private let layer: RecordLayer
@@ -29,7 +29,7 @@ public final class RecordWrite: Sendable {
         guard result == nil, let storage = base.storage else { return }
         let store = try base.store ?? storage.makeStore()
         var summaries = base.summaries
-        var checksums = layer.tables.map { [RecordChecksum](repeating: RecordChecksum(), count: $0.count) }
+        var checksums = layer.tables.map { table in table.values.indices.map { table.values[$0].stored } }
         var journal = base.journal
         var highestID = base.highestID
         if clock > 0 {
@@ -64,13 +64,14 @@ public final class RecordWrite: Sendable {
     /// After an erasure a shard loses all its pages, because they name the erased keys.
     private func writePages(ofShard shard: Int, _ journal: inout ChangeJournal, _ put: KeyValueStore.Put) throws {
         let table = layer.tables[shard]
-        let isUndated = clock <= 0 || table.values.contains { $0.changedAt <= 0 }
+        let changed = table.values.indices.filter { table.values[$0].isChanged }
+        let isUndated = clock <= 0 || changed.contains { table.values[$0].changedAt <= 0 }
         let restarts = isUndated || erasures[shard] != base.summaries[shard].erasures
         for number in base.journal.numbers.prefix(while: { restarts || $0 < journal.numbers.lowerBound }) {
             try put(ChangeJournal.key(ofPage: number, inShard: shard), UnsafeRawBufferPointer(start: nil, count: 0))
         }
         if restarts { return journal.restart(shard: shard, at: clock) }
-        guard table.count > 0 else { return }
+        guard !changed.isEmpty else { return }
         let key = ChangeJournal.key(ofPage: journal.numbers.upperBound - 1, inShard: shard)
         try ChangeJournal.page(of: table, at: clock).withUnsafeBytes { try put(key, $0) }
     }

@@ -5,7 +5,7 @@ public import Basics
 /// It is a value. What a key holds depends only on the changes that were made, never on where the record is. A read
 /// looks into these places, and takes the first that has the key:
 ///
-/// 1. The young layer, which takes all changes.
+/// 1. The young layer, which takes all changes, and what was fetched for them.
 /// 2. Sealed layers. The newest may be on its way to the store. The others stay while the cache has room.
 /// 3. A view of the store, as it was after the last write.
 ///
@@ -27,8 +27,11 @@ public struct Records: Sendable {
     /// The log's time, which dates changes for `RecordShard.changedKeys`. With zero, no such journal is kept.
     public var clock: Int64 = 0
 
-    /// What the young layer had before each change; nil without a savepoint.
-    private var undoLog: [(key: RecordKey, before: CachedRecord?)]?
+    /// What the young layer had before each change.
+    private typealias UndoLog = [(key: RecordKey, before: CachedRecord?)]
+
+    /// Nil without a savepoint.
+    private var undoLog: UndoLog?
     private var savepoint: UInt64 = 0
 
     /// No records. The store is made when it is first needed.
@@ -59,19 +62,25 @@ public struct Records: Sendable {
         let shard = key.shard
         for layer in sealed.indices {
             guard let position = sealed[layer].tables[shard].find(key).position else { continue }
-            return CachedRecord(
-                record: sealed[layer].tables[shard].values[position].record,
-                stored: sealed[layer].checksums?[shard][position])
+            return sealed[layer].unchanged(inShard: shard, at: position)
         }
         return stored[key]
     }
 
-    /// Reads those that are not in memory from the store, all at once.
-    public func prefetch(_ keys: [RecordKey]) {
+    /// Brings records that are about to change into the young layer, where each further use finds them at once. Those
+    /// that are not in memory are read from the store together.
+    public mutating func prefetch(_ keys: [RecordKey]) {
         var missing = keys
-        young.prefetch(removingFrom: &missing)
-        for layer in sealed.indices { sealed[layer].prefetch(removingFrom: &missing) }
-        stored.prefetch(missing)
+        young.prefetch(removingFrom: &missing) { _, _ in }
+        guard hasStorage else { return }
+        var cached: [(key: RecordKey, layer: Int, position: Int)] = []
+        for layer in sealed.indices {
+            sealed[layer].prefetch(removingFrom: &missing) { cached.append(($0, layer, $1)) }
+        }
+        for (key, layer, position) in cached where young.tables[key.shard].find(key).position == nil {
+            addToYoung(key, sealed[layer].unchanged(inShard: key.shard, at: position))
+        }
+        stored.fetch(missing) { addToYoung($0, $1) }
     }
 
     /// One shard as it is now. It keeps none of the others in memory.
@@ -100,23 +109,28 @@ public struct Records: Sendable {
 
     /// Brings the record into the young layer, and keeps what undoes the change.
     private mutating func positionForChange(of key: RecordKey) -> Int {
-        let shard = key.shard
-        if let position = young.tables[shard].find(key).position {
-            if undoLog != nil, young.tables[shard].values[position].savepoint != savepoint {
-                undoLog?.append((key, young.tables[shard].values[position]))
-                young.tables[shard].values[position].savepoint = savepoint
-            }
-            young.tables[shard].values[position].changedAt = clock
-            return position
+        let position = young.tables[key.shard].find(key).position ?? addToYoung(key, unchanged(key))
+        let savepoint = savepoint
+        let clock = clock
+        func markAsChanged(_ cached: inout CachedRecord, _ undoLog: inout UndoLog?) {
+            if cached.savepoint != savepoint { undoLog?.append((key, cached)) }
+            cached.savepoint = savepoint
+            cached.changedAt = clock
+            cached.isChanged = true
         }
-        var cached = unchanged(key)
-        cached.changedAt = clock
+        markAsChanged(&young.tables[key.shard].values[position], &undoLog)
+        return position
+    }
+
+    /// Returns its position.
+    @discardableResult
+    private mutating func addToYoung(_ key: RecordKey, _ cached: consuming CachedRecord) -> Int {
         cached.savepoint = savepoint
         undoLog?.append((key, nil))
         young.size.bytes += cached.record.memoryBytes
         young.size.counts[Int(key.kind.rawValue)] += 1
-        young.tables[shard].append(key, cached)
-        return young.tables[shard].count - 1
+        young.tables[key.shard].append(key, cached)
+        return young.tables[key.shard].count - 1
     }
 
     /// The content of a record whose kind has a format of its own. No bytes are no record.

@@ -89,6 +89,8 @@ struct CachedRecord: Sendable {
     var savepoint: UInt64 = 0
     /// The checksum of the stored record. Nil if that was still being written when this one replaced it.
     var stored: RecordChecksum? = RecordChecksum()
+    /// False if it was only fetched into its layer. The layer's write then leaves it out.
+    var isChanged = false
 }
 
 typealias RecordTable = Generation<RecordKey, CachedRecord>

@@ -108,34 +108,39 @@ public final class StoredRecords: Sendable {
 
     subscript(key: RecordKey) -> CachedRecord {
         guard mayHave(key) else { return CachedRecord() }
-        return fetched.withLock { $0.use(key, limit: fetchedBytes) } ?? fetch([key])[0]
+        if let known = fetched.withLock({ $0.use(key, limit: fetchedBytes) }) { return known }
+        let found = decode([key])[0]
+        fetched.withLock { $0.add(key, found, limit: fetchedBytes) }
+        return found
     }
 
-    /// Threads share many keys, so that they wait for the disk together.
-    func prefetch(_ keys: [RecordKey]) {
-        let missing = fetched.withLock { fetched in
-            keys.filter { mayHave($0) && fetched.use($0, limit: fetchedBytes) == nil }
-        }
-        guard !missing.isEmpty else { return }
-        let sorted = missing.map(\.storeKey).sorted()
+    /// Shows each key that may have a record once. Threads share many keys, so that they wait for the disk together.
+    func fetch(_ keys: [RecordKey], found: (RecordKey, CachedRecord) -> Void) {
+        let sorted = keys.filter(mayHave).map(\.storeKey).sorted()
         let distinct = sorted.indices.compactMap {
             $0 > 0 && sorted[$0 - 1] == sorted[$0] ? nil : RecordKey(sorted[$0])
         }
-        let readers = (distinct.count + Self.keysOfReader - 1) / Self.keysOfReader
-        DispatchQueue.concurrentPerform(iterations: readers) { reader in
-            _ = fetch(Array(distinct[(reader * Self.keysOfReader)...].prefix(Self.keysOfReader)))
+        guard distinct.count > Self.keysOfReader else {
+            for (key, record) in zip(distinct, decode(distinct)) { found(key, record) }
+            return
         }
+        let readers = (distinct.count + Self.keysOfReader - 1) / Self.keysOfReader
+        let parts = Mutex([[CachedRecord]](repeating: [], count: readers))
+        DispatchQueue.concurrentPerform(iterations: readers) { reader in
+            let part = decode(Array(distinct[(reader * Self.keysOfReader)...].prefix(Self.keysOfReader)))
+            parts.withLock { $0[reader] = part }
+        }
+        for (key, record) in zip(distinct, parts.withLock { $0 }.joined()) { found(key, record) }
     }
 
     private var fetchedBytes: Int { min((storage?.cacheSize.bytes ?? 0) / 16, 8 << 20) }
 
-    private func fetch(_ keys: [RecordKey]) -> [CachedRecord] {
+    private func decode(_ keys: [RecordKey]) -> [CachedRecord] {
         var records = [CachedRecord](repeating: CachedRecord(), count: keys.count)
         read(keys) { index, bytes in
             records[index] = CachedRecord(
                 record: try StateRecord(decoding: bytes), stored: RecordChecksum(keys[index], bytes))
         }
-        fetched.withLock { for (key, record) in zip(keys, records) { $0.add(key, record, limit: fetchedBytes) } }
         return records
     }
 
@@ -168,7 +173,7 @@ public final class StoredRecords: Sendable {
     }
 }
 
-/// The results of the latest reads, absent keys included, in two generations of at most `limit` bytes.
+/// The results of the latest single reads, absent keys included, in two generations of at most `limit` bytes.
 private struct FetchedRecords {
     private var young = RecordTable()
     private var old = RecordTable()

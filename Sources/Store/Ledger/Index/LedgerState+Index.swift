@@ -62,12 +62,15 @@ extension LedgerState {
             first: payments.first, count: Int(payments.count), fingerprint: entry.content, acceptedAtMicroseconds: time)
     }
 
+    /// The payment that has this reference. One that was deleted keeps it until the next `RecordSweep`.
+    package func holder(ofReference key: IdempotencyKey) -> TransactionID? { knownKey(key)?.first }
+
     func outcome(ofLabel number: UInt64) -> LabelOutcome? {
         guard let entry = records[entry: RecordKey(.labelNumber, number)] else { return takenLabels[number] }
         return LabelOutcome(rawValue: UInt8(clamping: entry.content))
     }
 
-    func prefetch(_ payments: some Sequence<IndexedPayment>) {
+    mutating func prefetch(_ payments: some Sequence<IndexedPayment>) {
         guard hasRecords else { return }
         records.prefetch(
             payments.reduce(into: []) { keys, payment in
