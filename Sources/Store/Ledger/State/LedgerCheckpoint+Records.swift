@@ -38,8 +38,12 @@ extension LedgerCheckpoint {
         }
     }
 
-    /// Removes the folders that have no file, up to the newest checkpoint. A later one may still get its file.
-    static func removeUnusedFolders(in directory: String, through newest: String) throws {
+    /// Removes the folders that have no file.
+    ///
+    /// - Parameter newest: the name of a checkpoint. Later folders stay, because they may still get their files.
+    package static func removeUnusedFolders(
+        in directory: String, through newest: String = fileName(index: LogIndex(UInt64.max))
+    ) throws {
         let names = try FileSystem.names(in: directory)
         for name in names {
             let file = String(name.prefix(newest.count))

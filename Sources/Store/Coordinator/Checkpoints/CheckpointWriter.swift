@@ -1,13 +1,11 @@
 package import Basics
 package import Detection
-import DiskStore
 import Dispatch
 import Glibc
 package import Ledger
 import LedgerStore
 package import Logging
 package import Raft
-package import Security
 import Synchronization
 
 /// Writes the fold's records and checkpoints on its own thread, and keeps track of the newest durable checkpoint.
@@ -124,13 +122,7 @@ package final class CheckpointWriter: Sendable {
 
     /// Removes the folders of installations that have not reached `replace`.
     package func removeStaged() async throws {
-        try await onQueue { [self] in
-            let suffix = ".records"
-            let names = try FileSystem.names(in: directory)
-            for name in names where name.hasSuffix(suffix) && !names.contains(String(name.dropLast(suffix.count))) {
-                try DiskStore.remove(saved: "\(directory)/\(name)")
-            }
-        }
+        try await onQueue { [self] in try LedgerCheckpoint.removeUnusedFolders(in: directory) }
     }
 
     /// Writes the checkpoint of a snapshot that is being installed, and forgets the older ones, because the log will
@@ -200,101 +192,4 @@ package final class CheckpointWriter: Sendable {
         logger.info("checkpoint written", metadata: ["index": "\(index)"])
         return true
     }
-}
-
-/// Decides when the next checkpoint of the fold is due: after a given number of log bytes, but at least as many as the
-/// newest checkpoint has, so that writing checkpoints never costs more than writing the log.
-package struct CheckpointSchedule {
-    private let bytesBetween: Int
-    /// The size of the log since the last checkpoint.
-    private(set) var bytes = 0
-    private(set) var last: LogIndex
-
-    package init(last: LogIndex, bytesBetween: Int) {
-        self.last = last
-        self.bytesBetween = bytesBetween
-    }
-
-    package mutating func noteFolded(bytes: Int) { self.bytes += bytes }
-
-    /// Whether a checkpoint is due at this index. An urgent one is due as soon as the index has changed. After true,
-    /// the checkpoint counts as written.
-    ///
-    /// - Parameter newestBytes: the size of the newest checkpoint; zero before the first one.
-    package mutating func isDue(at folded: LogIndex, newestBytes: Int, isUrgent: Bool) -> Bool {
-        guard folded > last, isUrgent || bytes >= max(bytesBetween, newestBytes) else { return false }
-        bytes = 0
-        last = folded
-        return true
-    }
-}
-
-/// The fold up to one committed entry, without uncommitted changes.
-package struct CommittedFold: Sendable {
-    /// The state after the entry.
-    package var state: LedgerState
-    /// The entry's term.
-    package var term: Term
-    /// The newest membership at or below the entry.
-    package var membership: Membership
-
-    package init(state: LedgerState, term: Term, membership: Membership) {
-        self.state = state
-        self.term = term
-        self.membership = membership
-    }
-
-    package var index: LogIndex { state.applied }
-
-    func checkpoint(clusterID: String, pace: Pace = .unlimited) -> LedgerCheckpoint {
-        LedgerCheckpoint(
-            clusterID: clusterID, index: index, term: term, membership: membership, state: state.encodeHead(pace: pace))
-    }
-}
-
-/// Computes digests of the fold at verification entries on a background thread, and keeps the newest. Of those that come
-/// while another is being computed, the last one counts: a node that starts again passes many that nobody waits for.
-package final class FoldDigests: Sendable {
-    private static let kept = 16
-
-    private struct Content {
-        var digests: [LogIndex: (digest: SHA256Digest, audit: AuditChain)] = [:]
-        /// Holds a whole state in memory, as the running one does.
-        var next: (state: LedgerState, index: LogIndex)?
-        var isRunning = false
-    }
-
-    private let content = Mutex(Content())
-    private let queue = DispatchQueue(label: "redoubt.fold-digest", qos: .utility)
-
-    package init() {}
-
-    package func compute(_ state: LedgerState, at index: LogIndex) {
-        let isIdle = content.withLock { content in
-            content.next = (state, index)
-            defer { content.isRunning = true }
-            return !content.isRunning
-        }
-        if isIdle { queue.async { [self] in while computeNext() {} } }
-    }
-
-    private func computeNext() -> Bool {
-        let next = content.withLock { content in
-            content.isRunning = content.next != nil
-            return content.next.take()
-        }
-        guard let next else { return false }
-        let digest = next.state.digest()
-        content.withLock { content in
-            content.digests[next.index] = (digest, next.state.audit)
-            if content.digests.count > Self.kept { content.digests[content.digests.keys.min()!] = nil }
-        }
-        return true
-    }
-
-    /// Nil: not computed yet, or not at all.
-    package func digest(at index: LogIndex) -> SHA256Digest? { content.withLock { $0.digests[index]?.digest } }
-
-    /// The end of the audit log at that index; nil likewise.
-    func audit(at index: LogIndex) -> AuditChain? { content.withLock { $0.digests[index]?.audit } }
 }

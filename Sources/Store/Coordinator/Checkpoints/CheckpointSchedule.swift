@@ -1,0 +1,28 @@
+package import Raft
+
+/// Decides when the next checkpoint of the fold is due: after a given number of log bytes, but at least as many as the
+/// newest checkpoint has, so that writing checkpoints never costs more than writing the log.
+package struct CheckpointSchedule {
+    private let bytesBetween: Int
+    /// The size of the log since the last checkpoint.
+    private(set) var bytes = 0
+    private(set) var last: LogIndex
+
+    package init(last: LogIndex, bytesBetween: Int) {
+        self.last = last
+        self.bytesBetween = bytesBetween
+    }
+
+    package mutating func noteFolded(bytes: Int) { self.bytes += bytes }
+
+    /// Whether a checkpoint is due at this index. An urgent one is due as soon as the index has changed. After true,
+    /// the checkpoint counts as written.
+    ///
+    /// - Parameter newestBytes: the size of the newest checkpoint; zero before the first one.
+    package mutating func isDue(at folded: LogIndex, newestBytes: Int, isUrgent: Bool) -> Bool {
+        guard folded > last, isUrgent || bytes >= max(bytesBetween, newestBytes) else { return false }
+        bytes = 0
+        last = folded
+        return true
+    }
+}

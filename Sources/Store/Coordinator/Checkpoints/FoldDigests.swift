@@ -1,0 +1,53 @@
+package import Basics
+import Dispatch
+package import Ledger
+package import Raft
+package import Security
+import Synchronization
+
+/// Computes digests of the fold at verification entries on a background thread, and keeps the newest. Of those that come
+/// while another is being computed, the last one counts: a node that starts again passes many that nobody waits for.
+package final class FoldDigests: Sendable {
+    private static let kept = 16
+
+    private struct Content {
+        var digests: [LogIndex: (digest: SHA256Digest, audit: AuditChain)] = [:]
+        /// Holds a whole state in memory, as the running one does.
+        var next: (state: LedgerState, index: LogIndex)?
+        var isRunning = false
+    }
+
+    private let content = Mutex(Content())
+    private let queue = DispatchQueue(label: "redoubt.fold-digest", qos: .utility)
+
+    package init() {}
+
+    package func compute(_ state: LedgerState, at index: LogIndex) {
+        let isIdle = content.withLock { content in
+            content.next = (state, index)
+            defer { content.isRunning = true }
+            return !content.isRunning
+        }
+        if isIdle { queue.async { [self] in while computeNext() {} } }
+    }
+
+    private func computeNext() -> Bool {
+        let next = content.withLock { content in
+            content.isRunning = content.next != nil
+            return content.next.take()
+        }
+        guard let next else { return false }
+        let digest = next.state.digest()
+        content.withLock { content in
+            content.digests[next.index] = (digest, next.state.audit)
+            if content.digests.count > Self.kept { content.digests[content.digests.keys.min()!] = nil }
+        }
+        return true
+    }
+
+    /// Nil: not computed yet, or not at all.
+    package func digest(at index: LogIndex) -> SHA256Digest? { content.withLock { $0.digests[index]?.digest } }
+
+    /// The end of the audit log at that index; nil likewise.
+    func audit(at index: LogIndex) -> AuditChain? { content.withLock { $0.digests[index]?.audit } }
+}
