@@ -243,6 +243,7 @@ let package = Package(
                 "Security",
                 logging, metrics,
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
+                .product(name: "NIOCore", package: "swift-nio"),
                 signals,
                 .product(name: "Yams", package: "Yams"),
             ], settings: unoptimised),

@@ -94,7 +94,7 @@ paths:
         All conditions must hold. merchant_id, merchant, device_id and ip need an upgrade from 0.1 to be finished;
         until then they are a 409. Afterwards each node links its older payments in the background. A page that needs
         payments which are not linked yet is a 503. With contains, field, label, rule, kind, country, currency or an
-        amount the node scans for half a second, so a page may be short or empty and still have a next_cursor.
+        amount the node scans for up to three seconds, so a page may be short or empty and still have a next_cursor.
       parameters:
         - name: user_id
           in: query
@@ -738,7 +738,7 @@ paths:
       operationId: getActivityTotals
       summary: Adds up the payments of a period and their money. Role viewer.
       description: >-
-        Counts the kind payment by the time of occurrence, newest first, for half a second. The pages add up to the whole
+        Counts the kind payment by the time of occurrence, newest first, for up to three seconds. The pages add up to the whole
         period.
       parameters:
         - { name: from, in: query, description: Inclusive., schema: { type: string, format: date-time } }
@@ -3499,6 +3499,7 @@ paths:
                   status: { const: processing }
                   warnings: { $ref: "#/components/schemas/FieldWarnings" }
                   index: { type: integer }
+                  working: { type: boolean, description: Whether the node is computing it now. }
         "401": { $ref: "#/components/responses/Unauthorized" }
         "403": { $ref: "#/components/responses/Problem" }
         "404": { $ref: "#/components/responses/Problem" }

@@ -1,3 +1,5 @@
+import Glibc
+
 /// Runs work that blocks on a thread of its own. If the task is cancelled this throws at once, and the work ends by itself:
 /// a file server that hangs must not hold up its caller.
 package func onOwnThread<Value: Sendable>(
@@ -8,6 +10,14 @@ package func onOwnThread<Value: Sendable>(
     _ = DedicatedThread(name: name) { continuation.yield(with: Result { try work() }) }
     for try await value in results { return value }
     throw CancellationError()
+}
+
+func blockThread(for duration: Duration) {
+    guard duration > .zero else { return }
+    let (seconds, attoseconds) = duration.components
+    var request = timespec(tv_sec: Int(seconds), tv_nsec: Int(attoseconds / 1_000_000_000))
+    var rest = timespec()
+    while nanosleep(&request, &rest) != 0, errno == EINTR { request = rest }
 }
 
 /// Blocks this thread, which must not be one of Swift's pool, until the work is done.

@@ -107,6 +107,7 @@ public protocol LedgerBackend: Sendable {
 
     func startVerification(isFull: Bool) async throws(BackendError) -> UInt64
     func digest(at index: LogIndex) async throws(BackendError) -> NodeDigest?
+    func isDigesting(at index: LogIndex) -> Bool
 }
 
 extension Coordinator: LedgerBackend {}

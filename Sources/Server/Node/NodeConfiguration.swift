@@ -52,6 +52,8 @@ public struct NodeConfiguration: Sendable {
         public var scrubBytesPerSecond = 2 << 20
         /// Between two comparisons of a table.
         public var scrubRestSeconds = 30
+        /// The part of all processors that background work gets while decisions flow.
+        public var backgroundPercent = 5
         /// The caches are sized so that the process stays within this.
         public var memoryBytes = 1_536 << 20
         public var transactionIDsRemembered = 1_000_000
@@ -214,6 +216,7 @@ extension NodeConfiguration.Limits {
         // With less, a leader would treat a snapshot chunk that waits behind a checkpoint's write as lost, and send it
         // again.
         try section.read("background_bytes_per_second", into: &backgroundBytesPerSecond, in: (8 << 20)...(1 << 34))
+        try section.read("background_percent", into: &backgroundPercent, in: 1...100)
         try section.read("sweep_rows_per_second", into: &sweepRowsPerSecond, in: 10...1_000_000)
         try section.read("scrub_bytes_per_second", into: &scrubBytesPerSecond, in: (64 << 10)...(1 << 34))
         try section.read("scrub_rest_seconds", into: &scrubRestSeconds, in: 1...86_400)

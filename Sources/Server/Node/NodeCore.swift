@@ -63,6 +63,7 @@ final class NodeCore: Sendable {
         var storeOptions = LedgerStoreOptions(connectionString: configuration.postgres)
         storeOptions.firstSnapshotPath = snapshotPath
         storeOptions.pace = pace
+        storeOptions.backgroundShare = BackgroundShare(percentOfProcessors: configuration.limits.backgroundPercent)
         storeOptions.timeline = (fold.state.timeline, fold.index)
         store = try LedgerStore(
             identity: LedgerStoreIdentity(clusterID: configuration.clusterID, nodeID: configuration.nodeID),

@@ -44,6 +44,7 @@ enum NodeMetrics {
         registry.describe("redoubt_state_disk_bytes", "Size of the files of the state's store.")
         registry.describe("redoubt_state_cached_bytes", "Memory that the state's cached records take.")
         backend.scheduler?.registerMetrics(in: registry)
+        backend.store.backgroundShare.registerMetrics(in: registry)
         IntakeMetrics().register(in: registry, watch: coordinator.intakeWatch)
         AccessMetrics().register(in: registry, coordinator: coordinator)
         if backend.streams != nil {

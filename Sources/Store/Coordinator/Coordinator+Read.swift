@@ -67,6 +67,9 @@ extension Coordinator {
         }
     }
 
+    /// Whether this node is at work on that digest, so that it is worth waiting for.
+    public func isDigesting(at index: LogIndex) -> Bool { store.isDigesting(at: index) || sequencer.digests.isRunning }
+
     /// The index that must be applied before a read; zero accepts any state. Every read for a client begins here.
     package func freshness(
         _ consistency: ReadConsistency, deadline: ContinuousClock.Instant

@@ -60,7 +60,7 @@ extension ContentDigest {
             }
             sha256 = hash.finish().description
         }
-        let audit = checksAudit && tables.contains(.auditLog) ? try connection.checkAuditLog() : nil
+        let audit = checksAudit && tables.contains(.auditLog) ? try connection.checkAuditLog(share: pace.share) : nil
         try connection.rollBack()
         self.init(
             index: index, verifyID: verifyID, transactions: rows[.transactions]!,
@@ -102,8 +102,8 @@ final class DigestWorker: Sendable {
 
     private struct State: Sendable {
         var pending: [Snapshot] = []
-        /// Breaks the reading of the snapshot that is being read.
-        var running: PostgresInterrupter?
+        /// The snapshot that is being read, and what breaks that off.
+        var running: (index: LogIndex, interrupter: PostgresInterrupter)?
         var finished: [(index: LogIndex, outcome: Result<ContentDigest, LedgerStoreError>)] = []
         /// The content was put there as a whole: the content at earlier indexes was never seen here.
         var replacedThrough = LogIndex.zero
@@ -114,6 +114,7 @@ final class DigestWorker: Sendable {
     private static let keptLimit = 16
 
     private let configuration: PostgresConfiguration
+    private let pace: Pace
     private let logger: Logger
     private let state: Observed<State>
     private let queue = DispatchQueue(label: "redoubt.digest")
@@ -123,6 +124,7 @@ final class DigestWorker: Sendable {
             connectionString: options.connectionString, applicationName: "redoubt digest \(identity.nodeID)",
             onDamage: options.onDamage,
             responseTimeoutMilliseconds: options.applyTimeoutMilliseconds, waitsWhileServerWorks: true)
+        pace = Pace(share: options.backgroundShare)
         self.logger = logger
         state = Observed(State(), waiterLimit: options.waiterLimit)
     }
@@ -151,7 +153,7 @@ final class DigestWorker: Sendable {
     private func makeNext() {
         let next = state.withLock { state -> Snapshot? in
             guard !state.pending.isEmpty else { return nil }
-            state.running = state.pending[0].interrupter
+            state.running = (state.pending[0].index, state.pending[0].interrupter)
             return state.pending.removeFirst()
         }
         guard let next else { return }
@@ -160,7 +162,7 @@ final class DigestWorker: Sendable {
             let digest = try ContentDigest(
                 next.connection, at: next.index,
                 reading: ContentDigest.fullVerifyIDs.contains(next.verifyID) ? .everyRow : .changedPieces,
-                then: .save(failuresTo: logger), verifyID: next.verifyID, checksAudit: true)
+                then: .save(failuresTo: logger), verifyID: next.verifyID, pace: pace, checksAudit: true)
             finish(next.index, .success(digest))
         } catch {
             fail(next.index, error.description)
@@ -180,6 +182,10 @@ final class DigestWorker: Sendable {
         }
     }
 
+    func isUnderWay(at index: LogIndex) -> Bool {
+        state.withLock { state in state.running?.index == index || state.pending.contains { $0.index == index } }
+    }
+
     /// Waits for the digest at `index` until `deadline`. The entry at the index must ask for one.
     func digest(at index: LogIndex, deadline: ContinuousClock.Instant) async throws -> ContentDigest {
         try await state.wait(deadline: deadline, lateness: { _ in .digestNotReadyInTime(index: index) }) { state in
@@ -194,7 +200,7 @@ final class DigestWorker: Sendable {
     /// Gives up all digests that are not made yet, because their locks would hold the applier up.
     func giveUp(reason: String) {
         let abandoned = state.withLock { state -> [Snapshot] in
-            state.running?.interrupt()
+            state.running?.interrupter.interrupt()
             return exchange(&state.pending, with: [])
         }
         for snapshot in abandoned { fail(snapshot.index, reason) }
@@ -208,7 +214,7 @@ final class DigestWorker: Sendable {
         state.update { state in
             state.end = error
             state.pending = []
-            state.running?.interrupt()
+            state.running?.interrupter.interrupt()
         }
         queue.sync {}
     }

@@ -1,4 +1,4 @@
-import Basics
+package import Basics
 public import Detection
 public import Ledger
 public import Postgres
@@ -65,10 +65,11 @@ public final class LedgerHistory {
     /// Those with items that the database has.
     private let tables: [LedgerTable]
     private let hasAmendments: Bool
+    private let share: BackgroundShare
     private var summarizedAt = ContinuousClock.now
 
     /// Log entries read at once: as many as hold about so many rows.
-    private static let rowsAtOnce = 5_000
+    private var rowsAtOnce: Int { share.isGivingWay ? 500 : 5_000 }
     private static let entriesAtOnce: UInt64 = 65_536
 
     /// Replaces the first index by the log's order. Deletion and resealing leave rows of distant entries in the same
@@ -98,9 +99,11 @@ public final class LedgerHistory {
         """
 
     /// Throws if the database can't be reached, or holds no ledger.
-    public init(
-        connectionString: String, interrupter: PostgresInterrupter = PostgresInterrupter()
+    package init(
+        connectionString: String, interrupter: PostgresInterrupter = PostgresInterrupter(),
+        share: BackgroundShare = .unlimited
     ) throws(PostgresError) {
+        self.share = share
         connection = try PostgresConnection(
             PostgresConfiguration(
                 connectionString: connectionString, applicationName: "redoubt history",
@@ -140,7 +143,7 @@ public final class LedgerHistory {
         }
         let last = min(through.rawValue, place.done + place.entries)
         // Large entries, as of an import, may follow many small ones.
-        let limit = place.entries == 1 ? .max : 10 * Self.rowsAtOnce
+        let limit = place.entries == 1 ? .max : 10 * rowsAtOnce
         guard let items = try stretch(after: place.done, through: last, limit: limit) else {
             place.entries = max(1, place.entries / 16)
             return try next(&place)
@@ -153,9 +156,9 @@ public final class LedgerHistory {
             place = Place(after: LogIndex(try endOfGap(after: last)))
         }
         // The next stretch shall hold about as many rows as are wanted at once.
-        if items.count < Self.rowsAtOnce / 2 {
+        if items.count < rowsAtOnce / 2 {
             place.entries = min(Self.entriesAtOnce, place.entries * 2)
-        } else if items.count > Self.rowsAtOnce * 2 {
+        } else if items.count > rowsAtOnce * 2 {
             place.entries = max(1, place.entries / 2)
         }
         return items
@@ -172,7 +175,7 @@ public final class LedgerHistory {
     }
 
     /// Gives everything after the entry `after` and up to `last`, in the order in which the log has it. PostgreSQL finds
-    /// the next items while `body` works. `body` may use everything but `read` and `next`.
+    /// the next items while `body` works. `body` may use everything but `read` and `next`. Both give way to decisions.
     public func read(
         after: LogIndex = .zero, through last: LogIndex? = nil, _ body: (LedgerHistoryItem) throws -> Void
     ) throws {
@@ -183,7 +186,8 @@ public final class LedgerHistory {
         while let items = try following.get() {
             reader = DedicatedThread(name: "history") { following = Result { try history.next(&place) } }
             defer { reader?.join() }
-            for item in items {
+            for (number, item) in items.enumerated() {
+                if number.isMultiple(of: 8) { share.giveWay() }
                 if let last, item.logIndex > last { return }
                 try body(item)
             }
@@ -231,6 +235,8 @@ public final class LedgerHistory {
 
     /// Nil if it has `limit` payments or labels, or more.
     private func stretch(after: UInt64, through: UInt64, limit: Int) throws -> [LedgerHistoryItem]? {
+        let began = ContinuousClock.now
+        defer { share.giveWay(serverTime: .now - began) }
         let range: [PostgresParameter] = [.bits(after), .bits(through)]
         let limited = range + [.int8(Int64(limit))]
         var parts: [[Ranked]] = [try transactions(limited), try labels(limited)]

@@ -15,6 +15,8 @@ public final class LedgerStore: Sendable {
 
     /// The pace of the node's checkpoints and snapshots.
     package let pace: Pace
+    /// All other background work of the node keeps to this.
+    package let backgroundShare: BackgroundShare
     let signal: Monitor<ApplySignal>
     let status: Observed<LedgerStoreProgress>
     let exporter: SnapshotExporter
@@ -61,6 +63,7 @@ public final class LedgerStore: Sendable {
         try reading.validate()
         connectionString = options.connectionString
         pace = options.pace
+        backgroundShare = options.backgroundShare
         pool = PostgresPool(
             name: "pg-read", size: options.readConnections, configuration: reading,
             queueLimit: options.readQueueLimit, queueTimeoutMilliseconds: options.readTimeoutMilliseconds,
@@ -153,7 +156,7 @@ public final class LedgerStore: Sendable {
 
     /// Everything that the database holds, in the order of the log. Blocks; `interrupter` breaks it off.
     public func openHistory(interrupter: PostgresInterrupter) throws(PostgresError) -> LedgerHistory {
-        try LedgerHistory(connectionString: connectionString, interrupter: interrupter)
+        try LedgerHistory(connectionString: connectionString, interrupter: interrupter, share: backgroundShare)
     }
 
     func check(_ limit: Int, _ allowed: ClosedRange<Int>) throws(LedgerStoreError) {
@@ -185,6 +188,9 @@ public final class LedgerStore: Sendable {
     public func digest(at index: LogIndex, deadline: ContinuousClock.Instant) async throws -> ContentDigest {
         try await digests.digest(at: index, deadline: deadline)
     }
+
+    /// Whether the digest at this entry is being made, or waits for its turn.
+    package func isDigesting(at index: LogIndex) -> Bool { digests.isUnderWay(at: index) }
 
     /// Ends all threads and connections; what is not applied yet is applied after the next start. Blocks for a few
     /// seconds at most.

@@ -57,6 +57,7 @@ public struct LedgerStoreOptions: Sendable {
 
     /// Of the snapshots that are written and installed.
     package var pace = Pace.unlimited
+    package var backgroundShare = BackgroundShare.unlimited
     /// The timeline of the node's state at the start.
     package var timeline: (value: Timeline?, at: LogIndex) = (nil, .zero)
 

@@ -225,6 +225,8 @@ final class MemoryBackend: GatewayBackend, LedgerBackend, PaymentBackend, Counte
 
     func startVerification(isFull: Bool) async throws(BackendError) -> UInt64 { 42 }
 
+    func isDigesting(at index: LogIndex) -> Bool { true }
+
     func digest(at index: LogIndex) async throws(BackendError) -> NodeDigest? {
         guard index == LogIndex(42) else { throw .notFound(what: "verification") }
         return state.withLock { $0.digest }

@@ -217,7 +217,9 @@ struct ReadTests {
             #expect(begun.status == 202)
             #expect(try begun.json()["index"] as? Int == 42)
             #expect(try await gateway.request("GET", "/cluster/digest/41").status == 404)
-            #expect(try await gateway.request("GET", "/cluster/digest/42").status == 202)
+            let pending = try await gateway.request("GET", "/cluster/digest/42")
+            #expect(pending.status == 202)
+            #expect(pending.text == #"{"status":"processing","index":42,"working":true}"#)
             gateway.backend.state.withLock {
                 $0.digest = NodeDigest(node: 1, index: 42, digest: "ab12", transactions: 5)
             }

@@ -86,9 +86,7 @@ import Testing
         #expect(ScrubPace(bytesPerSecond: rate).pieceBytes == bytes)
     }
 
-    @Test(arguments: [(0, 125), (10, 125), (50, 450), (10_000, 1_000)])
-    func `gives way on a busy machine, but goes on`(took: Int, pause: Int) {
-        let pace = ScrubPace(bytesPerSecond: 2 << 20)
-        #expect(pace.pause(after: 256 << 10, took: .milliseconds(took)) == .milliseconds(pause))
+    @Test func `keeps to its rate`() {
+        #expect(ScrubPace(bytesPerSecond: 2 << 20).period(ofBytes: 256 << 10) == .milliseconds(125))
     }
 }

@@ -42,7 +42,8 @@ extension Responder {
             throw Problem(.notFound, "a log index is a whole number")
         }
         if let digest = try await ledger.digest(at: LogIndex(index)) { return try .json(digest) }
-        return Reply(.accepted, Array("{\"status\":\"processing\",\"index\":\(index)}".utf8))
+        let isWorking = ledger.isDigesting(at: LogIndex(index))
+        return Reply(.accepted, Array("{\"status\":\"processing\",\"index\":\(index),\"working\":\(isWorking)}".utf8))
     }
 
     func perform(_ operation: ClusterOperation, _ request: Request) async throws -> Reply {

@@ -2,6 +2,7 @@ import Basics
 import Coordinator
 import Detection
 import Ledger
+import LedgerStore
 import Logging
 import Metrics
 import Replica
@@ -24,7 +25,7 @@ struct StateWatch: NodePart {
 
     /// Reads all records again and again. That finds damage in those that no payment reads, while other nodes have them.
     func keepScrubbing() async {
-        let pace = Pace(bytesPerSecond: configuration.limits.scrubBytesPerSecond)
+        let pace = Pace(bytesPerSecond: configuration.limits.scrubBytesPerSecond, share: store.backgroundShare)
         await repeating("the state's store can't be checked") {
             var next = 0
             while next < Records.shardCount { next += try await scrubShards(from: next, pace) }

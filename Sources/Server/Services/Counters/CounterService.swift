@@ -53,14 +53,14 @@ public struct CounterService: LedgerService {
             )
         }
         guard let order else { return false }
-        let start = ContinuousClock.now
         let rows = min(max(rowsPerSecond / 10, 1), 2_000, Self.contributionsOfStep / order.counterCount)
         let applied = max(LogIndex(index), coordinator.foldedIndex)
-        try await store.waitUntilApplied(applied, deadline: start + .seconds(5))
+        try await store.waitUntilApplied(applied, deadline: .now + .seconds(5))
+        let start = ContinuousClock.now
         let (step, payments) = try await store.nextStep(of: order, limit: rows, atLeast: applied)
         try await coordinator.change(
             CounterFill(step, parts: order.parts(of: payments, sealer), afterErasures: erasures))
-        try await Task.sleep(until: start + .milliseconds(1_000 * rows / rowsPerSecond))
+        try await store.backgroundShare.giveWay(since: start, period: .milliseconds(1_000 * rows / rowsPerSecond))
         return true
     }
 }

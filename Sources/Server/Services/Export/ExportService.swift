@@ -6,11 +6,17 @@ public import LedgerStore
 
 /// Stored payments with their decisions and labels, page by page.
 public struct ExportService: LedgerService {
+    /// A page looks at no more payments while decisions flow.
+    private static let smallPage = 1_000
+
     let coordinator: Coordinator
 
     /// The matches among the next payments, oldest first. A page may be empty and have a successor.
     public func export(_ query: ExportQuery) async throws(BackendError) -> Page<TransactionView, TransactionCursor> {
-        let page = try await coordinator.query(.linearizable) {
+        var query = query
+        if store.backgroundShare.isGivingWay { query.limit = min(query.limit, Self.smallPage) }
+        let began = ContinuousClock.now
+        let page = try await coordinator.query(.linearizable) { [query] in
             try await $0.oldestTransactions(query, atLeast: $1, deadline: $2)
         }
         let user = query.userID?.inNormalForm
@@ -28,6 +34,7 @@ public struct ExportService: LedgerService {
                 views.append(view)
             }
         }
+        if page.next != nil { try? await store.backgroundShare.giveWay(since: began) }
         return Page(views, next: page.next)
     }
 }

@@ -1,4 +1,5 @@
 public import API
+import Basics
 public import Coordinator
 import Ledger
 public import LedgerStore
@@ -7,7 +8,8 @@ import Security
 
 /// Reads that decrypt one payment after the other. Each has a bound, and says how far it has come.
 extension PaymentService {
-    private static let scanTime = Duration.milliseconds(500)
+    /// Beside decisions most of it is rest.
+    private var scanTime: Duration { store.backgroundShare.isGivingWay ? .seconds(2) : .milliseconds(500) }
     private static let busiestAmong = 20_000
 
     public func scan(
@@ -17,14 +19,14 @@ extension PaymentService {
         filter.userKeys = query.userID.map { blindIndex.keys(of: $0, in: .user) } ?? []
         let result = try await coordinator.query(query.consistency) {
             try await $0.scan(
-                filter, sieve, limit: query.limit, after: query.after, for: Self.scanTime, atLeast: $1, deadline: $2)
+                filter, sieve, limit: query.limit, after: query.after, for: scanTime, atLeast: $1, deadline: $2)
         }
         return (Page(try result.found.map(view), next: result.next), result.scanned)
     }
 
     public func totals(_ query: TransactionQuery) async throws(BackendError) -> ActivityTotals {
         try await coordinator.query(query.consistency) {
-            try await $0.totals(query.filter, after: query.after, for: Self.scanTime, atLeast: $1, deadline: $2)
+            try await $0.totals(query.filter, after: query.after, for: scanTime, atLeast: $1, deadline: $2)
         }
     }
 

@@ -20,6 +20,7 @@ package struct RecordSweeper {
 
     package init(_ coordinator: Coordinator) { self.coordinator = coordinator }
 
+    private var share: BackgroundShare { coordinator.store.backgroundShare }
     private var isLeading: Bool { coordinator.sequencer.notices.term != nil }
 
     /// Does what is due.
@@ -49,17 +50,17 @@ package struct RecordSweeper {
         try await coordinator.change(end)
     }
 
-    /// Rests as long as each step has taken.
     private func sweep(shard: Int, erasures: [Erasure]) async throws {
         var next: RecordKey?
         repeat {
-            let start = ContinuousClock.now
             let (step, index) = try await search(shard: shard, from: next, erasures: erasures)
+            // The search has given way by itself.
+            let start = ContinuousClock.now
             let sweep = step.sweep(keeping: try await stored(among: step.doubtfulPayments, atLeast: index))
             // A refused step comes again with the shard's next turn. That of an erasure is never refused.
             if sweep.count > 0 { try await coordinator.change(sweep) }
             next = step.next
-            try await Task.sleep(for: .now - start)
+            try await share.giveWay(since: start)
         } while next != nil
     }
 
@@ -69,7 +70,10 @@ package struct RecordSweeper {
         let search = try await coordinator.read { state, _ in SweepSearch(shard: shard, of: state, erasures: erasures) }
         // The first read has returned only after the commit of all that it saw.
         let index = try await coordinator.read { state, _ in state.applied }
-        return (try await onOwnThread("sweep") { try search.step(from: first, limit: Self.recordsOfStep) }, index)
+        let step = try await onOwnThread("sweep") { [share] in
+            try search.step(from: first, limit: Self.recordsOfStep, share: share)
+        }
+        return (step, index)
     }
 
     private func stored(among ids: [TransactionID], atLeast index: LogIndex) async throws -> Set<TransactionID> {

@@ -47,7 +47,8 @@ package struct Sweeper {
         let start = ContinuousClock.now
         let rows = [try await coordinator.keys.reseal(rows: rowsPerStep), try await expire()].compactMap(\.self)
         guard !rows.isEmpty else { return false }
-        try await Task.sleep(until: start + .milliseconds(max(5, 1_000 * rows.reduce(0, +) / rowsPerSecond)))
+        try await coordinator.store.backgroundShare.giveWay(
+            since: start, period: .milliseconds(max(5, 1_000 * rows.reduce(0, +) / rowsPerSecond)))
         return true
     }
 

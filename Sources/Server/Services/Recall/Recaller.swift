@@ -1,3 +1,4 @@
+import Basics
 package import Coordinator
 import Detection
 import Ledger
@@ -32,7 +33,8 @@ package struct Recaller {
         do {
             let rows = try await propose(after: recall)
             loggedError = nil
-            try await Task.sleep(until: start + .milliseconds(max(5, 1_000 * rows / rowsPerSecond)))
+            try await coordinator.store.backgroundShare.giveWay(
+                since: start, period: .milliseconds(max(5, 1_000 * rows / rowsPerSecond)))
             return true
         } catch {
             if exchange(&loggedError, with: "\(error)") != "\(error)", !Task.isCancelled {

@@ -85,6 +85,7 @@ public final class SuggestionService: LedgerService {
         // Each of the two passes is half of the progress.
         var (passes, done, total) = (0.0, 0, 1)
         func report() throws {
+            store.backgroundShare.giveWay()
             let share: Double = min(1, Double(done) / Double(total))
             let progress = (passes + share) / 2
             latest.withLock { $0.status.progress = progress }

@@ -1,6 +1,7 @@
 package import Basics
 import Dispatch
 package import Ledger
+import LedgerStore
 package import Raft
 package import Security
 import Synchronization
@@ -19,8 +20,12 @@ package final class FoldDigests: Sendable {
 
     private let content = Mutex(Content())
     private let queue = DispatchQueue(label: "redoubt.fold-digest", qos: .utility)
+    private let pace: Pace
 
-    package init() {}
+    package init(share: BackgroundShare = .unlimited) { pace = Pace(share: share) }
+
+    /// Whether a digest is being computed.
+    var isRunning: Bool { content.withLock { $0.isRunning } }
 
     package func compute(_ state: LedgerState, at index: LogIndex) {
         let isIdle = content.withLock { content in
@@ -37,7 +42,7 @@ package final class FoldDigests: Sendable {
             return content.next.take()
         }
         guard let next else { return false }
-        let digest = next.state.digest()
+        let digest = pace.digest(of: next.state.encodeHead(pace: pace)[...])
         content.withLock { content in
             content.digests[next.index] = (digest, next.state.audit)
             if content.digests.count > Self.kept { content.digests[content.digests.keys.min()!] = nil }

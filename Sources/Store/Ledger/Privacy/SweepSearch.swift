@@ -1,4 +1,4 @@
-import Basics
+package import Basics
 public import Detection
 
 /// Finds the records of one shard that a `RecordSweep` must change. It holds a copy of that shard, for any thread.
@@ -32,7 +32,8 @@ public struct SweepSearch: Sendable {
     }
 
     /// Reads until it has found `limit` records. Blocks.
-    public func step(from first: RecordKey?, limit: Int) throws -> Step {
+    package func step(from first: RecordKey?, limit: Int, share: BackgroundShare = .unlimited) throws -> Step {
+        var seen = 0
         var step = Step(found: blank)
         let erased = Set(blank.erasedUsers)
         let lastDay = blank.policy.map { IndexEntry.Payment.day(of: $0.cutoff(for: nil, at: blank.timeMicroseconds)) }
@@ -42,6 +43,8 @@ public struct SweepSearch: Sendable {
                 step.next = key
                 return false
             }
+            seen += 1
+            if seen.isMultiple(of: 128) { share.giveWay() }
             guard kinds.contains(key.kind) else { return true }
             let finding = try expiry.examine(bytes)
             if erased.isEmpty ? finding.hasExpiredCells : finding.hasErasedUser { step.found.trimmed.append(key) }

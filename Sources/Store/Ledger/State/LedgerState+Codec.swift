@@ -34,7 +34,11 @@ extension LedgerState {
         writer.write(UInt8(control.clusterVersion.version(of: .state)))
         if control.clusterVersion > .v0_1 { control.clusterVersion.encode(into: &writer) }
         if hasRecords {
-            ShardSummary.encode(records.summaries, into: &writer)
+            let summaries = (0..<Records.shardCount).map { index in
+                pace.share.giveWay()
+                return records[shard: index].summary
+            }
+            ShardSummary.encode(summaries, into: &writer)
         } else {
             for capacity in configuration.capacities { writer.write(UInt64(capacity)) }
         }

@@ -81,7 +81,8 @@ final class BackgroundWorker: Sendable {
                 do {
                     let connection = try PostgresConnection(configuration, interrupter: interrupter)
                     var session = BackgroundSession(
-                        connection: connection, links: links, status: status, logger: logger,
+                        connection: connection, links: links, share: options.backgroundShare, status: status,
+                        logger: logger,
                         onSearchFilled: onSearchFilled)
                     try session.run(rest)
                 } catch {
@@ -129,6 +130,7 @@ final class BackgroundWorker: Sendable {
 private struct BackgroundSession {
     let connection: PostgresConnection
     var links: LinkReader
+    let share: BackgroundShare
     let status: Observed<LedgerStoreProgress>
     let logger: Logger
     let onSearchFilled: @Sendable () -> Void
@@ -206,7 +208,7 @@ private struct BackgroundSession {
         status.withLock { $0.migration = progress }
     }
 
-    /// False if the work is to end before it is done. Works for a tenth of the time, in pieces of a few milliseconds.
+    /// False if the work is to end before it is done. Works in pieces of a few milliseconds.
     ///
     /// - Parameter work: does up to so many payments, in a transaction. True: there are no more.
     private mutating func inPieces(
@@ -219,14 +221,14 @@ private struct BackgroundSession {
                 try work(&self, limit)
             }
             if isFinished { return true }
-            let microseconds = Int((ContinuousClock.now - start).nanoseconds / 1_000)
-            if microseconds > 20_000 {
+            let took = ContinuousClock.now - start
+            let usual = Duration.milliseconds(share.isGivingWay ? 5 : 20)
+            if took > usual * 2 {
                 limit = max(LinkBlock.capacity, limit / 2)
-            } else if microseconds < 5_000 {
+            } else if took < usual / 2 {
                 limit = min(16 * LinkBlock.capacity, limit * 2)
             }
-            // A server that was busy for minutes is no reason to rest for an hour.
-            guard rest(min(1 + 9 * microseconds / 1_000, 1_000)) else { return false }
+            guard rest(1 + Int(share.beginRest(after: took) / .milliseconds(1))) else { return false }
         }
     }
 

@@ -62,6 +62,7 @@ extension LedgerStore {
         var records: [StoredAuditRecord] = []
         var (position, scale, bytes) = (position, 1, 0)
         repeat {
+            let began = ContinuousClock.now
             let blocks: [ScannedBlock] = try await read(atLeast: atLeast, deadline: deadline) { [position, scale] in
                 try $0.scanAuditLog(filter, after: position, scale: scale)
             }
@@ -77,7 +78,9 @@ extension LedgerStore {
                 }
                 position = filter.isNewestFirst ? EntryPosition(index: block.index, ordinal: 0) : .end(of: block.index)
             }
-            scale = min(2 * scale, 64)
+            scale = min(2 * scale, backgroundShare.isGivingWay ? 4 : 64)
+            // An ordinary page ends with a step that finds nothing, and need not rest before that.
+            if scale > 2 { try await backgroundShare.giveWay(since: began) }
         } while ContinuousClock.now < end
         return (records, position)
     }
@@ -136,15 +139,17 @@ extension PostgresConnection {
     }
 
     /// Reads the whole audit log, in the transaction that the caller has begun.
-    func checkAuditLog() throws(PostgresError) -> AuditCheck {
+    func checkAuditLog(share: BackgroundShare) throws(PostgresError) -> AuditCheck {
         var check = AuditCheck()
         var first = Int64.min
         while true {
+            let began = ContinuousClock.now
             let rows = try query(
                 """
                 SELECT log_index, first_at, last_at, records FROM audit_log WHERE log_index >= $1
                 ORDER BY log_index LIMIT 100
                 """, [.int8(first)])
+            share.giveWay(serverTime: .now - began)
             var last = Int64.max
             for row in 0..<rows.rowCount {
                 last = try rows.int8(row, 0)

@@ -1,4 +1,5 @@
 public import API
+import Basics
 import Detection
 import Glibc
 import Ledger
@@ -16,6 +17,7 @@ extension LedgerStore {
         var sums: [TotalKey: (payments: Int, minorUnits: UInt128)] = [:]
         var (next, count) = (cursor, 0)
         repeat {
+            let began = ContinuousClock.now
             let glances = try await stretch(filter, after: next, isForTotals: true, atLeast, deadline)
             for glance in glances where glance.transaction.eventKind == .payment {
                 let amount = glance.transaction.amount
@@ -28,6 +30,7 @@ extension LedgerStore {
             }
             count += glances.count
             next = glances.count == Glance.stretch ? glances.last?.place : nil
+            if next != nil { try await backgroundShare.giveWay(since: began) }
         } while next != nil && ContinuousClock.now < end
         let totals = sums.sorted { $0.key.order < $1.key.order }.map { key, sum in
             ActivityTotals.Total(
@@ -46,7 +49,10 @@ extension LedgerStore {
         var (devices, addresses) = ([String: OriginUse](), [String: OriginUse]())
         var next: TransactionCursor?
         var count = 0
+        // This answer has no cursor, so it must be complete while its client still waits.
+        let lastRest = ContinuousClock.now + .seconds(3)
         repeat {
+            let began = ContinuousClock.now
             let glances = try await stretch(filter, after: next, isForTotals: false, atLeast, deadline)
             for glance in glances {
                 if let device = glance.transaction.deviceID { devices[device, default: OriginUse()].add(glance) }
@@ -56,6 +62,7 @@ extension LedgerStore {
             }
             count += glances.count
             next = glances.count == Glance.stretch ? glances.last?.place : nil
+            if next != nil, count < most, began < lastRest { try await backgroundShare.giveWay(since: began) }
         } while next != nil && count < most
         func first(_ uses: [String: OriginUse]) -> [BusiestOrigins.Origin] {
             let sorted = uses.filter { $0.value.events > 1 }.sorted {

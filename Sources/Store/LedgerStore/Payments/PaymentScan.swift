@@ -32,6 +32,7 @@ extension LedgerStore {
         let isIndexed = !filter.userKeys.isEmpty || filter.reference != nil || filter.search(links.blindIndex) != nil
         var (found, next, count) = ([StoredTransaction](), cursor, 0)
         repeat {
+            let began = ContinuousClock.now
             var page: StoredTransactionPage?
             if isIndexed {
                 page = try await transactions(
@@ -59,6 +60,7 @@ extension LedgerStore {
             found += sifted.found
             count += sifted.count
             next = sifted.next ?? page?.next
+            if next != nil, found.count < limit { try await backgroundShare.giveWay(since: began) }
         } while next != nil && found.count < limit && ContinuousClock.now < end
         return (found, next, ScanProgress(count, next: next))
     }

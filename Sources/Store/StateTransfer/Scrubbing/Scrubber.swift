@@ -104,7 +104,8 @@ package final class Scrubber: TransferPart {
             let piece = try await exchange.firstPiece(of: range, bytes: pace.pieceBytes)
             let answers = try await exchange.digests(of: piece)
             let comparison = announce(piece, answers, isScheduled: isScheduled)
-            try await Task.sleep(for: pace.pause(after: answers.byteCount, took: .now - began))
+            // The node that asks rests for all: those that answer hold their appliers and pools meanwhile.
+            try await store.backgroundShare.giveWay(since: began, period: pace.period(ofBytes: answers.byteCount))
             return comparison.digests.keys.contains { hasResult($0, in: comparison) }
         } catch {
             // The comparison stands still here, and has passed nothing.

@@ -30,8 +30,8 @@ final class Witness: Sendable {
                 do {
                     await earlier?.value
                     try await point.reach(within: ScrubExchange.reachTime)
-                    answer = .digest(
-                        try await coordinator.digest(of: point, pace: Pace(bytesPerSecond: max(1, bytesPerSecond))))
+                    let pace = Pace(bytesPerSecond: max(1, bytesPerSecond), share: coordinator.store.backgroundShare)
+                    answer = .digest(try await coordinator.digest(of: point, pace: pace))
                 } catch {
                     answer = .unable(reason: "\(error)")
                 }

@@ -185,7 +185,7 @@ final class BackupScheduler: Service, NodePart {
         try await onOwnThread("backup-full") { [archive] in try archive.checkEnd(at: log) }
         let sealingKeyID = sealer.keyID
         let writer = FullBackupWriter(archive, nowMicroseconds: coordinator.clock.now)
-        let pace = Pace(bytesPerSecond: settings.bytesPerSecond)
+        let pace = Pace(bytesPerSecond: settings.bytesPerSecond, share: store.backgroundShare)
         var isExported = false
         defer { if !isExported { _ = DedicatedThread(name: "backup-full") { try? writer.abandon() } } }
         let (exchange, start) = (scrubber.exchange, ContinuousClock.now)
@@ -197,8 +197,9 @@ final class BackupScheduler: Service, NodePart {
             try writer.add($0, pace: pace)
         }
         var confirmedBy: UInt64?
-        // The witness may remember no piece, and then reads all of them.
-        let reading = Duration.seconds(60 + 2 * (snapshot.pieces?.totalBytes ?? 0) / settings.bytesPerSecond)
+        // The witness may remember no piece, and then reads all of them, giving way to decisions.
+        let slowestRate = min(settings.bytesPerSecond, 4 << 20)
+        let reading = Duration.seconds(60 + 2 * (snapshot.pieces?.totalBytes ?? 0) / slowestRate)
         let deadline = ContinuousClock.now + (.now - start) + reading
         if let witness,
             let second = try await exchange.digest(of: witness, at: snapshot.appliedIndex, deadline: deadline)

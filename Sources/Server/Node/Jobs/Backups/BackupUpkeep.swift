@@ -2,6 +2,7 @@ import Backup
 import Basics
 import Coordinator
 import Ledger
+import LedgerStore
 import Logging
 import Synchronization
 
@@ -39,7 +40,8 @@ final class BackupUpkeep: Sendable, NodePart {
                 "the bucket does not say how long files last; allow s3:GetObjectRetention or set backup.renew_hours",
                 metadata: ["renew_hours": "\(renewal.hours)"])
         }
-        try renewal.run(pace: Pace(bytesPerSecond: settings.bytesPerSecond), while: isAssigned)
+        let pace = Pace(bytesPerSecond: settings.bytesPerSecond, share: store.backgroundShare)
+        try renewal.run(pace: pace, while: isAssigned)
     }
 
     private func failure(_ message: Logger.Message, _ work: @escaping @Sendable () throws -> Void) async -> String? {

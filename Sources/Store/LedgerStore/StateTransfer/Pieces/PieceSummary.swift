@@ -66,11 +66,15 @@ extension PostgresConnection {
     }
 
     /// Gives the rows one by one. The header of the format comes with the first, and its trailer comes last.
+    ///
+    /// While the pace makes it rest, the server stops as soon as the socket is full. The server's time can't be seen from
+    /// here, so it is estimated from the bytes.
     @discardableResult
     func copyRows(
         of piece: Piece, limit: Int? = nil, pace: Pace, _ take: (UnsafeRawBufferPointer) -> Void
     ) throws(PostgresError) -> Int {
         let (table, most) = (piece.table, limit?.description ?? "ALL")
+        let serverNanosecondsPerByte = 3
         var unpaidBytes = 0
         return try copyOut(
             """
@@ -80,7 +84,9 @@ extension PostgresConnection {
         ) { row in
             take(row)
             unpaidBytes += row.count
-            if unpaidBytes >= 64 << 10 { pace.spend(exchange(&unpaidBytes, with: 0)) }
+            guard unpaidBytes >= 64 << 10 else { return }
+            pace.spend(unpaidBytes, serverTime: .nanoseconds(serverNanosecondsPerByte * unpaidBytes))
+            unpaidBytes = 0
         }
     }
 

@@ -184,12 +184,7 @@ final class SnapshotExporter: Sendable {
             ?? ContentDigest(
                 connection, at: checkpoint.index, reading: .changedPieces, then: .save(failuresTo: logger), pace: pace
             ).sha256
-        let (state, hash) = (checkpoint.state, SHA256Stream())
-        for start in stride(from: state.startIndex, to: state.endIndex, by: 256 << 10) {
-            state[start...].prefix(256 << 10).withUnsafeBytes { hash.update($0) }
-            pace.spend(256 << 10)
-        }
-        return "\(content)-\(hash.finish())"
+        return "\(content)-\(pace.digest(of: checkpoint.state))"
     }
 
     /// Runs `body` on the queue, in a transaction that sees one moment.
