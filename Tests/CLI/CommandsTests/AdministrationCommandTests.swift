@@ -132,7 +132,9 @@ struct AdministrationCommandTests {
 
     @Test("verify is there under both names")
     func verify() throws {
-        #expect(try parse(VerifyCommand.self, "cluster verify --timeout 5").timeout == 5)
+        #expect(try parse(VerifyCommand.self, "cluster verify --timeout 5").timeout.seconds == 5)
+        #expect(try parse(VerifyCommand.self, "verify --timeout 120").timeout.isRenewed == false)
+        #expect(try parse(VerifyCommand.self, "verify").timeout.isRenewed)
         #expect(try parse(VerifyCommand.self, "verify --allow-missing").allowMissing)
     }
 

@@ -15,8 +15,12 @@ package struct VerifyCommand: AsyncParsableCommand {
 
     @OptionGroup package var cluster: ClusterOptions
 
-    @Option(name: .long, help: ArgumentHelp("How long to wait for every node's digest.", valueName: "seconds"))
-    package var timeout = 120
+    @Option(
+        name: .long,
+        help: ArgumentHelp(
+            "How long to wait for every node's digest. The default does not run while the node works on it.",
+            valueName: "seconds"))
+    package var timeout = WorkTimeout(defaultSeconds: 120)
 
     @Flag(name: .long, help: "Compare the nodes that answer; a missing one is no failure as long as two answer.")
     package var allowMissing = false
@@ -28,18 +32,21 @@ package struct VerifyCommand: AsyncParsableCommand {
 
     package init() {}
 
-    package func validate() throws { try check("--timeout", timeout, in: 1...86_400) }
+    package func validate() throws { try check("--timeout", timeout.seconds, in: 1...86_400) }
 
     package func run() async throws {
         let cluster = try cluster.client()
-        let deadline = ContinuousClock.now + .seconds(timeout)
+        let limit = Duration.seconds(timeout.seconds)
+        let deadline = ContinuousClock.now + limit
+        let renewal = timeout.isRenewed ? limit : nil
         let started: Started = try await cluster.poll(
             "POST", full ? "/cluster/verify?full=true" : "/cluster/verify", status: 202, at: cluster.endpoints,
             until: deadline)
         let nodes = await cluster.endpoints.concurrentMap { endpoint in
             do {
                 let answer: NodeDigest = try await cluster.poll(
-                    "GET", "/cluster/digest/\(started.index)", status: 200, at: [endpoint], until: deadline)
+                    "GET", "/cluster/digest/\(started.index)", status: 200, at: [endpoint], until: deadline,
+                    renewal: renewal)
                 return VerificationResult.Node(endpoint, answer)
             } catch {
                 return VerificationResult.Node(endpoint, nil, error: "\(error)")
@@ -133,14 +140,22 @@ package struct VerificationResult: CommandResult {
     }
 }
 
+/// The answer of a node that has no digest yet. Before version 0.4 it lacks this field.
+private struct PendingDigest: Decodable {
+    let working: Bool
+}
+
 extension ClusterClient {
     /// Sends a request that may be repeated to one node after the other, until one answers with `status`.
     ///
     /// Throws the last error when the time is up. A refusal that no repetition changes ends it at once.
+    ///
+    /// - Parameter renewal: the time that is left after each answer which says that the node is working.
     fileprivate func poll<Answer: Decodable>(
         _ method: String, _ path: String, status: Int, at endpoints: [HTTPSEndpoint],
-        until deadline: ContinuousClock.Instant
+        until deadline: ContinuousClock.Instant, renewal: Duration? = nil
     ) async throws -> Answer {
+        var deadline = deadline
         let request = HTTPSRequest(method, path, token: token)
         while true {
             var failure: (any Error)?
@@ -148,6 +163,9 @@ extension ClusterClient {
                 do {
                     let response = try await client.request(request, to: endpoint, timeout: .seconds(10))
                     if response.status == status { return try response.decoded() }
+                    if let renewal, (try? response.decoded(as: PendingDigest.self))?.working == true {
+                        deadline = .now + renewal
+                    }
                     throw HTTPSError.refused(endpoint, status: response.status, response.problem)
                 } catch {
                     if case HTTPSError.refused(_, let status, _) = error, (400..<429).contains(status) { throw error }

@@ -37,7 +37,7 @@ package struct RulesBacktestCommand: AsyncParsableCommand {
     package var node: UInt64?
 
     @Option(name: .long, help: ArgumentHelp("How long to wait.", valueName: "seconds"))
-    package var timeout = 600
+    package var timeout = WorkTimeout(defaultSeconds: 600)
 
     @Flag(name: .long, help: "Return as soon as it has begun.")
     package var noWait = false
@@ -55,7 +55,7 @@ package struct RulesBacktestCommand: AsyncParsableCommand {
 
     package func validate() throws {
         try checkMember(node)
-        try check("--timeout", timeout, in: 1...86_400)
+        try check("--timeout", timeout.seconds, in: 1...86_400)
         guard file == nil || version == nil else { throw ValidationError("Give a file or --version, not both.") }
         guard payments == nil || (cancel == nil && !noWait) else {
             throw ValidationError("--payments needs a finished backtest: leave out --cancel and --no-wait.")
@@ -84,7 +84,7 @@ package struct RulesBacktestCommand: AsyncParsableCommand {
             guard !noWait else { return try await result(begun) }
             let status = try await ProgressLine.follow(
                 begun, timeout: timeout,
-                unfinished: "The backtest \(begun.id) on \(endpoint) has not ended within \(timeout) s.",
+                unfinished: "The backtest \(begun.id) on \(endpoint) has not ended within \(timeout.seconds) s.",
                 progress: { $0.state == .running ? ($0.progress, "\($0.processed) of \($0.total) payments") : nil },
                 ask: { try await send(.backtest(begun.id)) })
             isGood = status.state == .finished

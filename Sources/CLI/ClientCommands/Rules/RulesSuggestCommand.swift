@@ -30,7 +30,7 @@ struct RulesSuggestCommand: AsyncParsableCommand {
     var node: UInt64?
 
     @Option(name: .long, help: ArgumentHelp("How long to wait.", valueName: "seconds"))
-    var timeout = 600
+    var timeout = WorkTimeout(defaultSeconds: 600)
 
     @Flag(name: .long, help: "Show the node's latest search instead.")
     var show = false
@@ -44,7 +44,7 @@ struct RulesSuggestCommand: AsyncParsableCommand {
 
     func validate() throws {
         try checkMember(node)
-        try check("--timeout", timeout, in: 1...86_400)
+        try check("--timeout", timeout.seconds, in: 1...86_400)
         let ways: [Bool] = [from != nil || to != nil, show, cancel, shadow != nil]
         guard ways.count(where: { $0 }) <= 1 else {
             throw ValidationError("Give only one of a period, --show, --cancel and --shadow.")
@@ -83,7 +83,7 @@ struct RulesSuggestCommand: AsyncParsableCommand {
         let begun = try await send(show || cancel ? .get(path) : .post(path + period))
         return try await ProgressLine.follow(
             begun, timeout: timeout,
-            unfinished: "The search on \(endpoint) has not ended within \(timeout) s. See it with --show.",
+            unfinished: "The search on \(endpoint) has not ended within \(timeout.seconds) s. See it with --show.",
             progress: { $0.state == .running ? ($0.progress, "searching") : nil },
             ask: { try await send(.get(path)) })
     }

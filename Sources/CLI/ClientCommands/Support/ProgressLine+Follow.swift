@@ -5,13 +5,16 @@ extension ProgressLine {
     ///   - unfinished: the message after `timeout` seconds.
     ///   - progress: nil once the work has ended.
     static func follow<Status>(
-        _ first: Status, timeout: Int, unfinished: String, progress: (Status) -> (Double, String)?,
+        _ first: Status, timeout: WorkTimeout, unfinished: String, progress: (Status) -> (Double, String)?,
         ask: () async throws -> Status
     ) async throws -> Status {
-        let deadline = ContinuousClock.now + .seconds(timeout)
+        var deadline = ContinuousClock.now + .seconds(timeout.seconds)
+        var reached = 0.0
         var (status, line) = (first, ProgressLine())
         defer { line.finish() }
         while let (fraction, text) = progress(status) {
+            if timeout.isRenewed, fraction > reached { deadline = .now + .seconds(timeout.seconds) }
+            reached = fraction
             guard ContinuousClock.now < deadline else { throw AdministrationFailure.unfinished(unfinished) }
             line.show(fraction: fraction, text)
             try await Task.sleep(for: .milliseconds(200))
