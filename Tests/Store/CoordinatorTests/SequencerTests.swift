@@ -56,6 +56,36 @@ import struct Security.SealingKey
         sequencer.stop()
     }
 
+    @Test func `background work gives way to single payments, at the leader and at a follower`() async throws {
+        let sequencer = desk.sequencer()
+        defer { sequencer.stop() }
+        lead(sequencer, term: 1)
+        for number in 1...10 {
+            #expect(!desk.backgroundShare.isGivingWay)
+            sequencer.submit(.groups([desk.group(number)]), reply: answers.reply(number))
+            try await desk.wait { $0.log.count == number + 1 }
+            sequencer.committed(through: LogIndex(UInt64(number + 1)))
+        }
+        #expect(desk.backgroundShare.isGivingWay)
+
+        let other = Desk()
+        let log = desk.content.withLock { $0.log }
+        other.content.withLock { $0.log = log }
+        let follower = other.sequencer()
+        defer { follower.stop() }
+        follower.committed(through: LogIndex(11))
+        try await eventually { other.backgroundShare.isGivingWay }
+
+        guard case .transactions(_, let groups, _) = try Command.decodeWithAnswer(log[1].payload).0 else {
+            Issue.record("the entry has no payments")
+            return
+        }
+        for (count, isLive) in [(0, false), (10, true), (11, false)] {
+            let group = LedgerGroup(key: nil, records: Array(repeating: groups[0].records[0], count: count))
+            #expect(Command.transactions(timeMicroseconds: 0, groups: [group]).hasLiveDecisions == isLive)
+        }
+    }
+
     @Test func `an entry that is too large is undone, and the proposals beside it are taken`() async throws {
         var limits = Sequencer.Limits()
         limits.encodedBytesPerEntry = 2_000

@@ -48,6 +48,7 @@ extension Sequencer {
         if let opened = try state.fold(command, answer, at: entry.index, sealer: sealer) {
             database.offer(opened, at: entry.index)
         }
+        if command.hasLiveDecisions { database.backgroundShare.noteDecisions() }
         if case .verify = command { digests.compute(state, at: entry.index) }
         noteUnapplied(command.rowCount, at: entry.index)
     }

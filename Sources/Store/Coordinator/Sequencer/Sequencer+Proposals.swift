@@ -176,6 +176,7 @@ extension Sequencer {
                 proposal: .joined(proposals.map(\.proposal)), outcome: outcome, command: taken.command,
                 timeMicroseconds: max(now, state.timeMicroseconds), request: request, answer: replies.first?.outcome))
         if let command = taken.command, let undo = taken.undo {
+            if command.hasLiveDecisions { database.backgroundShare.noteDecisions() }
             propose(payload, rows: command.rowCount, undo: undo, replies: replies, term: term)
             return true
         }

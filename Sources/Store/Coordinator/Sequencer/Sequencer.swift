@@ -132,7 +132,7 @@ package final class Sequencer: @unchecked Sendable {
     let limits: Limits
     let logger: Logger
     /// The digests of the fold at verifications.
-    package let digests = FoldDigests()
+    package let digests: FoldDigests
     /// Whether this node leads and has folded all entries of earlier leaders.
     package let notices = LeadershipNotices()
     private let onFailure: @Sendable (any Error) -> Void
@@ -188,6 +188,7 @@ package final class Sequencer: @unchecked Sendable {
         self.clock = clock
         self.logger = logger
         self.onFailure = onFailure
+        digests = FoldDigests(share: database.backgroundShare)
         state = fold.state
         folded = fold.index
         publishedIndex = Atomic(fold.index.rawValue)

@@ -50,6 +50,7 @@ package protocol LedgerDatabase: Sendable {
     func lookUp(_ question: LookUp, completion: @escaping @Sendable (Result<LookUp.Answer, any Error>) -> Void)
     var appliedIndex: LogIndex { get }
     var state: LedgerStoreState { get }
+    var backgroundShare: BackgroundShare { get }
     /// Spares it the decryption of a committed entry's payments.
     func offer(_ bodies: OpenedBodies, at index: LogIndex)
     /// The committed state has this timeline at this entry.
@@ -57,6 +58,9 @@ package protocol LedgerDatabase: Sendable {
 }
 
 extension LedgerDatabase {
+    /// For a database without background work.
+    package var backgroundShare: BackgroundShare { .unlimited }
+
     /// For a database that reads no bodies.
     package func offer(_ bodies: OpenedBodies, at index: LogIndex) {}
 
