@@ -49,7 +49,9 @@ extension Coordinator {
     }
 
     /// For the profiles and counters of one replay of the history. Its files end with it.
-    package func storageForReplay() -> RecordStorage? { options.storage?.secondary.makeRecordStorage() }
+    package func storageForReplay() -> RecordStorage? {
+        options.storage?.secondary.makeRecordStorage(share: store.backgroundShare)
+    }
 
     /// Spares the next start a long replay. Before version 0.4 the checkpoint would take longer than that.
     package func checkpointBeforeStop() async {

@@ -47,6 +47,7 @@ public final class RecordWrite: Sendable {
                         if differs { try put(change.key.storeKey, bytes) }
                     }
                     try writePages(ofShard: index, &journal, put)
+                    storage.share.giveWay()
                 }
                 var contents = ByteWriter()
                 ShardSummary.encode(summaries, into: &contents)

@@ -18,6 +18,13 @@ public struct ShardSummary: Sendable, Equatable, Codable {
         count == other.count && byteCount == other.byteCount && digest == other.digest
     }
 
+    /// Throws `FileError.damaged` unless the records that were read from the store are the expected ones.
+    package func check(against expected: ShardSummary, shard: Int) throws {
+        guard hasSameRecords(as: expected) else {
+            throw FileError.damaged(path: "the state's store", reason: "shard \(shard) does not fit its digest")
+        }
+    }
+
     /// Counts an encoded record.
     public mutating func add(_ key: RecordKey, _ bytes: UnsafeRawBufferPointer) {
         replace(RecordChecksum(), by: RecordChecksum(key, bytes))

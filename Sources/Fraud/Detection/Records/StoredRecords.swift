@@ -9,16 +9,20 @@ import Synchronization
 /// throw.
 public final class RecordStorage: Sendable {
     let cacheSize: CacheSize
+    /// Writes keep to this. Only replays have one, because the sequencer waits for the writes of the node's state.
+    let share: BackgroundShare
     let makeStore: @Sendable () throws -> any KeyValueStore
     private let onFailure: @Sendable (any Error) -> Void
     private let failure = Mutex<(any Error)?>(nil)
 
     /// - Parameter makeStore: makes an empty one.
-    public init(
-        cacheSize: CacheSize, onFailure: @escaping @Sendable (any Error) -> Void = { _ in },
+    package init(
+        cacheSize: CacheSize, share: BackgroundShare = .unlimited,
+        onFailure: @escaping @Sendable (any Error) -> Void = { _ in },
         makeStore: @escaping @Sendable () throws -> any KeyValueStore
     ) {
         self.cacheSize = cacheSize
+        self.share = share
         self.onFailure = onFailure
         self.makeStore = makeStore
     }
@@ -96,10 +100,7 @@ public final class StoredRecords: Sendable {
             return true
         }
         pace.spend(unpaid)
-        guard !found.hasSameRecords(as: summaries[index]) else { return }
-        try reportingDamage {
-            throw FileError.damaged(path: "the state's store", reason: "shard \(index) does not fit its digest")
-        }
+        try reportingDamage { try found.check(against: summaries[index], shard: index) }
     }
 
     // MARK: Reading

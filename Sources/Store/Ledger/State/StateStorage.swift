@@ -1,4 +1,4 @@
-import Basics
+package import Basics
 public import Detection
 import DiskStore
 
@@ -27,14 +27,14 @@ public struct StateStorage: Sendable {
 
     private var storeCacheBytes: Int { cacheBytes / 4 }
 
-    public func makeRecordStorage() -> RecordStorage {
+    package func makeRecordStorage(share: BackgroundShare = .unlimited) -> RecordStorage {
         let size = CacheSize(
             bytes: cacheBytes - storeCacheBytes,
             counts: [
                 .user: configuration.users, .merchant: configuration.merchants, .id: configuration.transactionIDs,
                 .key: configuration.idempotencyKeys,
             ])
-        return RecordStorage(cacheSize: size, onFailure: onFailure) {
+        return RecordStorage(cacheSize: size, share: share, onFailure: onFailure) {
             try DiskStore(in: directory, cacheBytes: storeCacheBytes)
         }
     }

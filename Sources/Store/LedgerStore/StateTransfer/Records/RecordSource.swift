@@ -71,9 +71,7 @@ package final class RecordSource: Sendable {
                 piece.removeAll()
                 first = next
             }
-            guard found.hasSameRecords(as: try shard(index).summary) else {
-                throw FileError.damaged(path: "the state's store", reason: "shard \(index) does not fit its digest")
-            }
+            try found.check(against: shard(index).summary, shard: index)
         }
         if piece.count > 0 { try take(piece.bytes) }
     }
