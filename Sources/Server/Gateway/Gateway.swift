@@ -86,6 +86,8 @@ public struct GatewayConfiguration: Sendable {
     public var maxRequestsInFlight = 2048
     /// The most concurrent batches, each of which holds up to `maxBatchBytes`. Further ones get status 429.
     public var maxBatchesInFlight = 32
+    /// See `LoadShedder`.
+    public var overloadMilliseconds = 100
     /// Nil: subjects are neither limited nor counted.
     public var clientLimits: ClientLimits?
     public var maxDocumentBytes = 65_536

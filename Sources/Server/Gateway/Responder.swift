@@ -29,6 +29,7 @@ final class Responder: Sendable {
     private let requestMetrics: RequestMetrics
     private let bodies: BodyBudget
     let clientLimits: CurrentLimits
+    let shedder: LoadShedder
     private var limiter: ClientLimiter? { clientLimits.limiter }
     private let requestsInFlight = Atomic<Int>(0)
     private let batchesInFlight = Atomic<Int>(0)
@@ -54,6 +55,7 @@ final class Responder: Sendable {
         connections = Connections(limit: configuration.maxConnections)
         bodies = BodyBudget(limit: configuration.maxBodyBytesInMemory)
         clientLimits = CurrentLimits(configuration.clientLimits, registry: registry)
+        shedder = LoadShedder(milliseconds: configuration.overloadMilliseconds, registry: registry)
         requestMetrics = RequestMetrics(registry)
         detectionMetrics = DetectionMetrics(registry)
         func gauge(_ name: String, _ help: String, _ value: @escaping @Sendable (Responder) -> Int) {
@@ -141,6 +143,10 @@ final class Responder: Sendable {
                 .overloaded, "\(configuration.maxRequestsInFlight) requests are in work on this node",
                 retryAfterSeconds: 1)
         }
+        return try await unlessOverloaded(route) { try await decodeAndHandle(request, route) }
+    }
+
+    private func decodeAndHandle(_ request: Request, _ route: Route) async throws -> Reply {
         guard let body = route.body else { return try await handle(request, route) }
         var request = request
         try await request.decodeBody(body, configuration)

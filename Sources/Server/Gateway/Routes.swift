@@ -65,6 +65,7 @@ final class Route: Sendable {
     let handler: Handler
     /// What the audit log calls its requests; nil if it does not record them.
     let auditKind: AuditRecord.Kind?
+    let loadKind: LoadShedder.Kind?
     /// Those in the path, without their braces.
     let parameterNames: [String]
 
@@ -84,6 +85,7 @@ final class Route: Sendable {
             method == .GET || ["/transactions", "/transactions/batch"].contains(path) || !access.needsToken
             ? .nothing : keeps
         auditKind = Self.auditKind(method, path, access)
+        loadKind = LoadShedder.Kind(method, path, access)
         parameterNames = path.split(separator: "/").filter { $0.hasPrefix("{") }.map {
             String($0.dropFirst().dropLast())
         }

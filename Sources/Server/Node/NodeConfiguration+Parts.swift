@@ -106,6 +106,7 @@ extension NodeConfiguration {
         configuration.maxConnections = gateway.maxConnections
         configuration.idleTimeoutMilliseconds = Int64(gateway.idleTimeoutMilliseconds)
         configuration.deadlineMilliseconds = limits.requestDeadlineMilliseconds
+        configuration.overloadMilliseconds = limits.overloadMilliseconds
         configuration.clientLimits = clientLimits
         configuration.webhookTargets = deliveries.webhooks.policy
         return configuration

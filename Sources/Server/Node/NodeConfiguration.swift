@@ -40,6 +40,8 @@ public struct NodeConfiguration: Sendable {
     public struct Limits: Sendable {
         /// The time limit of a request in the gateway; elections count.
         public var requestDeadlineMilliseconds = 5_000
+        /// Decisions that keep taking longer mean overload.
+        public var overloadMilliseconds = 100
         /// The log may grow to this size while a member or its PostgreSQL is away. Then new work is refused.
         public var logBytes = 8 << 30
         /// The part of it that is kept for members that are away. Members that need older entries get a snapshot.
@@ -211,6 +213,7 @@ extension NodeConfiguration.Consensus {
 extension NodeConfiguration.Limits {
     fileprivate init(_ section: inout ConfigurationSection) throws {
         try section.read("request_deadline_milliseconds", into: &requestDeadlineMilliseconds, in: 100...60_000)
+        try section.read("overload_milliseconds", into: &overloadMilliseconds, in: 10...60_000)
         try section.read("log_bytes", into: &logBytes, in: (1 << 30)...(1 << 40))
         try section.read("log_retained_bytes", into: &logBytesRetained, in: (64 << 20)...(1 << 40))
         // With less, a leader would treat a snapshot chunk that waits behind a checkpoint's write as lost, and send it
