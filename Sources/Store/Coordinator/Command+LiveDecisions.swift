@@ -2,7 +2,7 @@ package import Ledger
 
 extension Command {
     /// A request with more payments is bulk work itself.
-    private static let paymentsOfLiveRequest = 10
+    package static let paymentsOfLiveRequest = 10
 
     /// Whether it has payments that background work gives way to.
     package var hasLiveDecisions: Bool {

@@ -1,6 +1,5 @@
 import Basics
 package import Ledger
-import LedgerStore
 import Raft
 
 /// Payments that are sent again with their outcomes: see `Resending`.
@@ -104,28 +103,23 @@ extension Coordinator {
         _ transactions: [SubmittedTransaction], _ records: [ProposedRecord], key: IdempotencyKey? = nil
     ) async throws(BackendError) -> Resending? {
         let keys = ProposedGroup(key: key, records: records, mayBeKnown: true).allKeys
-        let known = try await query(.linearizable) {
-            try await $0.lookUp(ids: [], keys: keys, atLeast: $1, deadline: $2)
-        }
+        let known = try await knownKeys(among: keys, .linearizable)
         var ids = records.map(\.id)
         if let key {
-            guard let earlier = known.keys[key], earlier.count == ids.count,
+            guard let earlier = known[key], earlier.count == ids.count,
                 transactions[0].id ?? earlier.first == earlier.first
             else { return nil }
             if transactions[0].id == nil { ids = ids.indices.map { earlier.first.advanced(by: $0) } }
         }
-        let holders = known.keys.mapValues(\.first)
-        let wanted = Set(ids + holders.values).map(\.rawValue)
-        let rows = try await query(.linearizable) {
-            try await $0.transactions(listed: wanted, atLeast: $1, deadline: $2)
-        }
+        let holders = known.mapValues(\.first)
+        let rows = try await storedPayments(among: Array(Set(ids + holders.values)))
         var payments: [TransactionID: Resending.Payment] = [:]
         let placeholders = intake.placeholders
-        for row in rows {
-            var transaction = try open(row.body, of: row.id).with(row.outcome)
+        for (id, row) in rows {
+            var transaction = try open(row.body, of: id).with(row.outcome)
             // It may have been stored before one of its values became a placeholder.
             _ = transaction.remove(placeholders)
-            payments[row.id] = Resending.Payment(transaction, fingerprint: row.fingerprint)
+            payments[id] = Resending.Payment(transaction, fingerprint: row.fingerprint)
         }
         var resending = Resending(payments: payments, holders: holders)
         for (place, sent) in transactions.enumerated() {

@@ -56,16 +56,6 @@ extension Coordinator {
         return decision
     }
 
-    /// The id of the stored payment with each reference; nil where there is none.
-    public func ids(
-        ofReferences references: [String], consistency: ReadConsistency = .linearizable
-    ) async throws(BackendError) -> [TransactionID?] {
-        guard !references.isEmpty else { return [] }
-        let keys = references.map { IdempotencyKey(reference: $0.inNormalForm, blindIndex) }
-        let known = try await query(consistency) { try await $0.lookUp(ids: [], keys: keys, atLeast: $1, deadline: $2) }
-        return keys.map { known.keys[$0]?.first }
-    }
-
     /// Proposes a submission and returns once it is committed on a majority.
     public func submit(_ submission: Submission) async throws(BackendError) -> SubmissionReceipt {
         try checkWrites()
@@ -126,7 +116,7 @@ extension Coordinator {
             throw .referenceReused(taken)
         case .streamed, .streamRefused: throw .internal("a request was answered like a stretch of a stream")
         }
-        let filled = submission.wantsDecisions ? await withDecisions(items, at: index, deadline) : items
+        let filled = submission.wantsDecisions ? await withDecisions(items) : items
         return SubmissionReceipt(items: filled, commitIndex: index.rawValue)
     }
 
@@ -188,15 +178,12 @@ extension Coordinator {
     }
 
     /// Adds the decisions of duplicates. The submission is already committed, so a failed read is no error.
-    private func withDecisions(
-        _ items: [SubmissionReceipt.Item], at index: LogIndex, _ deadline: ContinuousClock.Instant
-    ) async -> [SubmissionReceipt.Item] {
-        var filled = items
-        for (position, item) in items.enumerated() where item.decision == nil {
-            let stored = try? await reading { try await store.transaction(item.id, atLeast: index, deadline: deadline) }
-            filled[position] = .init(id: item.id, isDuplicate: true, decision: stored.map(\.scored))
+    private func withDecisions(_ items: [SubmissionReceipt.Item]) async -> [SubmissionReceipt.Item] {
+        let duplicates = items.filter { $0.decision == nil }.map(\.id)
+        guard !duplicates.isEmpty, let stored = try? await storedPayments(among: duplicates) else { return items }
+        return items.map { item in
+            item.decision == nil ? .init(id: item.id, isDuplicate: true, decision: stored[item.id]?.decision) : item
         }
-        return filled
     }
 
     // MARK: Kafka

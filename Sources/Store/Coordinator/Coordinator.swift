@@ -94,7 +94,8 @@ public final class Coordinator: Sendable {
             checkpoints: checkpoints, fold: fold, limits: limits, clock: clock, logger: logger, onFailure: onFailure)
         self.sequencer = sequencer
         let own = options.node
-        forwarder = LeaderForwarder { batch, proposal, leader, answer in
+        forwarder = LeaderForwarder(isRecent: { sequencer.recentPayments[$0] != nil }) {
+            batch, proposal, leader, answer in
             if leader == own { return sequencer.submit(proposal, reply: answer) }
             let message = CoordinatorMessage.forward(batch: batch, proposal).encode()
             replica.send(PeerFrame.encode(application: message), to: leader) { isSent in

@@ -1,5 +1,5 @@
 import DequeModule
-import Ledger
+package import Ledger
 package import Raft
 import Synchronization
 
@@ -9,8 +9,8 @@ import Synchronization
 /// request is thus sent at once, and batches grow under load. When a leader fails, its batches are sent to the next one
 /// with the same transaction ids, and the ledger drops those that it already has. Clients see an election only as a pause.
 ///
-/// Each lane has its own queue. New payments never wait for the PostgreSQL lookups that labels and possible repetitions
-/// need, and the batches of a stream keep their order.
+/// Each lane has its own queue. Decisions never wait for large requests, nothing waits for the PostgreSQL lookups of
+/// another lane, and the batches of a stream keep their order.
 package final class LeaderForwarder: Sendable {
     package struct Limits: Sendable {
         package init() {}
@@ -18,6 +18,8 @@ package final class LeaderForwarder: Sendable {
         /// The most records and bytes in one batch. A larger proposal is sent alone.
         package var recordsPerBatch = 4096
         package var bytesPerBatch = 4 << 20
+        /// The same for large requests. A batch becomes one entry, for which decisions wait.
+        package var recordsPerBulkBatch = 1_000
         /// So many requests with payments leave as a second batch. They would otherwise miss the leader's next entry.
         package var requestsForSecondBatch = 8
         /// The most proposals and bytes that may be queued or under way. Further requests are refused.
@@ -37,13 +39,16 @@ package final class LeaderForwarder: Sendable {
 
     private let limits: Limits
     private let now: @Sendable () -> ContinuousClock.Instant
+    private let isRecent: @Sendable (TransactionID) -> Bool
     private let deliver: Deliver
     private let queues = Mutex(ForwarderQueues())
 
+    /// - Parameter isRecent: whether the payment is among the `RecentPayments`.
     package init(
         limits: Limits = Limits(), now: @escaping @Sendable () -> ContinuousClock.Instant = { .now },
-        deliver: @escaping Deliver
+        isRecent: @escaping @Sendable (TransactionID) -> Bool = { _ in false }, deliver: @escaping Deliver
     ) {
+        self.isRecent = isRecent
         self.now = now
         self.limits = limits
         self.deliver = deliver
@@ -70,8 +75,9 @@ package final class LeaderForwarder: Sendable {
     package func submit(
         _ proposal: Proposal, deadline: ContinuousClock.Instant, answer: @escaping @Sendable (Answer) -> Void
     ) {
-        let request = ForwardedRequest(
+        var request = ForwardedRequest(
             proposal: proposal, bytes: proposal.byteCount, deadline: deadline, answer: answer)
+        request.namesRecentPayments = proposal.reports?.allSatisfy { isRecent($0.id) } ?? false
         let refusal = queues.withLock { queues -> BackendError? in
             if queues.isStopped { return .unavailable(reason: "this node is stopping", retryAfterSeconds: 1) }
             if queues.count >= limits.proposalsWaiting || queues.bytes + request.bytes > limits.bytesWaiting {
@@ -181,6 +187,9 @@ private struct ForwardedRequest: Sendable {
     var lastRefusal: ProposalReply.Refusal?
     /// The most requests in a batch that begins with this one. It is halved while their entry is too large.
     var batchLimit = Int.max
+    var namesRecentPayments = false
+
+    var lane: ForwarderQueues.Lane { namesRecentPayments ? .recentOutcomes : ForwarderQueues.Lane(proposal) }
 
     /// Answers a request whose deadline has passed.
     func giveUp(hasLeader: Bool) {
@@ -207,6 +216,8 @@ private struct ForwarderQueues: Sendable {
         case new
         /// Payments that may be repetitions.
         case repeatable
+        /// Requests with many payments.
+        case bulk
         /// Batches of streams, which must keep their order, and changes of streams.
         case stream
         /// Records of the audit log.
@@ -217,11 +228,10 @@ private struct ForwarderQueues: Sendable {
         case labels
         /// They may be as many as payments, and analysts must not wait for them.
         case outcomes
+        /// Outcomes that need no lookup.
+        case recentOutcomes
         /// A revocation must not wait for the look-ups of labels.
         case changes
-
-        /// Such a lane has at most one batch under way. Concurrent requests with payments have no order.
-        var keepsOrder: Bool { self != .new && self != .repeatable }
 
         init(_ proposal: Proposal) {
             self =
@@ -229,6 +239,8 @@ private struct ForwarderQueues: Sendable {
                 case .groups(let groups):
                     if groups.contains(where: { $0.stream != nil }) {
                         .stream
+                    } else if !proposal.isDecisions {
+                        .bulk
                     } else {
                         groups.contains { $0.mayBeKnown || !$0.allKeys.isEmpty } ? .repeatable : .new
                     }
@@ -274,7 +286,7 @@ private struct ForwarderQueues: Sendable {
         count += 1
         bytes += request.bytes
         noteDeadline(of: request)
-        self[Lane(request.proposal)].append(request)
+        self[request.lane].append(request)
     }
 
     private mutating func noteDeadline(of request: ForwardedRequest) {
@@ -310,20 +322,27 @@ private struct ForwarderQueues: Sendable {
     private func isDue(_ lane: Lane, _ limits: LeaderForwarder.Limits) -> Bool {
         guard !self[lane].isEmpty else { return false }
         let batches = underWay.values.count { $0.lane == lane }
-        return batches == 0 || batches == 1 && !lane.keepsOrder && self[lane].count >= limits.requestsForSecondBatch
+        guard batches == 1 else { return batches == 0 }
+        // Concurrent requests with payments have no order. Other lanes keep theirs by sending one batch at a time.
+        return switch lane {
+        case .new, .repeatable: self[lane].count >= limits.requestsForSecondBatch
+        case .bulk: true
+        default: false
+        }
     }
 
     private mutating func gather(_ lane: Lane, _ limits: LeaderForwarder.Limits) -> [ForwardedRequest] {
         var requests = [self[lane].removeFirst()]
         var records = requests[0].proposal.recordCount
         var bytes = requests[0].bytes
+        let maximumRecords = min(limits.recordsPerBatch, lane == .bulk ? limits.recordsPerBulkBatch : .max)
         // Proposals of other kinds are sent alone.
         while requests.count < requests[0].batchLimit, let next = self[lane].first,
             next.proposal.isJoinable(with: requests[0].proposal)
         {
             records += next.proposal.recordCount
             bytes += next.bytes
-            guard records <= limits.recordsPerBatch, bytes <= limits.bytesPerBatch else { break }
+            guard records <= maximumRecords, bytes <= limits.bytesPerBatch else { break }
             requests.append(self[lane].removeFirst())
         }
         return requests
@@ -367,7 +386,7 @@ private struct ForwarderQueues: Sendable {
             request.mayHaveBeenTaken = true
             request.proposal = request.proposal.markedAsRepetition()
         }
-        self[Lane(request.proposal)].prepend(request)
+        self[request.lane].prepend(request)
     }
 
     /// Removes and returns all requests whose deadline has passed.
@@ -391,6 +410,14 @@ private struct ForwarderQueues: Sendable {
 }
 
 extension Proposal {
+    fileprivate var reports: [OutcomeReport]? {
+        switch self {
+        case .outcomes(let reports): reports
+        case .numbered(_, let proposal): proposal.reports
+        default: nil
+        }
+    }
+
     /// What to say if an entry can't hold it.
     fileprivate var excess: InvalidField {
         let tooLarge = "are too large for one entry of the log, together with the reasons for their decisions"

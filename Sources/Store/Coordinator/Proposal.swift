@@ -127,6 +127,23 @@ extension Proposal {
     }
 
     var isPayments: Bool { if case .groups = self { true } else { false } }
+    var isOutcomes: Bool { if case .outcomes = self { true } else { false } }
+
+    /// Whether it has only payments for which customers wait.
+    var isDecisions: Bool {
+        guard case .groups(let groups) = self else { return false }
+        return groups.allSatisfy { $0.stream == nil && 1...Command.paymentsOfLiveRequest ~= $0.records.count }
+    }
+
+    /// Whether its sender can make rows faster than PostgreSQL takes them.
+    var isBulk: Bool {
+        switch self {
+        case .groups: !isDecisions
+        case .import: true
+        case .change(_, let change, _): change.rowCount > 1
+        default: false
+        }
+    }
 
     /// Whether both can be merged: two proposals of groups, of labels or of outcomes.
     func isJoinable(with other: Proposal) -> Bool {

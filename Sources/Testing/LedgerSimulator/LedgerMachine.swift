@@ -71,7 +71,9 @@ final class LedgerMachine: StateMachine, @unchecked Sendable {
         }
         sequencer.onTake = { self.observe($0) }
         let now: @Sendable () -> ContinuousClock.Instant = { self.instant }
-        let forwarder = LeaderForwarder(limits: world.shape.forwarding, now: now) { batch, proposal, leader, answer in
+        let isRecent: @Sendable (TransactionID) -> Bool = { [recent = sequencer.recentPayments] in recent[$0] != nil }
+        let forwarder = LeaderForwarder(limits: world.shape.forwarding, now: now, isRecent: isRecent) {
+            batch, proposal, leader, answer in
             guard leader == self.node.id else { return self.send(.forward(batch: batch, proposal), to: leader) }
             self.process?.sequencer.submit(proposal, reply: answer)
             self.wake()

@@ -392,6 +392,8 @@ final class MemoryBackend: GatewayBackend, LedgerBackend, PaymentBackend, Counte
         references.map { _ in nil }
     }
 
+    func recentID(ofReference reference: String) -> TransactionID? { nil }
+
     func report(_ reports: [OutcomeReport], by author: Author) -> Committed<[ReportResult]> {
         Committed(reports.map { _ in .accepted }, index: 1)
     }

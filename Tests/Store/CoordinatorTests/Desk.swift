@@ -22,6 +22,8 @@ final class Desk: Consensus, LedgerDatabase {
         var lookUps: [[TransactionID]] = []
         var known = KnownDuplicates.none
         var failure: String?
+        /// Unless nil, PostgreSQL stays at this entry.
+        var applied: LogIndex?
         /// Unless nil, the answers to look-ups wait here.
         var heldAnswers: [@Sendable () -> Void]?
     }
@@ -94,7 +96,7 @@ final class Desk: Consensus, LedgerDatabase {
 
     // MARK: PostgreSQL
 
-    var appliedIndex: LogIndex { lastIndex }
+    var appliedIndex: LogIndex { content.withLock { $0.applied } ?? lastIndex }
     var state: LedgerStoreState { .ready }
 
     func lookUp(_ question: LookUp, completion: @escaping @Sendable (Result<LookUp.Answer, any Error>) -> Void) {

@@ -1,4 +1,5 @@
 import API
+import Basics
 import Coordinator
 import Detection
 import Ledger
@@ -24,21 +25,43 @@ extension Responder {
         var fields = try DocumentFields(request.body)
         let given = fields.outcome(of: .unknown)
         try fields.finish()
-        let id = try await transactionID(request)
         var report = given!
-        report.id = id
-        let made = try await backend.payments.report([report], by: request.author)
+        let made = try await commit(&report, for: request)
+        let id = report.id
         let result = made.outcome[0]
         guard result != .unknownTransaction else { throw Problem(.notFound, "there is no transaction \(id)") }
         guard let fault = result.fault else {
             var answer = OutcomeAnswer(transactionID: "\(id)", status: OutcomeStatus(result), logIndex: made.index)
             answer.warnings = warnings(about: report)
-            return try .json(answer)
+            return try reply(answer)
         }
         let kind: Problem.Kind = if case .referenceTaken = result { .referenceReused } else { .outcomeDiffers }
         throw Problem(
             kind, "nothing was added to \(id): \(fault)", faults: [InputFault(field: fault.field, detail: fault.reason)]
         )
+    }
+
+    /// Gives the report the id of the payment in the path. This node usually knows that without asking the leader.
+    private func commit(_ report: inout OutcomeReport, for request: Request) async throws -> Committed<[ReportResult]> {
+        if let id = backend.payments.recentID(ofReference: try request.name()) {
+            report.id = id
+            let made = try await backend.payments.report([report], by: request.author)
+            if made.outcome[0] != .unknownTransaction { return made }
+        }
+        report.id = try await transactionID(request)
+        return try await backend.payments.report([report], by: request.author)
+    }
+
+    /// Outcomes are as many as payments, so the usual answer does not go through `Codable`.
+    private func reply(_ answer: OutcomeAnswer) throws -> Reply {
+        guard answer.warnings == nil else { return try .json(answer) }
+        var json = JSONWriter()
+        json.object { json in
+            json.field("log_index", answer.logIndex)
+            json.field("status", answer.status.rawValue)
+            json.field("transaction_id", answer.transactionID)
+        }
+        return Reply(.ok, json.bytes)
     }
 
     private func warnings(about report: OutcomeReport) -> [InputFault]? {

@@ -48,6 +48,7 @@ public protocol PaymentBackend: Sendable {
     func dryRun(_ submitted: SubmittedTransaction) async throws(BackendError) -> ScoredDecision
     func ids(ofReferences references: [String], consistency: ReadConsistency) async throws(BackendError)
         -> [TransactionID?]
+    func recentID(ofReference reference: String) -> TransactionID?
     func report(_ reports: [OutcomeReport], by author: Author) async throws(BackendError) -> Committed<[ReportResult]>
     func transaction(_ id: TransactionID, consistency: ReadConsistency) async throws(BackendError) -> TransactionView?
     func transactions(_ query: TransactionQuery) async throws(BackendError) -> Page<TransactionView, TransactionCursor>

@@ -64,6 +64,10 @@ public struct PaymentService: LedgerService {
         try await coordinator.ids(ofReferences: references, consistency: consistency)
     }
 
+    public func recentID(ofReference reference: String) -> TransactionID? {
+        coordinator.recentID(ofReference: reference)
+    }
+
     /// The most outcomes in one call.
     public static let outcomesPerRequest = 500
 

@@ -4,7 +4,7 @@ import Logging
 import Raft
 import Security
 
-/// Labels, reviews and outcomes.
+/// Labels and reviews.
 extension Sequencer {
     /// Nil before the lookup, and if payments were deleted since: an entry must not bring an erased one back. Nil
     /// too if one of them was amended since.
@@ -70,26 +70,6 @@ extension Sequencer {
             // Take them one by one, so that only the labels of the unreadable payment are refused.
             guard proposals.count > 1 else { return proposals[0].reply(.refused(.unreadable)) }
             for proposal in proposals { try take(labelsOf: [proposal], term: term) }
-        }
-    }
-
-    func take(_ next: QueuedProposal, _ reports: [OutcomeReport], term: Term) throws {
-        let keys = state.hasWholeIndex ? [] : reports.referenceKeys(sealer.blindIndex)
-        guard let known = payments(of: next) else {
-            return lookUp(LookUp(keys: keys, payments: reports.map(\.id), atLeast: folded), for: next)
-        }
-        let references = next.known ?? .none
-        guard state.isCovered(by: known, reports), keys.isEmpty || state.isCovered(by: references) else {
-            return next.reply(.refused(.lookUpUnavailable))
-        }
-        do throws(LedgerError) {
-            let taken = try state.takeOutcomes(
-                reports, known: known, references: references, nowMicroseconds: now, sealer: sealer)
-            let closing = state.reviewsThatClose(alertsOf: reports, taken.outcome, known: known, sealer: sealer)
-            try conclude(taken, .outcomes(taken.outcome), of: [next], closing: closing, known: known, term: term)
-        } catch {
-            logger.error("refused outcomes of what can't be opened", metadata: ["error": "\(error)"])
-            next.reply(.refused(.unreadable))
         }
     }
 

@@ -48,9 +48,8 @@ extension Sequencer {
         if let opened = try state.fold(command, answer, at: entry.index, sealer: sealer) {
             database.offer(opened, at: entry.index)
         }
-        if command.hasLiveDecisions { database.backgroundShare.noteDecisions() }
         if case .verify = command { digests.compute(state, at: entry.index) }
-        noteUnapplied(command.rowCount, at: entry.index)
+        noteCommitted(command, at: entry.index)
     }
 
     private func confirm(_ speculation: Speculation, at index: LogIndex) {
@@ -61,13 +60,16 @@ extension Sequencer {
             state.advance(to: index)
             digests.compute(committedFold.state, at: index)
         }
-        noteUnapplied(speculation.records, at: index)
+        noteCommitted(speculation.command, at: index)
         for (reply, outcome) in speculation.replies { reply(.committed(index, outcome)) }
         for reader in speculation.readers { reader.deliver() }
     }
 
-    private func noteUnapplied(_ records: Int, at index: LogIndex) {
-        unapplied.note(records, at: index)
+    private func noteCommitted(_ command: Command, at index: LogIndex) {
+        if command.hasLiveDecisions { database.backgroundShare.noteDecisions() }
+        // Until the index is whole, a payment in the log may be one that the databases leave out.
+        if state.control.hasWholeIndex { recentPayments.fold(command) }
+        unapplied.note(command.rowCount, at: index)
         unapplied.forget(through: database.appliedIndex)
     }
 
@@ -101,6 +103,7 @@ extension Sequencer {
         precondition(speculations.isEmpty, "a follower's fold runs ahead of nothing")
         guard fold.index > folded else { return }
         state = fold.state
+        recentPayments.removeAll()
         folded = fold.index
         foldedTerm = fold.term
         membership = fold.membership

@@ -11,12 +11,16 @@ extension Sequencer {
         var records = 0
         var bytes = 0
         let forgotten = forgottenIDs.madeBefore(in: state, now: clock.agreedTime)
+        let areDecisions = turns.wasOfDecisions
+        let maximumRecords =
+            !areDecisions && areDecisionsFlowing
+            ? min(limits.recordsBesideDecisions, limits.recordsPerEntry) : limits.recordsPerEntry
         while let next = waiting.first {
-            guard case .groups(let own) = next.proposal else { break }
+            guard case .groups(let own) = next.proposal, next.isDecisions == areDecisions else { break }
             records += next.proposal.recordCount
             bytes += next.proposal.byteCount
             if let first = proposals.first, first.goesAlone || next.goesAlone { break }
-            if !proposals.isEmpty, records > limits.recordsPerEntry || bytes > limits.bytesPerEntry { break }
+            if !proposals.isEmpty, records > maximumRecords || bytes > limits.bytesPerEntry { break }
             if own.contains(where: { state.needsLookUp($0, forgottenBefore: forgotten) }) {
                 // A proposal with a lookup result is taken alone. Those before it come first, to keep the order.
                 guard proposals.isEmpty else { break }

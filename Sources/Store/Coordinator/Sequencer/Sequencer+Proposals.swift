@@ -20,6 +20,7 @@ extension Sequencer {
                 return
             }
             guard !isHeld(), millisecondsToGather() == nil else { return }
+            giveTurn()
             try takeNext(term: term)
         }
     }
@@ -57,26 +58,6 @@ extension Sequencer {
     /// What the leader proposes by itself. Nobody waits for the answer.
     private func own(_ proposal: Proposal) -> QueuedProposal { QueuedProposal(proposal: proposal) { _ in } }
 
-    /// How much longer waiting proposals should wait for more; nil to take them now.
-    func millisecondsToGather() -> Int? {
-        guard case .leading = leadership, !waiting.isEmpty, speculations.count < limits.entriesAhead else { return nil }
-        let passed = Int(clock.monotonic() - lastEntry.atMicroseconds) / 1_000
-        guard lastEntry.records >= limits.recordsThatGather, passed < limits.gatherMilliseconds,
-            waiting.reduce(0, { $0 + $1.proposal.byteCount }) < limits.bytesThatHurry
-        else { return nil }
-        return limits.gatherMilliseconds - passed
-    }
-
-    /// Whether new proposals must wait.
-    func isHeld() -> Bool { isHeldByPostgres() || clock.standing == .unknown || !makeRoom() }
-
-    /// A slow PostgreSQL holds up new proposals. One that is away does not; then only the size of the log limits them.
-    private func isHeldByPostgres() -> Bool {
-        guard unapplied.count > limits.recordsUnapplied else { return false }
-        unapplied.forget(through: database.appliedIndex)
-        return unapplied.count > limits.recordsUnapplied && database.state == .ready
-    }
-
     /// Takes as many waiting proposals as one entry may hold.
     private func takeNext(term: Term) throws {
         try resealWaiting()
@@ -86,7 +67,7 @@ extension Sequencer {
             return answer(waiting.removeFirst(), with: first.answer, at: first.index, term: term)
         }
         switch next.proposal {
-        case .outcomes(let reports): try take(waiting.removeFirst(), reports, term: term)
+        case .outcomes: takeOutcomes(term: term)
         case .groups: try takeGroups(term: term)
         case .labels: try takeLabels(term: term)
         case .import(let batch): try take(waiting.removeFirst(), batch, term: term)
@@ -109,7 +90,7 @@ extension Sequencer {
             let time = state.timeMicroseconds
             let command = Command.verify(timeMicroseconds: time, id: id)
             onTake?(Take(proposal: next.proposal, outcome: .nothing, command: command, timeMicroseconds: time))
-            propose(command.encode(), rows: 0, undo: nil, replies: [(next.reply, .nothing)], term: term)
+            propose(command, as: command.encode(), undo: nil, replies: [(next.reply, .nothing)], term: term)
         }
     }
 
@@ -176,8 +157,7 @@ extension Sequencer {
                 proposal: .joined(proposals.map(\.proposal)), outcome: outcome, command: taken.command,
                 timeMicroseconds: max(now, state.timeMicroseconds), request: request, answer: replies.first?.outcome))
         if let command = taken.command, let undo = taken.undo {
-            if command.hasLiveDecisions { database.backgroundShare.noteDecisions() }
-            propose(payload, rows: command.rowCount, undo: undo, replies: replies, term: term)
+            propose(command, as: payload, undo: undo, replies: replies, term: term)
             return true
         }
         var replies = replies
@@ -193,16 +173,18 @@ extension Sequencer {
         return true
     }
 
-    /// For proposals whose entry is too large. Payments that were only taken together get an entry each.
+    /// For proposals whose entry is too large. Payments and outcomes that were only taken together get an entry each.
     private func refuseOrSeparate(_ proposals: [QueuedProposal]) {
+        let first = proposals[0].proposal
+        if proposals.count > 1, first.isPayments || first.isOutcomes { return separate(proposals) }
+        // Older nodes do not know the reason.
+        for proposal in proposals { proposal.reply(.refused(state.clusterVersion >= .v0_3 ? .tooLarge : .overloaded)) }
+    }
+
+    func separate(_ proposals: [QueuedProposal]) {
         for var proposal in proposals.reversed() {
-            if proposals.count > 1, case .groups = proposal.proposal {
-                proposal.goesAlone = true
-                waiting.prepend(proposal)
-            } else {
-                // Older nodes do not know the reason.
-                proposal.reply(.refused(state.clusterVersion >= .v0_3 ? .tooLarge : .overloaded))
-            }
+            proposal.goesAlone = true
+            waiting.prepend(proposal)
         }
     }
 
@@ -224,12 +206,12 @@ extension Sequencer {
     }
 
     private func propose(
-        _ payload: [UInt8], rows: Int, undo: LedgerUndo?,
+        _ command: Command, as payload: [UInt8], undo: LedgerUndo?,
         replies: [(reply: Reply, outcome: ProposalOutcome)], term: Term
     ) {
         sequence += 1
-        lastEntry = (clock.monotonic(), rows)
-        speculations.append(Speculation(sequence: sequence, undo: undo, records: rows, replies: replies))
+        lastEntry = (clock.monotonic(), command.rowCount)
+        speculations.append(Speculation(sequence: sequence, undo: undo, command: command, replies: replies))
         consensus.propose(payload, term: term, epoch: epoch) { [self, sequence] isTaken in
             if !isTaken { enter(.refused(sequence: sequence)) }
         }

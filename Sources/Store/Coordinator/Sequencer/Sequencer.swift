@@ -24,6 +24,12 @@ package final class Sequencer: @unchecked Sendable {
         package var gatherMilliseconds = 2
         package var recordsThatGather = 8
         package var bytesThatHurry = 256 << 10
+        /// Other proposals let decisions pass for so long, and outcomes gather meanwhile.
+        package var yieldMilliseconds = 15
+        /// While decisions come, batches are joined only up to this size.
+        package var recordsBesideDecisions = 256
+        /// The memory for `RecentPayments`.
+        package var recentBytes = 64 << 20
         /// After a fold, a follower lets further commits gather for so long, unless somebody waits for them.
         package var foldMilliseconds = 10
         package var recordsPerEntry = 8192
@@ -35,7 +41,7 @@ package final class Sequencer: @unchecked Sendable {
         /// The most proposals that may wait at the leader, and their bytes. More are refused.
         package var proposalsWaiting = 4096
         package var bytesWaiting = 256 << 20
-        /// New proposals wait while a connected PostgreSQL lacks more committed records than this.
+        /// Batches wait while a connected PostgreSQL lacks more committed records than this.
         package var recordsUnapplied = 200_000
         package var logBytes = 8 << 30
         /// The log bytes between two checkpoints. Limits how much a restart must fold again.
@@ -58,7 +64,13 @@ package final class Sequencer: @unchecked Sendable {
         var sealingKey: KeyID?
         /// An entry with this proposal and others was too large.
         var goesAlone = false
+        /// On the monotonic clock, in microseconds.
+        var queuedAt: Int64 = 0
         var reply: Reply
+
+        var isDecisions: Bool { proposal.isDecisions }
+        /// An entry keeps the answer to one numbered request.
+        var sharesEntries: Bool { !goesAlone && request == nil }
     }
 
     /// The messages to the sequencer's thread.
@@ -102,7 +114,7 @@ package final class Sequencer: @unchecked Sendable {
         var sequence: UInt64
         /// Nil for a verification, which changes nothing.
         var undo: LedgerUndo?
-        var records: Int
+        var command: Command
         var replies: [(reply: Reply, outcome: ProposalOutcome)]
         /// Reads that saw this entry as the newest.
         var readers: [Reader] = []
@@ -135,6 +147,7 @@ package final class Sequencer: @unchecked Sendable {
     package let digests: FoldDigests
     /// Whether this node leads and has folded all entries of earlier leaders.
     package let notices = LeadershipNotices()
+    package let recentPayments: RecentPayments
     private let onFailure: @Sendable (any Error) -> Void
     private let inbox = Monitor(Inbox())
     private let thread = Mutex<DedicatedThread?>(nil)
@@ -160,6 +173,7 @@ package final class Sequencer: @unchecked Sendable {
     var waiting: Deque<QueuedProposal> = []
     /// The entry that was proposed last.
     var lastEntry = (atMicroseconds: Int64(0), records: 0)
+    var turns = Turns()
     /// The cluster's time for the entry that is being made.
     var now: Int64 = 0
     /// Hears of everything that the leader takes. For the simulator's model.
@@ -189,6 +203,7 @@ package final class Sequencer: @unchecked Sendable {
         self.logger = logger
         self.onFailure = onFailure
         digests = FoldDigests(share: database.backgroundShare)
+        recentPayments = RecentPayments(maximumBytes: limits.recentBytes)
         state = fold.state
         folded = fold.index
         publishedIndex = Atomic(fold.index.rawValue)
@@ -244,7 +259,7 @@ package final class Sequencer: @unchecked Sendable {
         var (proposal, request) = (proposal, RequestNumber?.none)
         if case .numbered(let number, let content) = proposal { (proposal, request) = (content, number) }
         enter(
-            QueuedProposal(proposal: proposal, request: request) { [self] answer in
+            QueuedProposal(proposal: proposal, request: request, queuedAt: clock.monotonic()) { [self] answer in
                 inbox.withLock { inbox in
                     inbox.proposals -= 1
                     inbox.bytes -= bytes

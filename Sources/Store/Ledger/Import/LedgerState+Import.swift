@@ -214,15 +214,3 @@ private struct ImportDraft {
                 labelledAtMicroseconds: label.labelledAtMicroseconds))
     }
 }
-
-extension KnownPayment {
-    /// As a database will know it.
-    fileprivate init(_ record: LedgerRecord, _ models: JudgingModels) {
-        let judged = JudgedPayment(
-            model: record.scores.model == nil ? nil : models.active, isFlagged: record.ruling.isFlagged,
-            shadowModel: record.scores.shadow == nil ? nil : models.shadow,
-            isFlaggedByShadow: record.scores.shadow?.decision.isAlert ?? false)
-        self.init(userKey: record.userKey, body: record.body, judged: judged, verdict: nil)
-        ruling = record.ruling
-    }
-}

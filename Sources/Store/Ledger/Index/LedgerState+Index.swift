@@ -47,7 +47,7 @@ struct IndexUndo: Sendable {
 extension LedgerState {
     var hasRecords: Bool { control.clusterVersion >= .v0_4 }
 
-    func fingerprint(of id: TransactionID) -> UInt64? { records[entry: RecordKey(id)]?.content ?? ids[id] }
+    package func fingerprint(of id: TransactionID) -> UInt64? { records[entry: RecordKey(id)]?.content ?? ids[id] }
 
     /// Whether the payment is newer than so many of `PrivacyState.deletions`. False before version 0.4.
     public func wasStored(_ id: TransactionID, afterDeletions deletions: UInt64) -> Bool {
@@ -55,15 +55,13 @@ extension LedgerState {
         return payment.deletions >= deletions
     }
 
-    func knownKey(_ key: IdempotencyKey) -> KnownKey? {
+    /// The reference of a deleted payment stays until the next `RecordSweep`.
+    package func knownKey(_ key: IdempotencyKey) -> KnownKey? {
         guard let entry = records[entry: RecordKey(key)], let payments = entry.payments else { return keys[key] }
         let time: Int64 = if case .since(let start) = entry.lifetime { start } else { 0 }
         return KnownKey(
             first: payments.first, count: Int(payments.count), fingerprint: entry.content, acceptedAtMicroseconds: time)
     }
-
-    /// The payment that has this reference. One that was deleted keeps it until the next `RecordSweep`.
-    package func holder(ofReference key: IdempotencyKey) -> TransactionID? { knownKey(key)?.first }
 
     func outcome(ofLabel number: UInt64) -> LabelOutcome? {
         guard let entry = records[entry: RecordKey(.labelNumber, number)] else { return takenLabels[number] }

@@ -64,6 +64,23 @@ public struct KnownPayment: Sendable, Equatable {
         self.verdict = verdict
         self.alert = alert
     }
+
+    /// As a database knows it.
+    package init(_ record: LedgerRecord, _ models: JudgingModels, verdict: Verdict? = nil, alert: AlertStanding? = nil)
+    {
+        let scores = record.scores
+        let judged = JudgedPayment(
+            model: scores.model == nil ? nil : models.active, isFlagged: record.ruling.isFlagged,
+            shadowModel: scores.shadow == nil ? nil : models.shadow,
+            isFlaggedByShadow: scores.shadow?.decision.isAlert ?? false)
+        self.init(userKey: record.userKey, body: record.body, judged: judged, verdict: verdict, alert: alert)
+        ruling = record.ruling
+        fingerprint = record.fingerprint
+        let opinions = [(judged.model, scores.model?.probability), (judged.shadowModel, scores.shadow?.probability)]
+        for case (let model?, let probability?) in opinions {
+            predictions.append(ModelPrediction(model: model, probability: probability))
+        }
+    }
 }
 
 /// A database's answer about such payments.

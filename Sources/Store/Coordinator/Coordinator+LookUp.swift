@@ -1,0 +1,101 @@
+import Basics
+import Detection
+public import Ledger
+import LedgerStore
+import Raft
+
+/// What a request must know of stored payments. The state's index and `RecentPayments` answer first, so that a checkout
+/// never waits for a PostgreSQL. That is asked only about older payments.
+extension Coordinator {
+    /// So many reads of the index take the ledger's thread a few milliseconds.
+    private static let keysOfRead = 200
+
+    /// The id of the stored payment with each reference; nil where there is none.
+    public func ids(
+        ofReferences references: [String], consistency: ReadConsistency = .linearizable
+    ) async throws(BackendError) -> [TransactionID?] {
+        let keys = references.map { IdempotencyKey(reference: $0.inNormalForm, blindIndex) }
+        let known = try await knownKeys(among: keys, consistency)
+        return keys.map { known[$0]?.first }
+    }
+
+    /// Never waits. The payment may have been deleted by an entry that this node has yet to fold.
+    public func recentID(ofReference reference: String) -> TransactionID? {
+        sequencer.recentPayments.holder(ofReference: IdempotencyKey(reference: reference.inNormalForm, blindIndex))
+    }
+
+    func knownKeys(
+        among keys: [IdempotencyKey], _ consistency: ReadConsistency
+    ) async throws(BackendError) -> [IdempotencyKey: KnownKey] {
+        var found: [IdempotencyKey: KnownKey] = [:]
+        let rest = try await readIndex(keys, consistency, into: &found) { [sequencer] key, state in
+            guard let known = state.knownKey(key) else { return .absent }
+            // The index keeps a deleted payment's reference for a while.
+            let isStored = state.control.privacy.deletions == 0 || sequencer.recentPayments[known.first] != nil
+            return isStored ? .found(known) : .unknown
+        }
+        guard !rest.isEmpty else { return found }
+        let stored = try await query(consistency) {
+            try await $0.lookUp(ids: [], keys: rest, atLeast: $1, deadline: $2)
+        }
+        return found.merging(stored.keys) { $1 }
+    }
+
+    struct FoundPayment: Sendable {
+        /// The newest: see `Amendment`.
+        let body: [UInt8]
+        let fingerprint: UInt64
+        let outcome: OutcomeReport?
+        let decision: ScoredDecision
+    }
+
+    /// With all that was acknowledged before the call.
+    func storedPayments(among ids: [TransactionID]) async throws(BackendError) -> [TransactionID: FoundPayment] {
+        var found: [TransactionID: FoundPayment] = [:]
+        let rest = try await readIndex(ids, .linearizable, into: &found) { [sequencer] id, state in
+            guard let recent = sequencer.recentPayments[id] else {
+                return state.fingerprint(of: id) == nil ? .absent : .unknown
+            }
+            let record = recent.record
+            return .found(
+                FoundPayment(
+                    body: recent.body, fingerprint: record.fingerprint, outcome: recent.outcome,
+                    decision: ScoredDecision(decision: record.decision, score: record.score, reasons: record.reasons)))
+        }
+        guard !rest.isEmpty else { return found }
+        let rows = try await query(.linearizable) {
+            try await $0.transactions(listed: rest.map(\.rawValue), atLeast: $1, deadline: $2)
+        }
+        for row in rows {
+            found[row.id] = FoundPayment(
+                body: row.body, fingerprint: row.fingerprint, outcome: row.outcome, decision: row.scored)
+        }
+        return found
+    }
+
+    private enum IndexAnswer<Value: Sendable>: Sendable {
+        case found(Value)
+        case absent
+        /// Only a database can say.
+        case unknown
+    }
+
+    /// Returns the keys that remain unknown.
+    private func readIndex<Key: Sendable, Value: Sendable>(
+        _ keys: [Key], _ consistency: ReadConsistency, into found: inout [Key: Value],
+        _ look: @escaping @Sendable (Key, LedgerState) -> IndexAnswer<Value>
+    ) async throws(BackendError) -> [Key] {
+        guard !keys.isEmpty, known({ $0.hasWholeIndex }) else { return keys }
+        try await folded(consistency, deadline: requestDeadline)
+        var unknown: [Key] = []
+        for start in stride(from: 0, to: keys.count, by: Self.keysOfRead) {
+            let part = keys[start...].prefix(Self.keysOfRead)
+            let answers = try await read { state, _ in part.map { look($0, state) } }
+            for (key, answer) in zip(part, answers) {
+                if case .found(let value) = answer { found[key] = value }
+                if case .unknown = answer { unknown.append(key) }
+            }
+        }
+        return unknown
+    }
+}

@@ -1,0 +1,144 @@
+import DequeModule
+package import Detection
+package import Ledger
+import Synchronization
+
+/// The latest committed payments, so that their outcomes and repetitions need no PostgreSQL.
+///
+/// Both usually come within seconds. Every node keeps the payments as it folds them, so a new leader has them too. This
+/// is a cache and no part of the replicated state: it has a payment as a database has it at the folded entry, or not at
+/// all. Bodies stay sealed and reach no file, so an erasure or a new key only has to empty it.
+package final class RecentPayments: Sendable {
+    package struct Payment: Sendable {
+        package let record: LedgerRecord
+        fileprivate let models: JudgingModels
+        package fileprivate(set) var outcome: OutcomeReport?
+        package fileprivate(set) var verdict: Verdict?
+        fileprivate var amendedBody: [UInt8]?
+        fileprivate var standing = AlertStanding.new
+
+        /// The newest: see `Amendment`.
+        package var body: [UInt8] { amendedBody ?? record.body }
+
+        /// Enough for an outcome. A label also needs the sources and times of earlier labels.
+        package var known: KnownPayment {
+            var known = KnownPayment(record, models, verdict: verdict, alert: record.ruling.isAlert ? standing : nil)
+            known.body = body
+            known.outcome = outcome
+            return known
+        }
+    }
+
+    /// Payments are forgotten in pages. New ones thus go to tables that fit the processor's cache.
+    private struct Page {
+        var payments: [Payment] = []
+        var positions: [TransactionID: Int] = [:]
+        var references: [IdempotencyKey: TransactionID] = [:]
+        var earliestMicroseconds = Int64.max
+        var bytes = 0
+    }
+
+    private static let pageCount = 32
+
+    private let maximumBytes: Int
+    /// Newest first.
+    private let pages = Mutex<Deque<Page>>([])
+
+    package init(maximumBytes: Int) { self.maximumBytes = maximumBytes }
+
+    package subscript(id: TransactionID) -> Payment? {
+        pages.withLock { pages in Self.find(id, in: pages).map { pages[$0.page].payments[$0.position] } }
+    }
+
+    package func holder(ofReference key: IdempotencyKey) -> TransactionID? {
+        pages.withLock { pages in
+            for page in pages.indices {
+                if let id = pages[page].references[key] { return id }
+            }
+            return nil
+        }
+    }
+
+    package func removeAll() { pages.withLock { $0 = [] } }
+
+    /// To be called for each committed entry, in order.
+    package func fold(_ command: Command) {
+        pages.withLock { pages in
+            switch command {
+            case .transactions(_, let groups, let models):
+                for group in groups {
+                    for record in group.records { add(Payment(record: record, models: models), to: &pages) }
+                }
+            case .outcomes(_, let outcomes): for outcome in outcomes { Self.fold(outcome, &pages) }
+            case .labels(_, let labels): Self.fold(labels, &pages)
+            case .import(_, let batch): Self.fold(batch.labels.map(\.label), &pages)
+            case .reviews(_, let reviews):
+                Self.fold(reviews.compactMap(\.label), &pages)
+                for review in reviews {
+                    guard let (page, position) = Self.find(review.id, in: pages) else { continue }
+                    pages[page].payments[position].standing = review.standing
+                }
+            case .change(let time, _, let change): Self.fold(change, at: time, &pages)
+            case .verify, .audit, .answer: break
+            }
+            var bytes = pages.indices.reduce(0) { $0 + pages[$1].bytes }
+            while bytes > maximumBytes { bytes -= pages.removeLast().bytes }
+        }
+    }
+
+    private static func find(_ id: TransactionID, in pages: Deque<Page>) -> (page: Int, position: Int)? {
+        for page in pages.indices {
+            if let position = pages[page].positions[id] { return (page, position) }
+        }
+        return nil
+    }
+
+    private func add(_ payment: consuming Payment, to pages: inout Deque<Page>) {
+        if pages.isEmpty || pages[0].bytes > maximumBytes / Self.pageCount {
+            var page = Page()
+            page.payments.reserveCapacity(pages.first?.payments.count ?? 0)
+            page.positions.reserveCapacity(page.payments.capacity)
+            pages.prepend(page)
+        }
+        Self.add(payment, to: &pages[0])
+    }
+
+    private static func add(_ payment: consuming Payment, to page: inout Page) {
+        let id = payment.record.id
+        page.positions[id] = page.payments.count
+        for reference in payment.record.references { page.references[reference] = id }
+        page.earliestMicroseconds = min(page.earliestMicroseconds, payment.record.occurredAtMicroseconds)
+        // The constant is for the two tables and the allocator.
+        page.bytes += MemoryLayout<Payment>.stride + payment.record.body.count + payment.record.reasons.count + 256
+        page.payments.append(payment)
+    }
+
+    private static func fold(_ outcome: LedgerOutcome, _ pages: inout Deque<Page>) {
+        guard let (page, position) = find(outcome.report.id, in: pages) else { return }
+        pages[page].payments[position].outcome = outcome.report
+        guard let amendment = outcome.amendment else { return }
+        pages[page].payments[position].amendedBody = amendment.body
+        pages[page].bytes += amendment.body.count
+        if let reference = amendment.reference { pages[page].references[reference] = outcome.report.id }
+    }
+
+    private static func fold(_ labels: [LedgerLabel], _ pages: inout Deque<Page>) {
+        for label in labels {
+            if let (page, position) = find(label.id, in: pages) {
+                pages[page].payments[position].verdict = label.verdict
+            }
+        }
+    }
+
+    private static func fold(_ change: any Change, at time: Int64, _ pages: inout Deque<Page>) {
+        if case .activate? = change as? KeyChange { pages = [] }
+        switch change as? PrivacyChange {
+        case .erase: pages = []
+        case .expire(let expiry):
+            let verdicts: [Verdict?] = [nil, .fraud, .legitimate]
+            let cutoff = verdicts.reduce(Int64.min) { max($0, expiry.policy.cutoff(for: $1, at: time)) }
+            pages.removeAll { $0.earliestMicroseconds <= cutoff }
+        default: break
+        }
+    }
+}

@@ -1,0 +1,74 @@
+import Basics
+import DequeModule
+import Ledger
+import Logging
+import Raft
+import Security
+
+/// Outcomes of `RecentPayments` share an entry. Those of older payments are looked up first, as labels are.
+extension Sequencer {
+    /// Takes the outcomes at the head of the queue.
+    func takeOutcomes(term: Term) {
+        var proposals: [QueuedProposal] = []
+        var reports: [OutcomeReport] = []
+        var known = KnownPayments(through: folded)
+        var bytes = 0
+        while let next = waiting.first, case .outcomes(let own) = next.proposal {
+            bytes += next.proposal.byteCount
+            if let first = proposals.first {
+                let fits = reports.count + own.count <= limits.recordsPerEntry && bytes <= limits.bytesPerEntry
+                guard fits, first.sharesEntries, next.sharesEntries else { break }
+            }
+            guard addRecentPayments(of: own, to: &known) else {
+                guard proposals.isEmpty else { break }
+                return takeAfterLookUp(waiting.removeFirst(), own, term: term)
+            }
+            proposals.append(waiting.removeFirst())
+            reports += own
+        }
+        take(reports, of: proposals, known: known, references: .none, term: term)
+    }
+
+    /// False if only a database can say what one of the payments is.
+    private func addRecentPayments(of reports: [OutcomeReport], to known: inout KnownPayments) -> Bool {
+        // They have only what is committed.
+        guard state.control.hasWholeIndex, speculations.isEmpty else { return false }
+        for report in reports {
+            if let payment = recentPayments[report.id] {
+                known.payments[report.id] = payment.known
+            } else if state.fingerprint(of: report.id) != nil {
+                return false
+            }
+        }
+        return true
+    }
+
+    private func takeAfterLookUp(_ next: QueuedProposal, _ reports: [OutcomeReport], term: Term) {
+        let keys = state.hasWholeIndex ? [] : reports.referenceKeys(sealer.blindIndex)
+        guard let known = payments(of: next) else {
+            return lookUp(LookUp(keys: keys, payments: reports.map(\.id), atLeast: folded), for: next)
+        }
+        let references = next.known ?? .none
+        guard state.isCovered(by: known, reports), keys.isEmpty || state.isCovered(by: references) else {
+            return next.reply(.refused(.lookUpUnavailable))
+        }
+        take(reports, of: [next], known: known, references: references, term: term)
+    }
+
+    private func take(
+        _ reports: [OutcomeReport], of proposals: [QueuedProposal], known: KnownPayments, references: KnownDuplicates,
+        term: Term
+    ) {
+        turns.sharedOutcomesAt = reports.count > 1 ? clock.monotonic() : nil
+        do throws(LedgerError) {
+            let taken = try state.takeOutcomes(
+                reports, known: known, references: references, nowMicroseconds: now, sealer: sealer)
+            let closing = state.reviewsThatClose(alertsOf: reports, taken.outcome, known: known, sealer: sealer)
+            try conclude(taken, .outcomes(taken.outcome), of: proposals, closing: closing, known: known, term: term)
+        } catch {
+            guard proposals.count == 1 else { return separate(proposals) }
+            logger.error("refused outcomes of what can't be opened", metadata: ["error": "\(error)"])
+            proposals[0].reply(.refused(.unreadable))
+        }
+    }
+}

@@ -1,0 +1,82 @@
+import Basics
+import DequeModule
+import Ledger
+import LedgerStore
+import Raft
+
+/// Decides which of the waiting proposals make the next entry, and when.
+///
+/// A customer waits for a decision, so decisions go first. Any other proposal lets them pass for `yieldMilliseconds`, and
+/// then gets every second entry. Proposals that must keep their order never wait here together: see `LeaderForwarder`.
+extension Sequencer {
+    /// Times are on the monotonic clock, in microseconds.
+    struct Turns {
+        var wasOfDecisions = false
+        var decisionsAt: Int64?
+        /// Nil unless the last entry of outcomes had several.
+        var sharedOutcomesAt: Int64?
+        /// How far PostgreSQL was when it last moved, while it lags.
+        var databaseProgress: (applied: LogIndex, at: Int64)?
+    }
+
+    /// A PostgreSQL that applies nothing for so long is frozen, not slow.
+    private static let frozenMilliseconds = 3_000
+
+    var areDecisionsFlowing: Bool { milliseconds(since: turns.decisionsAt) < 100 }
+
+    private func milliseconds(since time: Int64?) -> Int { time.map { Int(clock.monotonic() - $0) / 1_000 } ?? .max }
+
+    /// Moves the proposals of the next entry to the head of the queue.
+    func giveTurn() {
+        let holdsRows = isHeldByPostgres()
+        func isOther(_ queued: QueuedProposal) -> Bool { !queued.isDecisions && !(holdsRows && queued.proposal.isBulk) }
+        let other = waiting.first(where: isOther)
+        let isOthersTurn =
+            other != nil && turns.wasOfDecisions && milliseconds(since: other?.queuedAt) >= limits.yieldMilliseconds
+        turns.wasOfDecisions = !isOthersTurn && waiting.contains(where: \.isDecisions)
+        if turns.wasOfDecisions {
+            turns.decisionsAt = clock.monotonic()
+            moveToHead { $0.isDecisions }
+        } else if other?.proposal.isOutcomes == true {
+            moveToHead { $0.proposal.isOutcomes }
+        } else {
+            moveToHead(where: isOther)
+        }
+    }
+
+    private func moveToHead(where isChosen: (QueuedProposal) -> Bool) {
+        guard waiting.drop(while: isChosen).contains(where: isChosen) else { return }
+        waiting = waiting.filter(isChosen) + waiting.filter { !isChosen($0) }
+    }
+
+    /// How much longer waiting proposals should wait for more; nil to take them now.
+    func millisecondsToGather() -> Int? {
+        guard case .leading = leadership, !waiting.isEmpty, speculations.count < limits.entriesAhead else { return nil }
+        var rest = 0
+        if waiting.allSatisfy(\.proposal.isOutcomes) {
+            // The next decision would wait for the commit of their entry.
+            if areDecisionsFlowing { rest = limits.yieldMilliseconds - milliseconds(since: turns.sharedOutcomesAt) }
+        } else if lastEntry.records >= limits.recordsThatGather, turns.wasOfDecisions || !areDecisionsFlowing {
+            rest = limits.gatherMilliseconds - milliseconds(since: lastEntry.atMicroseconds)
+        }
+        return rest > 0 && waiting.reduce(0, { $0 + $1.proposal.byteCount }) < limits.bytesThatHurry ? rest : nil
+    }
+
+    /// Whether all waiting proposals must wait longer.
+    func isHeld() -> Bool {
+        // Without the whole index, PostgreSQL must have each payment before memory forgets it.
+        if isHeldByPostgres(), !state.control.hasWholeIndex || waiting.allSatisfy(\.proposal.isBulk) { return true }
+        return clock.standing == .unknown || !makeRoom()
+    }
+
+    /// A slow PostgreSQL holds up proposals with many rows. One that is away does not; then only the size of the log
+    /// limits them.
+    private func isHeldByPostgres() -> Bool {
+        guard unapplied.count > limits.recordsUnapplied else { return false }
+        let applied = database.appliedIndex
+        unapplied.forget(through: applied)
+        guard unapplied.count > limits.recordsUnapplied, database.state == .ready else { return false }
+        if turns.databaseProgress?.applied != applied { turns.databaseProgress = (applied, clock.monotonic()) }
+        return !state.control.hasWholeIndex || milliseconds(since: turns.databaseProgress?.at) < Self.frozenMilliseconds
+    }
+}

@@ -1,0 +1,109 @@
+import Basics
+import Coordinator
+import Detection
+import Ledger
+import Raft
+import RaftLog
+import Security
+import Synchronization
+import Testing
+
+/// PostgreSQL answers no look-up in these tests.
+@Suite struct SequencerCheckoutTests {
+    private let desk = Desk()
+    private let answers = Answers()
+
+    private func leader(_ adjust: (inout Sequencer.Limits) -> Void = { _ in }) -> SteppedNode {
+        var limits = Sequencer.Limits()
+        limits.gatherMilliseconds = 0
+        limits.yieldMilliseconds = 0
+        adjust(&limits)
+        desk.content.withLock { $0.heldAnswers = [] }
+        let node = SteppedNode(desk, limits: limits)
+        node.lead(term: 1)
+        node.submit(.change(author: "ada", VersionChange(to: .v0_4)))
+        return node
+    }
+
+    private func outcome(_ number: UInt128, _ outcome: PaymentOutcome = .authorised) -> Proposal {
+        .outcomes([OutcomeReport(id: TransactionID(rawValue: number), outcome: outcome, code: nil)])
+    }
+
+    private func batch(from first: Int) -> Proposal {
+        .groups([ProposedGroup(records: (first..<first + 20).flatMap { desk.group($0).records }, mayBeKnown: false)])
+    }
+
+    private func result(_ number: Int) -> ReportResult? {
+        if case .committed(_, .outcomes(let results))? = answers[number] { results.first } else { nil }
+    }
+
+    private var lookUps: Int { desk.content.withLock { $0.heldAnswers?.count ?? 0 } }
+
+    /// Submits them together, and describes the entries that they become.
+    private func entries(of proposals: [Proposal], at node: SteppedNode) throws -> [String] {
+        let start = desk.content.withLock { $0.log.count }
+        for (number, proposal) in proposals.enumerated() {
+            node.sequencer.submit(proposal, reply: answers.reply(number))
+        }
+        node.work()
+        return try desk.content.withLock { $0.log }[start...].map { entry in
+            switch try Command.decode(entry.payload) {
+            case .transactions(_, let groups, _): "\(groups.flatMap(\.records).count) payments"
+            case .outcomes(_, let outcomes): "\(outcomes.count) outcomes"
+            default: "other"
+            }
+        }
+    }
+
+    @Test func `outcomes of recent payments share an entry and need no database`() throws {
+        let node = leader()
+        for number in 1...3 { node.pay(number) }
+        node.submit(outcome(3))
+        let reports = [outcome(1), outcome(2), outcome(3), outcome(3, .declined), outcome(9)]
+        #expect(try entries(of: reports, at: node) == ["2 outcomes"])
+        #expect((0..<5).map(result) == [.accepted, .accepted, .unchanged, .conflict, .unknownTransaction])
+        #expect(lookUps == 0)
+    }
+
+    @Test func `a new leader knows the payments of the one before`() throws {
+        leader().pay(1)
+        let next = SteppedNode(desk)
+        next.lead(term: 2)
+        #expect(try entries(of: [outcome(1)], at: next) == ["1 outcomes"])
+    }
+
+    @Test func `the outcome of an older payment is looked up, and holds up no other`() throws {
+        let node = leader { $0.recentBytes = 4_000 }
+        for number in 1...20 { node.pay(number) }
+        #expect(try entries(of: [outcome(1), outcome(20)], at: node) == ["1 outcomes"])
+        #expect(result(0) == nil && result(1) == .accepted && lookUps == 1)
+    }
+
+    @Test func `an outcome does not bring an erased payment back`() throws {
+        let node = leader()
+        node.pay(1)
+        let user = desk.blindIndex.index("ada", in: .user)
+        node.submit(.change(author: "ada", PrivacyChange.erase(request: 1, userKeys: [user], payments: 1, unread: [])))
+        #expect(node.state.privacy.deletions == 1)
+        #expect(try entries(of: [outcome(1)], at: node).isEmpty)
+    }
+
+    @Test func `decisions pass a batch, which then gets its turn`() throws {
+        let node = leader()
+        let mixed = [batch(from: 100), .groups([desk.group(1)]), .groups([desk.group(2)])]
+        #expect(try entries(of: mixed, at: node) == ["2 payments", "20 payments"])
+        node.pay(3)
+        #expect(
+            try entries(of: [.groups([desk.group(4)]), batch(from: 200)], at: node) == ["20 payments", "1 payments"])
+    }
+
+    @Test func `a slow database holds up only batches`() throws {
+        let node = leader { $0.recordsUnapplied = 5 }
+        desk.content.withLock { $0.applied = .zero }
+        node.submit(batch(from: 100))
+        let mixed = [batch(from: 200), outcome(100), .groups([desk.group(1)])]
+        #expect(try entries(of: mixed, at: node) == ["1 payments", "1 outcomes"])
+        desk.content.withLock { $0.applied = nil }
+        #expect(try entries(of: [], at: node) == ["20 payments"])
+    }
+}
