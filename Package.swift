@@ -377,7 +377,7 @@ let package = Package(
         .tests("Fraud/Detection", ["SimulatedStore", "Basics"]),
         .tests("Fraud/Training", ["API", "PaymentTables", "Tables", "Detection", "Generator", "Security", "Basics"]),
         .tests("Fraud/Generator", ["Detection"]),
-        .tests("Base/Postgres", ["PostgresFixture", logging]),
+        .tests("Base/Postgres", ["PostgresFixture", "Basics", logging]),
         .tests("Base/Kafka", ["CRdkafka", "SocketFixture", logging]),
         .tests(
             "Store/Ledger", ["Raft", "Detection", "Generator", "Security", "Basics", "LedgerFixture", "ModelFixture"]),

@@ -57,6 +57,13 @@ public final class PostgresInterrupter: Sendable {
         }
     }
 
+    /// Closes the present connections, and allows new ones.
+    func disconnect() {
+        state.withLock { state in
+            for socket in state.sockets { _ = shutdown(socket, Int32(SHUT_RDWR)) }
+        }
+    }
+
     var isInterrupted: Bool { state.withLock { $0.isInterrupted } }
 
     func watch(_ socket: Int32) {

@@ -4,7 +4,10 @@ import Glibc
 
 /// A session with a server over libpq. Every call blocks. One thread at a time may use it.
 public final class PostgresConnection {
-    let handle: OpaquePointer
+    /// Nil for a remote session. libpq treats that as a lost connection.
+    let handle: OpaquePointer?
+    /// Runs the statements in place of libpq.
+    package private(set) var remote: (any RemotePostgresSession)?
     /// The process that serves this session. Behind a proxy it is not the one that the handshake names.
     public private(set) var backendProcessID: Int32 = 0
     private let configuration: PostgresConfiguration
@@ -54,7 +57,17 @@ public final class PostgresConnection {
         guard PQsetnonblocking(handle, 1) == 0 else { throw currentError() }
     }
 
+    /// A connection that can only read. It has no COPY, no COMMIT and no scripts of several statements.
+    package init(remote: any RemotePostgresSession) {
+        self.remote = remote
+        handle = nil
+        socket = -1
+        configuration = PostgresConfiguration(connectionString: "", applicationName: "")
+        interrupter = PostgresInterrupter()
+    }
+
     deinit {
+        guard handle != nil else { return }
         interrupter.forget(socket)
         close(socket)
         PQfinish(handle)
@@ -62,7 +75,8 @@ public final class PostgresConnection {
 
     /// Another session with the same settings, which the same interrupter ends.
     public func sibling() throws(PostgresError) -> PostgresConnection {
-        try PostgresConnection(configuration, interrupter: interrupter)
+        precondition(remote == nil, "a remote session has no sibling")
+        return try PostgresConnection(configuration, interrupter: interrupter)
     }
 
     /// The server's version, such as 150004.
@@ -84,6 +98,10 @@ public final class PostgresConnection {
 
     /// Runs a script of one or more statements without parameters and ignores the results.
     public func execute(_ script: String) throws(PostgresError) {
+        if remote != nil {
+            try query(script)
+            return
+        }
         guard PQsendQuery(handle, script) == 1 else { throw currentError() }
         _ = try lastResult()
     }
@@ -91,6 +109,7 @@ public final class PostgresConnection {
     /// Runs one statement with parameters and returns its rows. It is prepared at its first use on this connection.
     @discardableResult
     public func query(_ sql: String, _ parameters: [PostgresParameter] = []) throws(PostgresError) -> PostgresResult {
+        if let remote { return try remote.run(RemoteStatement(sql, parameters)) }
         let name = try preparedName(for: sql, parameters)
         guard send(sql, name: name, parameters) == 1 else { throw currentError() }
         return PostgresResult(try lastResult())

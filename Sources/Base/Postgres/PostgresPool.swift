@@ -93,6 +93,11 @@ public final class PostgresPool: Sendable {
         }
     }
 
+    /// Closes the present connections. Running jobs see a lost connection, so they release what they hold.
+    package func disconnect() {
+        for worker in workers { worker.interrupter.disconnect() }
+    }
+
     /// Fails waiting jobs, interrupts running ones and ends the threads.
     public func close() {
         let left = queue.update { queue -> ArraySlice<Job> in

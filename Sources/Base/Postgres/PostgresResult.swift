@@ -4,7 +4,7 @@ import CLibpq
 ///
 /// Reading a column as the wrong type, or a null as a value, throws `PostgresError.Kind.unexpectedResult`.
 public final class PostgresResult {
-    private let handle: OpaquePointer
+    let handle: OpaquePointer
 
     init(_ handle: OpaquePointer) { self.handle = handle }
 
@@ -163,6 +163,8 @@ public enum PostgresParameter: Sendable, Equatable {
     case uuidArray([UInt128])
     /// Microseconds since 1970 UTC.
     case timestampArray([Int64])
+    /// The binary form of a value, and the object identifier of its type.
+    case binary(type: UInt32, bytes: [UInt8])
 
     var typeOID: UInt32 {
         switch self {
@@ -178,6 +180,7 @@ public enum PostgresParameter: Sendable, Equatable {
         case .byteaArray: TypeOID.byteaArray
         case .uuidArray: TypeOID.uuidArray
         case .timestampArray: TypeOID.timestamptzArray
+        case .binary(let type, _): type
         }
     }
 
@@ -187,7 +190,7 @@ public enum PostgresParameter: Sendable, Equatable {
         case .int4(let value): bytes.appendBigEndian(value)
         case .int8(let value): bytes.appendBigEndian(value)
         case .text(let value): bytes.append(contentsOf: value.utf8)
-        case .bytea(let value): bytes.append(contentsOf: value)
+        case .bytea(let value), .binary(_, let value): bytes.append(contentsOf: value)
         case .uuid(let value): bytes.appendBigEndian(value)
         case .timestamp(let value): bytes.appendBigEndian(PostgresEpoch.encode(value))
         case .int4Array(let values):
