@@ -12,6 +12,7 @@ extension PrometheusRegistry {
             "apply_lag_entries": "Committed entries that this node's PostgreSQL lacks.",
             "apply_reconnections_total": "Lost connections to PostgreSQL that came back.",
             "apply_rows_total": "Payments written to this node's PostgreSQL.",
+            "relayed_reads_total": "Reads and look-ups of this node that another member's PostgreSQL answered.",
             "delivery_attempt_seconds": "Duration of an attempt to deliver an alert.",
             "delivery_attempts_total": "Attempts to deliver an alert, by channel and outcome.",
             "delivery_circuit": "A channel's circuit breaker: 0 closed, 1 half open, 2 open.",

@@ -27,14 +27,15 @@ extension Coordinator {
         try await read(consistency) { state, _ in state.control }
     }
 
-    /// Reads this node's PostgreSQL for a client.
+    /// Reads PostgreSQL for a client. A linearizable read uses another member's while this node's is away.
     package func query<Value: Sendable>(
         _ consistency: ReadConsistency,
         _ body: (LedgerStore, _ atLeast: LogIndex, _ deadline: ContinuousClock.Instant) async throws -> Value
     ) async throws(BackendError) -> Value {
         let deadline = requestDeadline
         let floor = try await freshness(consistency, deadline: deadline)
-        return try await reading { try await body(store, floor, deadline) }
+        if consistency == .local { return try await reading { try await body(store, floor, deadline) } }
+        return try await relaying { try await body(store, floor, deadline) }
     }
 
     /// This node's digest at the index of a verification. Waits briefly for it; nil if the node has not reached the
@@ -113,6 +114,11 @@ extension Coordinator {
         } catch {
             throw .unavailable(reason: "this node is stopping", retryAfterSeconds: 1)
         }
+    }
+
+    /// As `reading`, but through another member while this node's PostgreSQL is away.
+    package func relaying<Value: Sendable>(_ body: () async throws -> Value) async throws(BackendError) -> Value {
+        try await reading { try await store.relaying(body) }
     }
 
     package func reading<Value: Sendable>(_ body: () async throws -> Value) async throws(BackendError) -> Value {

@@ -163,6 +163,7 @@ public final class Coordinator: Sendable {
         // Consensus reports only later commits. A leader may need a snapshot before it can commit anything, and that waits
         // for a database that has lost its last entries.
         store.commitAdvanced(to: foldedIndex)
+        store.startRelay(over: MemberNetwork(coordinator: self))
         sequencer.start()
     }
 
@@ -186,6 +187,7 @@ extension Coordinator: ReplicaDelegate {
 
     public func received(_ content: [UInt8], from peer: NodeID) {
         do {
+            if content.first == RelayMessage.marker { return try store.receiveRelayed(content, from: peer) }
             switch try content.withUnsafeBytes({ try CoordinatorMessage.decode($0) }) {
             case .forward(let batch, let proposal):
                 sequencer.submit(proposal) { [replica] answer in

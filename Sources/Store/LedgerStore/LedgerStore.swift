@@ -28,6 +28,10 @@ public final class LedgerStore: Sendable {
     /// One connection: requests for cases take turns at the index, and must keep no other read waiting meanwhile.
     let casePool: PostgresPool
     let caseIndex: Mutex<CaseIndex>
+    /// Nil for a store outside a cluster.
+    let relay = Mutex<ReadRelay?>(nil)
+    let readConfiguration: PostgresConfiguration
+    let logger: Logger
     private let interrupter = PostgresInterrupter()
     let connectionString: String
     private let thread: DedicatedThread
@@ -59,6 +63,8 @@ public final class LedgerStore: Sendable {
                 "max_parallel_workers_per_gather": "0",
             ])
         try reading.validate()
+        readConfiguration = reading
+        self.logger = logger
         connectionString = options.connectionString
         pace = options.pace
         pool = PostgresPool(
@@ -160,15 +166,32 @@ public final class LedgerStore: Sendable {
         guard allowed.contains(limit) else { throw .invalidLimit(limit, allowed: allowed) }
     }
 
-    /// Reads once the index is applied; and again if the database that answers has lost it meanwhile.
-    func read<Value: Sendable>(
+    /// Returns a value, and the last entry in the database that it was read from. It may run more than once, even at the
+    /// same time.
+    package typealias ReadBody<Value> = @Sendable (PostgresConnection) throws -> (Value, applied: LogIndex)
+
+    /// Reads from a database that has applied the index. That is this node's, except inside `relaying`.
+    package func read<Value: Sendable>(
         atLeast: LogIndex = .zero, deadline: ContinuousClock.Instant = .now, in other: PostgresPool? = nil,
-        _ body: @escaping @Sendable (PostgresConnection) throws -> (Value, applied: LogIndex)
+        _ body: @escaping ReadBody<Value>
+    ) async throws -> Value {
+        let pool = other ?? pool
+        if Self.mayRelay.get(), let relay = relay.withLock({ $0 }),
+            let value = try await relay.read(atLeast: atLeast, deadline: deadline, in: pool, body)
+        {
+            return value
+        }
+        return try await readOwnDatabase(atLeast: atLeast, deadline: deadline) { try await pool.run(body) }
+    }
+
+    /// Reads once the index is applied; and again if the database that answers has lost it meanwhile.
+    func readOwnDatabase<Value: Sendable>(
+        atLeast: LogIndex, deadline: ContinuousClock.Instant, _ attempt: () async throws -> (Value, applied: LogIndex)
     ) async throws -> Value {
         while true {
             if atLeast > .zero { try await waitUntilApplied(atLeast, deadline: deadline) }
             let wasPartial = progress.isPartial
-            let (value, applied) = try await (other ?? pool).run(body)
+            let (value, applied) = try await attempt()
             if wasPartial || progress.isPartial {
                 throw LedgerStoreError.notAppliedInTime(index: atLeast, applied: .zero)
             }
@@ -197,6 +220,7 @@ public final class LedgerStore: Sendable {
         // It may wait for a target that hangs.
         backupExporter.stop(LedgerStoreError.closed)
         background.close()
+        relay.withLock { $0.take() }?.close()
         scrubPool.close()
         casePool.close()
         pool.close()

@@ -121,6 +121,17 @@ public final class PostgresInstance: Sendable {
         while children.contains(where: ProcessTable.isAlive), ContinuousClock.now < deadline { usleep(2_000) }
     }
 
+    /// Stops all of the server's processes with SIGSTOP. Its connections stay open.
+    public func freeze() { signalAll(SIGSTOP) }
+
+    public func thaw() { signalAll(SIGCONT) }
+
+    private func signalAll(_ signal: Int32) {
+        guard let postmaster = process.withLock({ $0?.processIdentifier }) else { return }
+        Foundation.kill(postmaster, signal)
+        for child in ProcessTable.children(of: postmaster) { Foundation.kill(child, signal) }
+    }
+
     public func restart() throws {
         stop()
         try start()

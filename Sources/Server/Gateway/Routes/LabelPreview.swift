@@ -30,7 +30,7 @@ extension Responder {
     /// The payment that a further id of the row names. A declined one is another attempt of the same order.
     private func paidAttempt(of label: LabelRow) async throws -> TransactionID? {
         for case let id? in try await ids(of: label.names.dropFirst().map(PaymentName.reference)) {
-            let view = try await backend.payments.transaction(id, consistency: .local)
+            let view = try await backend.payments.transaction(id, consistency: .linearizable)
             if view?.transaction.outcome != PaymentOutcome.declined.name { return id }
         }
         return nil

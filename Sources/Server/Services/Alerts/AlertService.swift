@@ -194,7 +194,7 @@ public final class AlertService: LedgerService {
         var conflicts = 0
         while ContinuousClock.now < deadline, !Task.isCancelled {
             let floor = try await coordinator.freshness(.linearizable, deadline: deadline)
-            let open = try await coordinator.reading {
+            let open = try await coordinator.relaying {
                 try await store.openAlerts(
                     assignedBy: number, to: assignee, decision: decision, limit: 32, sparingCases: hasCases,
                     atLeast: floor, deadline: deadline)

@@ -88,7 +88,7 @@ public struct KafkaService: LedgerService {
         after position: EntryPosition, limit: Int
     ) async throws(BackendError) -> Page<DeadLetterView, EntryPosition> {
         try coordinator.checkReads()
-        let stored = try await coordinator.reading {
+        let stored = try await coordinator.relaying {
             try await store.deadLetters(
                 after: position, limit: limit, atLeast: coordinator.foldedIndex, deadline: coordinator.requestDeadline)
         }

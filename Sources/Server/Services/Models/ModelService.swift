@@ -39,7 +39,8 @@ public struct ModelService: LedgerService {
 
     private func firstTraining() async -> String {
         let needed = LearningStep.firstFrauds
-        guard let frauds = try? await store.fraudLabels(after: .zero, upTo: needed).count else {
+        let labels = try? await store.relaying { try await store.fraudLabels(after: .zero, upTo: needed) }
+        guard let frauds = labels?.count else {
             return "the first training needs \(needed) known frauds; this node can't count them now"
         }
         if frauds < needed { return "\(frauds) known frauds; the first training needs \(needed)" }

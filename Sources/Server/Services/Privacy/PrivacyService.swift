@@ -80,13 +80,13 @@ public struct PrivacyService: LedgerService {
         var counts = RetentionCounts()
         var place = cursor.map { Expiry.Place(occurredAtMicroseconds: $0.occurredAtMicroseconds, id: $0.id) } ?? .start
         if cursor == nil {
-            counts.deadLetters = try await coordinator.reading {
+            counts.deadLetters = try await coordinator.relaying {
                 try await store.expiredDeadLetters(policy, at: now, limit: .max)
             }
         }
         repeat {
             let query = ExpiryQuery(policy, heldUsers: held, at: now, after: place)
-            let scan = try await coordinator.reading {
+            let scan = try await coordinator.relaying {
                 try await store.scanExpiry(query, limit: limit, atLeast: coordinator.foldedIndex)
             }
             guard let last = scan.last else { return counts }
@@ -210,9 +210,11 @@ public struct PrivacyService: LedgerService {
         if query.limit > 0 {
             let page = try await coordinator.payments.transactions(query)
             export.payments = page.records
-            export.labels = try await coordinator.reading { try await store.labels(of: page.records.map(\.id)) }
+            export.labels = try await coordinator.query(.linearizable) {
+                try await $0.labels(of: page.records.map(\.id), atLeast: $1, deadline: $2)
+            }
             for payment in page.records where payment.decision.ruling.isAlert {
-                if let alert = try await AlertService(coordinator).alert(payment.id, consistency: .local) {
+                if let alert = try await AlertService(coordinator).alert(payment.id, consistency: .linearizable) {
                     export.alerts.append(alert)
                 }
             }
@@ -222,7 +224,9 @@ public struct PrivacyService: LedgerService {
         // Dead letters have no index by user.
         let end = ContinuousClock.now + .seconds(1)
         repeat {
-            let page = try await coordinator.reading { try await store.deadLetters(of: keys, after: position) }
+            let page = try await coordinator.query(.linearizable) {
+                try await $0.deadLetters(of: keys, after: position, atLeast: $1, deadline: $2)
+            }
             for letter in page.letters { export.deadLetters.append(try coordinator.kafka.view(letter)) }
             guard let next = page.next else { return export }
             position = next

@@ -19,9 +19,9 @@ struct CaseIndex: Sendable {
     /// Alerts whose cases are out of date.
     private var changed: [Int] = []
     private var applied = LogIndex.zero
-    /// Changes when a snapshot or a repair replaces rows.
-    private var content = ""
-    /// Changes when payments are deleted.
+    /// For each database that was read, a mark that changes when a snapshot or a repair replaces its rows.
+    private var contents: [String: String] = [:]
+    /// Changes when payments are deleted, and with the database: the marks of two can't be compared.
     private var deletions = ""
 
     init(capacity: Int) { self.capacity = capacity }
@@ -35,8 +35,10 @@ struct CaseIndex: Sendable {
     mutating func refresh(to index: LogIndex, _ connection: PostgresConnection, _ reader: LinkReader) throws {
         let marks = try connection.search(
             "SELECT pg_relation_filenode('alert_search')::text, s.xmin::text FROM ledger \(SearchableAlert.ready)", [])
-        let (newContent, newDeletions) = (try marks.text(0, 0), try marks.text(0, 1))
-        if newContent != content { self = CaseIndex(capacity: capacity) }
+        let database = connection.remote?.serverName ?? "own"
+        let newContent = try marks.text(0, 0)
+        let newDeletions = "\(database) \(try marks.text(0, 1))"
+        if let content = contents[database], content != newContent { self = CaseIndex(capacity: capacity) }
         if index > applied, !alerts.isEmpty { try readLateCards(connection, reader) }
         if newDeletions != deletions || index < applied {
             let all = try read(after: .zero, connection, reader)
@@ -48,7 +50,9 @@ struct CaseIndex: Sendable {
             append(try read(after: applied, connection, reader))
             if start > capacity / 8 { replaceAlerts(with: Array(alerts[start...])) }
         }
-        (applied, content, deletions) = (index, newContent, newDeletions)
+        applied = index
+        contents[database] = newContent
+        deletions = newDeletions
         var survey = OriginSurvey(connection, reader)
         try graph.update(alerts, from: start, changed: &changed, &survey)
         grouping.update(changed, alerts, from: start, graph)

@@ -18,8 +18,11 @@ extension LedgerStore {
     }
 
     /// All labels of these payments, oldest first, including those that later ones have replaced.
-    public func labels(of ids: [TransactionID]) async throws -> [(id: TransactionID, label: StoredLabel)] {
-        try await read { connection in
+    public func labels(
+        of ids: [TransactionID], atLeast: LogIndex = .zero, deadline: ContinuousClock.Instant = .now
+    ) async throws -> [(id: TransactionID, label: StoredLabel)] {
+        try await read(atLeast: atLeast, deadline: deadline) { connection in
+            let applied = try connection.query("SELECT applied_index FROM ledger").index(0, 0)
             let rows = try connection.query(
                 """
                 SELECT transaction_id, verdict, source, labelled_at, log_index FROM labels WHERE transaction_id = ANY($1)
@@ -28,15 +31,18 @@ extension LedgerStore {
             let labels = try (0..<rows.rowCount).map { row in
                 (id: try rows.id(row, 0), label: try StoredLabel(rows, row, 1))
             }
-            return (labels, .zero)
+            return (labels, applied)
         }
     }
 
     /// The user's dead letters among the next 100 after a position, and where to go on.
     public func deadLetters(
-        of userKeys: [UInt64], after position: EntryPosition
+        of userKeys: [UInt64], after position: EntryPosition, atLeast: LogIndex = .zero,
+        deadline: ContinuousClock.Instant = .now
     ) async throws -> (letters: [StoredDeadLetter], next: EntryPosition?) {
-        try await read { [links] connection in (try connection.deadLetters(of: userKeys, after: position, links), .zero)
+        try await read(atLeast: atLeast, deadline: deadline) { [links] connection in
+            let applied = try connection.query("SELECT applied_index FROM ledger").index(0, 0)
+            return (try connection.deadLetters(of: userKeys, after: position, links), applied)
         }
     }
 }
