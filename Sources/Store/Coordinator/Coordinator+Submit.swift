@@ -193,7 +193,9 @@ extension Coordinator {
     ) async -> [SubmissionReceipt.Item] {
         var filled = items
         for (position, item) in items.enumerated() where item.decision == nil {
-            let stored = try? await reading { try await store.transaction(item.id, atLeast: index, deadline: deadline) }
+            let stored = try? await relaying {
+                try await store.transaction(item.id, atLeast: index, deadline: deadline)
+            }
             filled[position] = .init(id: item.id, isDuplicate: true, decision: stored.map(\.scored))
         }
         return filled

@@ -68,7 +68,11 @@ extension LedgerStore: LedgerDatabase {
     package func lookUp(_ question: LookUp, completion: @escaping @Sendable (Result<LookUp.Answer, any Error>) -> Void)
     {
         Task {
-            do { completion(.success(try await answer(question))) } catch { completion(.failure(error)) }
+            do {
+                completion(.success(try await relaying { try await answer(question) }))
+            } catch {
+                completion(.failure(error))
+            }
         }
     }
 
