@@ -29,6 +29,11 @@ extension Responder {
             separator: " ")
         let asked = Author(request.subject, key: Author.Key(scope: scope, content: request.contentDigest))
         var request = request
+        // An outcome needs no preparation, so it is enough that the leader recognises it.
+        if route.loadKind == .outcome {
+            request.keyedAuthor = asked
+            return try await route.handler(self, request)
+        }
         request.keyedAuthor = try await ledger.recognise(asked)
         do {
             return try await handle(keyed: request, route)

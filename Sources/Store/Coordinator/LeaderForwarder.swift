@@ -22,6 +22,7 @@ package final class LeaderForwarder: Sendable {
         package var recordsPerBulkBatch = 1_000
         /// So many requests with payments leave as a second batch. They would otherwise miss the leader's next entry.
         package var requestsForSecondBatch = 8
+        package var numberedOutcomesUnderWay = 128
         /// The most proposals and bytes that may be queued or under way. Further requests are refused.
         package var proposalsWaiting = 20_000
         package var bytesWaiting = 128 << 20
@@ -189,7 +190,10 @@ private struct ForwardedRequest: Sendable {
     var batchLimit = Int.max
     var namesRecentPayments = false
 
-    var lane: ForwarderQueues.Lane { namesRecentPayments ? .recentOutcomes : ForwarderQueues.Lane(proposal) }
+    var lane: ForwarderQueues.Lane {
+        guard namesRecentPayments else { return ForwarderQueues.Lane(proposal) }
+        return proposal.isOutcomes ? .recentOutcomes : .numberedOutcomes
+    }
 
     /// Answers a request whose deadline has passed.
     func giveUp(hasLeader: Bool) {
@@ -230,6 +234,8 @@ private struct ForwarderQueues: Sendable {
         case outcomes
         /// Outcomes that need no lookup.
         case recentOutcomes
+        /// The same with an Idempotency-Key. Each is a batch of its own, and they meet in the leader's entry.
+        case numberedOutcomes
         /// A revocation must not wait for the look-ups of labels.
         case changes
 
@@ -322,12 +328,12 @@ private struct ForwarderQueues: Sendable {
     private func isDue(_ lane: Lane, _ limits: LeaderForwarder.Limits) -> Bool {
         guard !self[lane].isEmpty else { return false }
         let batches = underWay.values.count { $0.lane == lane }
-        guard batches == 1 else { return batches == 0 }
-        // Concurrent requests with payments have no order. Other lanes keep theirs by sending one batch at a time.
+        // Concurrent payments and outcomes have no order. Other lanes keep theirs by sending one batch at a time.
         return switch lane {
-        case .new, .repeatable: self[lane].count >= limits.requestsForSecondBatch
-        case .bulk: true
-        default: false
+        case .new, .repeatable: batches < (self[lane].count >= limits.requestsForSecondBatch ? 2 : 1)
+        case .bulk: batches < 2
+        case .numberedOutcomes: batches < limits.numberedOutcomesUnderWay
+        default: batches == 0
         }
     }
 

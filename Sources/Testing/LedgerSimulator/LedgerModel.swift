@@ -89,9 +89,10 @@ struct LedgerModel {
         try require(
             take.timeMicroseconds <= observed.trueTime + 2 * ClusterClock.toleranceMicroseconds,
             "time: the cluster's time is ahead by \(take.timeMicroseconds - observed.trueTime) µs")
-        if let request = take.request, let first = answers[request.value],
-            take.timeMicroseconds - first.at < (request.fingerprint == nil ? 600_000_000 : SimulatedTime.day)
-        {
+        for (request, _) in take.requests {
+            guard let first = answers[request.value],
+                take.timeMicroseconds - first.at < (request.fingerprint == nil ? 600_000_000 : SimulatedTime.day)
+            else { continue }
             count(Counted.answer("repeated"))
             return try require(
                 take.command == nil && take.outcome == .repeated(Answer(to: request, outcome: first.outcome.encoded)),
@@ -134,7 +135,9 @@ struct LedgerModel {
         }
         try require(
             take.command != nil || before == (changes, settings), "durability: a change is answered and has no entry")
-        if let request = take.request, let answer = take.answer {
+        for case (let request, let answer?) in take.requests {
+            // The entry is that of other outcomes.
+            if case .outcomes = answer, answer.isRefusal { continue }
             let mustBeKept = request.fingerprint != nil && !answer.isRefusal
             try require(take.command != nil || !mustBeKept, "exactly once: the answer to a key is not kept")
             if take.command != nil { answers[request.value] = (answer, take.timeMicroseconds) }

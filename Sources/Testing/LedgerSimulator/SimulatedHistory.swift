@@ -37,7 +37,7 @@ final class SimulatedHistory {
     var sentAt: [UInt128: Microseconds] = [:]
     /// What nodes have had at some entries. States are encoded.
     var states: [LogIndex: [[UInt8]]] = [:]
-    private var kept: [LogIndex: Ledger.Answer] = [:]
+    private var kept: [LogIndex: [Ledger.Answer]] = [:]
     private var stores: [LogIndex: [MemoryStore]] = [:]
 
     func keep(_ entries: [LogEntry]) {
@@ -57,8 +57,8 @@ final class SimulatedHistory {
         for entry in log {
             var observed = reads[entry.index] ?? []
             if entry.kind == .command {
-                let (command, answer) = try Command.decodeWithAnswer(entry.payload)
-                kept[entry.index] = answer
+                let (command, ownAnswers) = try Command.decodeWithAnswers(entry.payload)
+                kept[entry.index] = ownAnswers
                 guard let own = takes[LedgerWorkload.Slot(index: entry.index, term: entry.term)] else {
                     throw Violation(description: "log: no leader has proposed entry \(entry.index)")
                 }
@@ -105,7 +105,7 @@ final class SimulatedHistory {
     private func check(_ answer: Answer, _ given: [String: [ProposalOutcome]], _ model: LedgerModel) throws {
         if case .repeated(let first) = answer.outcome {
             return try require(
-                kept[answer.index]?.outcome == first.outcome, "durability: the entry of a first answer does not have it"
+                kept[answer.index]?.contains(first) == true, "durability: the entry of a first answer does not have it"
             )
         }
         for (name, part) in zip(answer.proposal.names, answer.outcome.parts) {

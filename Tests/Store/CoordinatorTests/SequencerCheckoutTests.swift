@@ -65,6 +65,25 @@ import Testing
         #expect(lookUps == 0)
     }
 
+    @Test func `outcomes with keys share an entry too, and each keeps its own answer`() throws {
+        func keyed(_ number: UInt128) -> Proposal { .numbered(RequestNumber(number, fingerprint: 7), outcome(number)) }
+        let node = leader()
+        for number in 1...2 { node.pay(number) }
+        #expect(try entries(of: [keyed(1), keyed(2), keyed(3), keyed(2)], at: node) == ["2 outcomes"])
+        guard case .committed(desk.lastIndex, .repeated(let first))? = answers[3] else {
+            Issue.record("the repetition gets \(String(describing: answers[3]))")
+            return
+        }
+        #expect(first.outcome == ProposalOutcome.outcomes([.accepted]).encoded)
+
+        // The refusal has not used up its key.
+        node.pay(3)
+        #expect(try entries(of: [keyed(3), keyed(1)], at: node) == ["1 outcomes"])
+        let follower = SteppedNode(desk)
+        follower.work()
+        #expect(follower.state.encode() == node.state.encode())
+    }
+
     @Test func `a new leader knows the payments of the one before`() throws {
         leader().pay(1)
         let next = SteppedNode(desk)

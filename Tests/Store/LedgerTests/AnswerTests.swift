@@ -15,7 +15,8 @@ import Testing
     private mutating func commit<Outcome>(_ taken: Taken<Outcome>, _ answer: Answer?) throws {
         leader.confirm(at: leader.applied.next)
         try follower.fold(
-            .command, try #require(taken.command).encode(with: answer), at: leader.applied, sealer: sealer)
+            .command, try #require(taken.command).encode(with: answer.map { [$0] } ?? []), at: leader.applied,
+            sealer: sealer)
     }
 
     @discardableResult

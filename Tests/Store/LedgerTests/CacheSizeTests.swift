@@ -107,6 +107,26 @@ import Testing
         #expect(small.agrees && small.leader.encode() == unlimited.leader.encode())
     }
 
+    @Test(arguments: seeds(2) as [UInt64])
+    func `a batch is judged as its payments are one by one`(seed: UInt64) throws {
+        var random = SeededRandom(seed: seed)
+        let together = try business()
+        let alone = try business()
+        try moveToDisk(together)
+        // Only the counter of blocks by IP address links these payments.
+        let records = try (0..<150).map { number in
+            together.now += 5_000_000
+            let words = "user_id=u\(number) merchant=m\(number) amount=\(700 + random.below(200))"
+            return together.record(try together.transaction("\(words) ip=192.0.2.\(random.below(12))"))
+        }
+        alone.now = together.now
+        let expected = try records.flatMap { record -> [RecordOutcome] in
+            if case .accepted(let own) = try alone.post([record]) { own } else { [] }
+        }
+        #expect(try together.post(records) == .accepted(expected))
+        #expect(together.agrees)
+    }
+
     @Test func `the smallest forgets no id, key, reference or profile, and needs no look-up`() throws {
         let business = try Business()
         try moveToDisk(business)

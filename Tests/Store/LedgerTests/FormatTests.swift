@@ -207,7 +207,7 @@ import Testing
         ]
         #expect(try commands.map { try Command.decode($0.encode()) } == commands)
         let answer = Answer(to: RequestNumber(5, fingerprint: 6, memo: [7]), outcome: [8])
-        #expect(text(commands.flatMap { $0.encode(with: answer) }) == "2b4388354665ba34")
+        #expect(text(commands.flatMap { $0.encode(with: [answer]) }) == "2b4388354665ba34")
     }
 
     @Test("The entries that version 0.4 has brought, and a recovered state")

@@ -2,6 +2,7 @@ import API
 import Basics
 import Coordinator
 import Detection
+import HTTPTypes
 import Ledger
 import NIOHTTP1
 import Services

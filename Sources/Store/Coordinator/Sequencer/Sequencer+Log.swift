@@ -44,8 +44,8 @@ extension Sequencer {
             }
             return confirm(speculation, at: entry.index)
         }
-        let (command, answer) = try Command.decodeWithAnswer(entry.payload)
-        if let opened = try state.fold(command, answer, at: entry.index, sealer: sealer) {
+        let (command, answers) = try Command.decodeWithAnswers(entry.payload)
+        if let opened = try state.fold(command, answers, at: entry.index, sealer: sealer) {
             database.offer(opened, at: entry.index)
         }
         if case .verify = command { digests.compute(state, at: entry.index) }

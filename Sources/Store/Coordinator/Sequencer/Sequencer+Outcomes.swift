@@ -17,7 +17,7 @@ extension Sequencer {
             bytes += next.proposal.byteCount
             if let first = proposals.first {
                 let fits = reports.count + own.count <= limits.recordsPerEntry && bytes <= limits.bytesPerEntry
-                guard fits, first.sharesEntries, next.sharesEntries else { break }
+                guard fits, !first.goesAlone, !next.goesAlone, !repeatsRequest(next, after: proposals) else { break }
             }
             guard addRecentPayments(of: own, to: &known) else {
                 guard proposals.isEmpty else { break }
@@ -27,6 +27,13 @@ extension Sequencer {
             reports += own
         }
         take(reports, of: proposals, known: known, references: .none, term: term)
+    }
+
+    /// Such a proposal gets its first answer when it is at the head of the queue.
+    private func repeatsRequest(_ next: QueuedProposal, after proposals: [QueuedProposal]) -> Bool {
+        guard let request = next.request else { return false }
+        return state.firstAnswer(to: request, nowMicroseconds: now) != nil
+            || proposals.contains { $0.request?.value == request.value }
     }
 
     /// False if only a database can say what one of the payments is.

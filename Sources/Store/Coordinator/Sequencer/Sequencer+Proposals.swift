@@ -100,7 +100,7 @@ extension Sequencer {
         onTake?(
             Take(
                 proposal: next.proposal, outcome: .repeated(first), command: nil,
-                timeMicroseconds: max(now, state.timeMicroseconds), request: next.request))
+                timeMicroseconds: max(now, state.timeMicroseconds), requests: [(next.request ?? first.request, nil)]))
         guard let index else {
             return speculations[speculations.count - 1].replies.append((next.reply, .repeated(first)))
         }
@@ -122,31 +122,37 @@ extension Sequencer {
         guard !closing.isEmpty else { return conclude(taken, outcome, of: proposals, term: term) }
         guard conclude(taken, outcome, of: proposals, replies: [], term: term) else { return }
         let closed = try state.takeReviews(closing, known: known, nowMicroseconds: now, sealer: sealer)
-        var second = own(.reviews(closing))
-        second.request = proposals[0].request
         conclude(
-            closed, .reviews(closed.outcome), of: [second], replies: replies(to: proposals, outcome),
-            term: term)
+            closed, .reviews(closed.outcome), of: proposals, as: .reviews(closing),
+            replies: replies(to: proposals, outcome), term: term)
     }
 
     /// If nothing has changed, the proposals may repeat an entry that is not committed yet; the replies wait for it.
     /// Returns false if the entry is too large, and all of it is undone.
+    ///
+    /// - Parameters:
+    ///   - own: what the leader has taken by itself, as the second entry of these proposals.
+    ///   - replies: one for each proposal, or none if such an entry follows.
     @discardableResult
     private func conclude<Outcome>(
-        _ taken: Taken<Outcome>, _ outcome: ProposalOutcome, of proposals: [QueuedProposal],
+        _ taken: Taken<Outcome>, _ outcome: ProposalOutcome, of proposals: [QueuedProposal], as own: Proposal? = nil,
         replies: [(reply: Reply, outcome: ProposalOutcome)], term: Term
     ) -> Bool {
-        let request = proposals[0].request
-        var (taken, answer) = (taken, Answer?.none)
+        let requests = proposals.indices.compactMap { index in
+            proposals[index].request.map { (number: $0, answer: replies.isEmpty ? nil : replies[index].outcome) }
+        }
+        let isSoleCause = taken.command != nil && proposals.count == 1
+        var taken = taken
+        var answers: [Answer] = []
         // A node sends nothing again after an answer, but a client may.
-        if let request, let outcome = replies.first?.outcome,
-            taken.command != nil || request.fingerprint != nil && !outcome.isRefusal
-        {
-            let new = Answer(to: request, outcome: outcome.encoded)
-            (taken, answer) = (state.take(new, with: taken, nowMicroseconds: now), new)
+        for case (let request, let given?) in requests
+        where isSoleCause || request.fingerprint != nil && !given.isRefusal {
+            let answer = Answer(to: request, outcome: given.encoded)
+            taken = state.take(answer, with: taken, nowMicroseconds: now)
+            answers.append(answer)
         }
         // Only now is the size known: a payment's reasons can be a hundred times as large as the payment.
-        let payload = taken.command?.encode(with: answer) ?? []
+        let payload = taken.command?.encode(with: answers) ?? []
         if let undo = taken.undo, payload.count > limits.encodedBytesPerEntry {
             state.undo(undo)
             refuseOrSeparate(proposals)
@@ -154,8 +160,8 @@ extension Sequencer {
         }
         onTake?(
             Take(
-                proposal: .joined(proposals.map(\.proposal)), outcome: outcome, command: taken.command,
-                timeMicroseconds: max(now, state.timeMicroseconds), request: request, answer: replies.first?.outcome))
+                proposal: own ?? .joined(proposals.map(\.proposal)), outcome: outcome, command: taken.command,
+                timeMicroseconds: max(now, state.timeMicroseconds), requests: requests))
         if let command = taken.command, let undo = taken.undo {
             propose(command, as: payload, undo: undo, replies: replies, term: term)
             return true

@@ -69,8 +69,6 @@ package final class Sequencer: @unchecked Sendable {
         var reply: Reply
 
         var isDecisions: Bool { proposal.isDecisions }
-        /// An entry keeps the answer to one numbered request.
-        var sharesEntries: Bool { !goesAlone && request == nil }
     }
 
     /// The messages to the sequencer's thread.

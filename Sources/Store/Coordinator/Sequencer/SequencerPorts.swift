@@ -114,7 +114,6 @@ package struct Take: Sendable {
     /// It goes to consensus next. Nil if nothing has changed.
     package let command: Command?
     package let timeMicroseconds: Int64
-    package var request: RequestNumber?
-    /// What the request gets when this is committed. Nil if another entry must follow first.
-    package var answer: ProposalOutcome?
+    /// The numbered ones, with what each gets when this is committed. That is nil if another entry must follow first.
+    package var requests: [(number: RequestNumber, answer: ProposalOutcome?)] = []
 }

@@ -109,8 +109,8 @@ extension LedgerState {
             timeMicroseconds = max(nowMicroseconds, timeMicroseconds)
             keepPending(undo)
         }
-        undo.answer = (answer.request, remember(answer, at: nil))
-        pending[pending.count - 1].request = answer.request
+        undo.answers.append((answer.request, remember(answer, at: nil)))
+        pending[pending.count - 1].requests.append(answer.request)
         return Taken(taken.command ?? .answer(timeMicroseconds: timeMicroseconds), taken.outcome, undo)
     }
 

@@ -24,8 +24,8 @@ extension Command {
         case outcomes = 18
     }
 
-    /// The payload of a log entry. The answer follows the command, from version 0.3 on.
-    public func encode(with answer: Answer? = nil) -> [UInt8] {
+    /// The payload of a log entry. Answers follow the command: one from version 0.3 on, several from 0.4 on.
+    public func encode(with answers: [Answer] = []) -> [UInt8] {
         var writer = ByteWriter(reservingCapacity: encodedByteCountEstimate)
         func begin(_ tag: Tag) { begin(number: tag.rawValue) }
         func begin(number: UInt8) {
@@ -79,7 +79,7 @@ extension Command {
             writer.writeArray(outcomes)
         case .answer: begin(.answer)
         }
-        answer?.encode(into: &writer)
+        for answer in answers { answer.encode(into: &writer) }
         return writer.bytes
     }
 
@@ -97,17 +97,18 @@ extension Command {
 
     /// Survives any bytes.
     public static func decode(_ bytes: [UInt8]) throws(MalformedBytes) -> Command {
-        try decodeWithAnswer(bytes).command
+        try decodeWithAnswers(bytes).command
     }
 
-    public static func decodeWithAnswer(_ bytes: [UInt8]) throws(MalformedBytes) -> (command: Command, answer: Answer?)
-    {
+    public static func decodeWithAnswers(_ bytes: [UInt8]) throws(MalformedBytes) -> (
+        command: Command, answers: [Answer]
+    ) {
         try bytes.withUnsafeBufferPointer { bytes throws(MalformedBytes) in
             var reader = ByteReader(UnsafeRawBufferPointer(bytes))
             let command = try Command(from: &reader)
-            let answer = reader.isAtEnd ? nil : try Answer(from: &reader)
-            try reader.expectEnd()
-            return (command, answer)
+            var answers: [Answer] = []
+            while !reader.isAtEnd { answers.append(try Answer(from: &reader)) }
+            return (command, answers)
         }
     }
 

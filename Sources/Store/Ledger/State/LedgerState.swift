@@ -50,7 +50,7 @@ public struct LedgerState: Sendable {
         let ordinal: UInt64
         /// Of the registry, if the proposal has changed it.
         let revision: UInt64?
-        var request: RequestNumber?
+        var requests: [RequestNumber] = []
     }
 
     /// Oldest first.
@@ -102,7 +102,7 @@ public struct LedgerState: Sendable {
         standings.stamps.settle(oldest.ordinal, at: index)
         outcomes.stamps.settle(oldest.ordinal, at: index)
         if let revision = oldest.revision { changes.note(revision, at: index) }
-        if let request = oldest.request { self[answersTo: request].settle(request.value, at: index) }
+        for request in oldest.requests { self[answersTo: request].settle(request.value, at: index) }
         if pending.isEmpty { records.releaseSavepoints() }
         applied = index
     }
@@ -148,8 +148,8 @@ public struct LedgerState: Sendable {
     /// Takes in a committed entry of any kind, as the log has it.
     public mutating func fold(_ kind: EntryKind, _ payload: [UInt8], at index: LogIndex, sealer: Sealer) throws {
         if kind == .command {
-            let (command, answer) = try Command.decodeWithAnswer(payload)
-            try fold(command, answer, at: index, sealer: sealer)
+            let (command, answers) = try Command.decodeWithAnswers(payload)
+            try fold(command, answers, at: index, sealer: sealer)
         } else {
             advance(to: index)
         }
@@ -160,7 +160,7 @@ public struct LedgerState: Sendable {
     /// After an error the state is as before; the entry then cannot be folded on any node, and the node must stop.
     /// - Returns: the bodies of a batch of payments, for the `BodyHandover`.
     @discardableResult
-    public mutating func fold(_ command: Command, _ answer: Answer? = nil, at index: LogIndex, sealer: Sealer)
+    public mutating func fold(_ command: Command, _ answers: [Answer] = [], at index: LogIndex, sealer: Sealer)
         throws(LedgerError) -> OpenedBodies?
     {
         precondition(pendingCount == 0, "proposals are pending; undo them first")
@@ -187,7 +187,7 @@ public struct LedgerState: Sendable {
         case .answer, .verify: break
         }
         timeMicroseconds = time
-        if let answer { _ = remember(answer, at: index) }
+        for answer in answers { _ = remember(answer, at: index) }
         applied = index
         return opened
     }
@@ -249,7 +249,7 @@ public struct LedgerState: Sendable {
         verdicts.undo(undo.verdicts, of: undo.ordinal)
         keys.undo(undo.index.keys, of: undo.ordinal)
         ids.undo(undo.index.ids, of: undo.ordinal)
-        if let (request, removed) = undo.answer { self[answersTo: request].undo(restoring: removed) }
+        for (request, removed) in undo.answers.reversed() { self[answersTo: request].undo(restoring: removed) }
         if case (var before, let savepoint)? = undo.allProfiles {
             swap(&before.records, &records)
             before.records.rollBack(to: savepoint)
