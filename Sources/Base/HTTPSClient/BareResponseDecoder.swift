@@ -1,14 +1,13 @@
 package import NIOCore
 package import NIOHTTP1
 
-/// Reads answers that have a `Content-Length`, and drops their other fields. For benchmarks: on a small machine a
-/// complete HTTP client takes much of the processor time that the nodes should get.
+/// Reads answers that have a `Content-Length`, and keeps only `Connection: close` and `Retry-After`. For benchmarks: on
+/// a small machine a complete HTTP client takes much of the processor time that the nodes should get.
 package final class BareResponseDecoder: ChannelInboundHandler {
     package typealias InboundIn = ByteBuffer
     package typealias InboundOut = HTTPClientResponsePart
 
     private static let maxHeadBytes = 16_384
-    private static let closing: HTTPHeaders = ["connection": "close"]
 
     private var received: ByteBuffer?
 
@@ -36,7 +35,9 @@ package final class BareResponseDecoder: ChannelInboundHandler {
     private static func head(of buffer: ByteBuffer) throws -> (HTTPResponseHead, headBytes: Int, bodyBytes: Int)? {
         try buffer.withUnsafeReadableBytes { bytes in
             var rest = bytes.prefix(maxHeadBytes)
-            var (status, length, closes): (Int?, Int?, Bool) = (nil, nil, false)
+            var status: Int?
+            var length: Int?
+            var headers = HTTPHeaders()
             while let end = rest.firstIndex(of: UInt8(ascii: "\n")) {
                 let line = rest[..<end].dropLast()
                 rest = rest[(end + 1)...]
@@ -49,12 +50,16 @@ package final class BareResponseDecoder: ChannelInboundHandler {
                     guard let length, length <= HTTPSConnection.maxBodyBytes else {
                         throw HTTPParserError.invalidContentLength
                     }
-                    let head = HTTPResponseHead(
-                        version: .http1_1, status: .init(statusCode: status), headers: closes ? closing : HTTPHeaders())
+                    let head = HTTPResponseHead(version: .http1_1, status: .init(statusCode: status), headers: headers)
                     return (head, end + 1, length)
                 }
                 length = number(value(of: line, after: "content-length: ")) ?? length
-                closes = closes || value(of: line, after: "connection: close") != nil
+                if value(of: line, after: "connection: close") != nil {
+                    headers.add(name: "connection", value: "close")
+                }
+                if let seconds = number(value(of: line, after: "retry-after: ")) {
+                    headers.add(name: "retry-after", value: String(seconds))
+                }
             }
             guard bytes.count < maxHeadBytes else { throw HTTPParserError.headerOverflow }
             return nil

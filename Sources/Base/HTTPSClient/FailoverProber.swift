@@ -1,3 +1,4 @@
+import Basics
 package import NIOCore
 
 /// Posts a payment every 5 ms and records the times of the acknowledgements, to measure pauses.
@@ -10,14 +11,23 @@ package final class FailoverProber: @unchecked Sendable {
         package let received: Int64
     }
 
+    package enum Payments {
+        /// The function creates a new payment as JSON.
+        case bare(() -> ByteBuffer)
+        /// Each waits for its decision, and gets its outcome later.
+        case business(customers: Int)
+    }
+
     private static let maxOpenRequests = 512
     private static let maxAcknowledgements = 200_000
     /// The connections to each node that are opened before the first payment, so that a probe needs no handshake.
     private static let warmConnections = 16
 
     private let client: HTTPSClient
-    private let request: HTTPSRequest
-    private let payment: () -> ByteBuffer
+    private let token: String
+    private let payments: Payments
+    /// References must differ from those of earlier runs.
+    private var random = SeededRandom(seed: .random(in: 0...(.max)))
     private var idle: [HTTPSEndpoint: [RequestLane]] = [:]
     private var openRequests = 0
     private var isRunning = false
@@ -29,11 +39,10 @@ package final class FailoverProber: @unchecked Sendable {
     package private(set) var failures = 0
     package private(set) var firstFailure: String?
 
-    /// - Parameter payment: creates a new payment as JSON.
-    package init(client: HTTPSClient, token: String, payment: @escaping () -> ByteBuffer) {
+    package init(client: HTTPSClient, token: String, payments: Payments) {
         self.client = client
-        self.payment = payment
-        request = HTTPSRequest("POST", "/transactions", token: token, contentType: "application/json")
+        self.token = token
+        self.payments = payments
     }
 
     /// The current time on the same clock.
@@ -55,10 +64,11 @@ package final class FailoverProber: @unchecked Sendable {
         Task(executorPreference: client.loopExecutor) { await self.post(at: endpoints) }
     }
 
-    /// Waits for 20 more acknowledgements, so that no pause is measured from a cold start. Returns false after the time
-    /// limit.
+    /// Waits for more acknowledgements, so that no pause is measured from a cold start or before the first outcomes.
+    /// Returns false after the time limit.
     package func flow(seconds: Int64) async -> Bool {
-        let goal = acknowledgements.count + 20
+        let more = if case .business = payments { 120 } else { 20 }
+        let goal = acknowledgements.count + more
         let deadline = NIODeadline.now() + .seconds(seconds)
         while acknowledgements.count < goal {
             guard NIODeadline.now() < deadline else { return false }
@@ -89,19 +99,39 @@ package final class FailoverProber: @unchecked Sendable {
     }
 
     private func post(at endpoint: HTTPSEndpoint) async {
-        let lane = idle[endpoint]?.popLast() ?? RequestLane(client: client, endpoints: [endpoint], position: 0)
+        defer { openRequests -= 1 }
+        switch payments {
+        case .bare(let payment): _ = await pay(payment(), waits: false, at: endpoint)
+        case .business(let customers):
+            let payment = BusinessPayment(customer: .random(in: 0..<customers, using: &random), using: &random)
+            guard await pay(payment.json(), waits: true, at: endpoint) else { return }
+            await client.sleep(until: .now + BusinessPayment.outcomeDelay)
+            let request = BusinessPayment.outcomeRequest(for: payment.reference, token: token)
+            _ = await send(request, BusinessPayment.outcome, to: endpoint)
+        }
+    }
+
+    private func pay(_ body: ByteBuffer, waits: Bool, at endpoint: HTTPSEndpoint) async -> Bool {
+        let request = HTTPSRequest("POST", "/transactions", token: token, contentType: "application/json", wait: waits)
         let sent = Self.now
+        guard await send(request, body, to: endpoint) else { return false }
+        if acknowledgements.count < Self.maxAcknowledgements {
+            acknowledgements.append(Acknowledgement(sent: sent, received: Self.now))
+        }
+        return true
+    }
+
+    /// Returns whether it succeeded.
+    private func send(_ request: HTTPSRequest, _ body: ByteBuffer, to endpoint: HTTPSEndpoint) async -> Bool {
+        let lane = idle[endpoint]?.popLast() ?? RequestLane(client: client, endpoints: [endpoint], position: 0)
+        defer { idle[endpoint, default: []].append(lane) }
         posts += 1
-        switch await lane.exchange(request, body: payment(), timeout: .seconds(20)) {
-        case .success(let response) where response.isSuccess:
-            if acknowledgements.count < Self.maxAcknowledgements {
-                acknowledgements.append(Acknowledgement(sent: sent, received: Self.now))
-            }
+        switch await lane.exchange(request, body: body, timeout: .seconds(20)) {
+        case .success(let response) where response.isSuccess: return true
         case .success(let response): fail(.refused(endpoint, status: response.status, response.problem))
         case .failure(let error): fail(error)
         }
-        idle[endpoint, default: []].append(lane)
-        openRequests -= 1
+        return false
     }
 
     private func fail(_ error: HTTPSError) {

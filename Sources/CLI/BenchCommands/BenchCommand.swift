@@ -8,7 +8,7 @@ package struct BenchCommand: AsyncParsableCommand {
         abstract: "Measure a running cluster, or detection alone.",
         subcommands: [
             BenchIngestCommand.self, BenchStreamCommand.self, BenchFailoverCommand.self, BenchDetectCommand.self,
-            BenchBudgetCommand.self,
+            BenchBudgetCommand.self, BenchCheckoutCommand.self,
         ])
 
     package init() {}

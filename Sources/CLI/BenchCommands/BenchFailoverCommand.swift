@@ -29,9 +29,18 @@ struct BenchFailoverCommand: AsyncParsableCommand {
     @Option(name: .long, help: ArgumentHelp("Where the scripts kill and start are.", valueName: "path"))
     var clusterDirectory = "./cluster"
 
+    @Flag(name: .long, help: "Post a business's payments with their outcomes, as `bench checkout` does.")
+    var business = false
+
+    @Option(name: .long, help: ArgumentHelp("Customers of those payments.", valueName: "number"))
+    var customers = 1_000_000
+
     @OptionGroup var format: OutputFormat
 
-    func validate() throws { try check("--rounds", rounds, in: 1...10_000) }
+    func validate() throws {
+        try check("--rounds", rounds, in: 1...10_000)
+        try check("--customers", customers, in: 1...1_000_000_000)
+    }
 
     func run() async throws {
         guard ["kill", "start"].allSatisfy({ access("\(clusterDirectory)/\($0)", X_OK) == 0 }) else {
@@ -47,11 +56,13 @@ struct BenchFailoverCommand: AsyncParsableCommand {
         let ingest = try self.cluster.ingestClient()
         let prober = try await ingest.client.run {
             var samples = SampleTransactions()
-            return FailoverProber(client: ingest.client, token: ingest.token) {
+            let bare = FailoverProber.Payments.bare {
                 var body = ByteBuffer()
                 samples.write(id: ClientTransactionID.random(), into: &body)
                 return body
             }
+            return FailoverProber(
+                client: ingest.client, token: ingest.token, payments: business ? .business(customers: customers) : bare)
         }
         var pauses: [Double] = []
         for round in 1...rounds {

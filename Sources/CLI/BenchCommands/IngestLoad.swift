@@ -90,6 +90,9 @@ struct IngestLoad: Sendable {
                 phase.acknowledged += batchSize ?? 1
                 phase.latencies.record(microseconds: (ContinuousClock.now - sentAt).microseconds)
                 continue
+            case .success(let response) where response.problemType == "urn:redoubt:problem:overloaded" && period == nil:
+                // A load without a rate looks for the limit, so reaching it is no error.
+                break
             case .success(let response):
                 phase.fail("\(HTTPSError.refused(lane.endpoint, status: response.status, response.problem))")
             case .failure(let error): phase.fail("\(error)")

@@ -49,6 +49,13 @@ import Testing
         return (answers, bytes)
     }
 
+    @Test func keepsRetryAfter() throws {
+        let channel = EmbeddedChannel(handler: BareResponseDecoder())
+        try channel.writeInbound(ByteBuffer(string: "HTTP/1.1 429 Any\r\nRetry-After: 12\r\ncontent-length: 0\r\n\r\n"))
+        let head = HTTPResponseHead(version: .http1_1, status: .tooManyRequests, headers: ["retry-after": "12"])
+        #expect(try channel.readInbound(as: HTTPClientResponsePart.self) == .head(head))
+    }
+
     @Test func readsAnswersHoweverTheyArrive() throws {
         var random = SeededRandom(seed: 1)
         for _ in 0..<200 {
