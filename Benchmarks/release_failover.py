@@ -27,6 +27,8 @@ def main() -> None:
     parser.add_argument("--rounds", type=positive, default=10, help="of each kind in a turn")
     parser.add_argument("--turns", type=positive, default=5)
     options, others = parser.parse_known_args()
+    if options.release.startswith(("0.1.", "0.2.")):
+        others.append("--bare")
     found: dict[str, dict[str, list[list[float]]]] = defaultdict(lambda: defaultdict(list))
     faults: list[str] = []
     with tempfile.TemporaryDirectory(prefix="redoubt-failover-") as folder:

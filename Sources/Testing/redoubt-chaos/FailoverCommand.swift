@@ -18,7 +18,10 @@ struct FailoverCommand: AsyncParsableCommand {
     @Option(name: .long, help: "One kind. May be repeated. Default: all.")
     var only: [FailoverKind] = []
 
-    @Option(name: .long, help: "Decides the payments.")
+    @Flag(name: .long, help: "Post bare payments, not a business's with outcomes. Programs before 0.3 need it.")
+    var bare = false
+
+    @Option(name: .long, help: "Decides the bare payments.")
     var seed: UInt64 = 1
 
     @Option(name: .long, help: "The directory for failover.json and failover.html.")
@@ -44,9 +47,10 @@ struct FailoverCommand: AsyncParsableCommand {
             kinds.removeAll(where: \.needsNetwork)
         }
         let isQuiet = json
-        let samples = try await FailoverRun(kinds, rounds: rounds, settings: settings, seed: seed) { line in
+        let run = FailoverRun(kinds, rounds: rounds, isBare: bare, settings: settings, seed: seed) { line in
             if !isQuiet { say(line) }
-        }.perform()
+        }
+        let samples = try await run.perform()
         try FailoverReport.write(samples, to: absolute(output))
         if json { say(String(decoding: try JSONEncoder().encode(samples), as: UTF8.self)) }
         if !samples.allSatisfy(\.isPass) { throw ExitCode.failure }

@@ -124,20 +124,20 @@ package struct BoundsChecker: Checker {
 }
 
 /// Nodes that no fault excuses answer, as long as they are a majority: no 5xx, no 429, no silence, no closed connection.
+/// A 429 is allowed during a burst of overload and shortly after it.
 package struct AvailabilityChecker: Checker {
+    private static let overloadGraceMicroseconds: Int64 = 5_000_000
+
     package init() {}
 
     package func check(_ history: RunHistory) -> CheckResult {
         let excuses = Excuses(history)
-        let judged = history.calls.filter { call in
-            // That a client gives up says nothing about the node.
-            let isGivenUp = call.patience.map { call.ended - call.sent >= $0 } ?? false
-            return call.node != CallRecord.brokers && !isGivenUp && !excuses.cover(call)
+        let judged = history.calls.filter { $0.node != CallRecord.brokers && !$0.isGivenUp && !excuses.cover($0) }
+        let bursts = history.faults.filter { $0.name == ClusterFault.overload.name }
+        func isDuringBurst(_ call: CallRecord) -> Bool {
+            bursts.contains { call.ended >= $0.started && call.sent <= $0.ended + Self.overloadGraceMicroseconds }
         }
-        let wrong = judged.filter { $0.status ?? 500 >= 500 || $0.status == 429 }.map { call in
-            "call \(call.number): node \(call.node) at \(call.sent / 1_000) ms after \((call.ended - call.sent) / 1_000) ms: "
-                + "\(call.status.map(String.init) ?? "no answer") \(call.problem ?? "")"
-        }
+        let wrong = judged.filter { $0.isFailed || ($0.status == 429 && !isDuringBurst($0)) }.map(\.summary)
         return .of(
             "availability", wrong: wrong, looked: "\(judged.count) of \(history.calls.count) calls judged",
             isExercised: !judged.isEmpty)

@@ -36,7 +36,7 @@ package struct RunVerdict: Sendable, Codable {
     package static let checkers: [any Checker] = [
         ExerciseChecker(), TroubleChecker(), ExactlyOnceChecker(), StreamChecker(), DigestChecker(), AlertChecker(),
         DerivedChecker(), DeliveryChecker(), AnswerChecker(), RegisterChecker(), MonotonicChecker(),
-        AvailabilityChecker(),
+        OutcomeChecker(), ContinuityChecker(), LatencyChecker(), AvailabilityChecker(),
         RecoveryChecker(), BoundsChecker(),
     ]
 
@@ -50,7 +50,7 @@ package struct RunVerdict: Sendable, Codable {
 
     /// Nothing is wrong but what a busy machine can cause: missed deadlines, or too little load.
     package var isMatterOfTime: Bool {
-        results.allSatisfy { $0.verdict != .failed || ["availability", "recovery"].contains($0.name) }
+        results.allSatisfy { $0.verdict != .failed || ["availability", "latency", "recovery"].contains($0.name) }
     }
 
     /// What clients did that can show a fault; see `WorkloadStrength`.

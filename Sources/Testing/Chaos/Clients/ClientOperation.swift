@@ -54,6 +54,13 @@ struct ClientOperation: Sendable {
             amounts: payments.map(\.amount))
     }
 
+    /// The payment must have an id and a reference.
+    static func outcome(_ outcome: String, of payment: Payment, number: Int) -> ClientOperation {
+        ClientOperation(
+            number: number, kind: .outcome, method: "POST", path: "/transactions/\(payment.reference!)/outcome",
+            body: #"{"outcome":"\#(outcome)"}"#, transactions: [payment.id!], value: outcome)
+    }
+
     /// - Parameter label: `verdict:source`.
     static func label(_ transaction: String, _ label: String, number: Int) -> ClientOperation {
         ClientOperation(
@@ -166,6 +173,7 @@ extension CallOutcome {
         case .batch:
             transactions = object["transaction_ids"] as? [String]
             if transactions == nil { readPayments(object["results"]) }
+        case .outcome: readPayments([object])
         case .label: effect = object["status"] as? String
         case .labels:
             let results = object["results"] as? [[String: Any]] ?? []

@@ -6,11 +6,8 @@ import Glibc
 /// The back office of the scenario `everything`, which is the program `chaos/clients/office`. It has customers of its
 /// own and checks them itself, so the other checkers leave its payments out.
 struct Office: Sendable {
-    /// The smallest memories that a node allows. A restored cluster needs the same.
-    static let limits = """
-        transaction_ids_remembered: 1000, idempotency_keys_remembered: 1000, labels_remembered: 1000, \
-        scrub_rest_seconds: 5, scrub_bytes_per_second: 8388608
-        """
+    /// Nodes find a changed row soon.
+    static let limits = "scrub_rest_seconds: 5, scrub_bytes_per_second: 8388608"
 
     /// The ids of its payments end so.
     static let mark = "0FF1CE"
@@ -60,7 +57,8 @@ struct Office: Sendable {
         guard isShipped else { throw ChaosError.late("entry \(index) is not in the backup after 60 s") }
         let (home, scripts) = (layout.run + "/restored", cluster.settings.repository + "/cluster")
         try ClusterHome.makeDirectory(home, permissions: 0o711)
-        try Data("limits: { \(Self.limits) }\n".utf8).write(to: URL(fileURLWithPath: home + "/extra.yaml"))
+        let limits = "limits: { \(TestCluster.smallCaches), \(Self.limits) }\n"
+        try Data(limits.utf8).write(to: URL(fileURLWithPath: home + "/extra.yaml"))
         let environment = Self.environment(cluster).merging(["REDOUBT_HOME": home, "REDOUBT_PORT_OFFSET": "0"]) { $1 }
         let report = try await run(
             ["\(scripts)/restore", "--from", layout.backups, "--keys", layout.keys, "--to", "\(index)"], environment)

@@ -9,11 +9,25 @@ struct Payment: Sendable {
     let id: String?
     let user: String
     let amount: String
+    let reference: String?
     /// Made once, so that a repeated payment has the same bytes.
     let json: String
 
-    /// - Parameter isInvalid: no node may accept it.
-    init(id: String?, user: String, isInvalid: Bool = false, using random: inout SeededRandom) {
+    init(ofCustomer customer: Int, using random: inout SeededRandom) {
+        var payment = BusinessPayment(customer: customer, using: &random)
+        // Larger amounts at a new merchant are alerts.
+        if !random.oneIn(8) { payment.cents = min(payment.cents, 5_000) }
+        id = ClientTransactionID.make(using: &random)
+        user = BusinessPayment.user(customer)
+        amount = payment.amount
+        reference = payment.reference
+        json = String(buffer: payment.json(id: id))
+    }
+
+    /// - Parameters:
+    ///   - isInvalid: no node may accept it.
+    ///   - isBare: it has nothing that needs version 0.3.
+    init(id: String?, user: String, isInvalid: Bool = false, isBare: Bool = false, using random: inout SeededRandom) {
         self.id = id
         self.user = user
         // One in 20 is far too large, and raises an alert.
@@ -25,8 +39,11 @@ struct Payment: Sendable {
         let place = random.oneIn(16) ? Self.places.randomElement(using: &random)! : Self.places[0]
         let identity = id.map { "\"transaction_id\":\"\($0)\"," } ?? ""
         let shop = Int.random(in: 0..<50, using: &random)
+        // Only some have a reference: it would hide that a node has forgotten an id or an idempotency key.
+        reference = !isBare && random.oneIn(2) ? "order-\(random.next())" : nil
+        let own = reference.map { #""reference":"\#($0)","fields":{"card":"card-\#(user)"},"# } ?? ""
         json =
-            "{\(identity)\"user_id\":\"\(user)\",\"amount\":\"\(amount)\",\"currency\":\"\(isInvalid ? "E!" : "EUR")\","
+            "{\(identity)\(own)\"user_id\":\"\(user)\",\"amount\":\"\(amount)\",\"currency\":\"\(isInvalid ? "E!" : "EUR")\","
             + "\"device_id\":\"phone \(cents % 40 == 0 ? "of many" : String(user.suffix(4)))\",\"ip\":\"10.0.\(shop).\(cents % 200)\","
             + "\"merchant\":\"shop \(shop)\",\"merchant_id\":\"m\(shop)\",\"location\":\"\(place)\"}"
     }

@@ -22,10 +22,12 @@ final class Workload: @unchecked Sendable {
     /// Continues `rules`. The office reads its counts from the reason.
     private static let counters = """
           - {id: counts, when: kind == login, points: 0, reason: "{counters.declines} of {counters.tries}"}
-        fields: {card: id}
+        fields: {card: id, email: email}
         counters:
           tries: {by: fields.card, where: kind == payment, within: 20d}
           declines: {by: fields.card, where: outcome == declined, within: 20d}
+          blocks: {by: ip, where: decision == block, within: 1h}
+          cards: {by: fields.email, distinct: fields.card, within: 1d}
           shoppers: {by: merchant, distinct: user, within: 1m, capacity: 2_000}
 
         """
@@ -79,9 +81,7 @@ final class Workload: @unchecked Sendable {
         let client = makeClient(0)
         defer { client.close() }
         var operations = [
-            ClientOperation.replaceRules(
-                Self.rules + (cluster.settings.hasOffice ? Self.counters : ""), expecting: 0,
-                number: recorder.nextOperation())
+            ClientOperation.replaceRules(Self.rules + Self.counters, expecting: 0, number: recorder.nextOperation())
         ]
         // One after the other, because the number chooses the list.
         for _ in 0..<Self.lists { operations.append(replaceList(recorder.nextOperation())) }
@@ -238,7 +238,7 @@ final class Workload: @unchecked Sendable {
             guard random.oneIn(3), mayChange, let version = versions["rules"] else {
                 return .read(object: "rules", number: number)
             }
-            return .replaceRules(Self.rules + "# \(number)\n", expecting: version, number: number)
+            return .replaceRules(Self.rules + Self.counters + "# \(number)\n", expecting: version, number: number)
         }
     }
 

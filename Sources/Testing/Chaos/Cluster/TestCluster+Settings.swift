@@ -1,6 +1,12 @@
 import Glibc
 
 extension TestCluster {
+    /// The smallest that a node allows.
+    static let smallCaches = """
+        transaction_ids_remembered: 1000, idempotency_keys_remembered: 1000, labels_remembered: 1000, \
+        users_remembered: 1000, merchants_remembered: 1000
+        """
+
     /// What a test cluster consists of.
     package struct Settings: Sendable {
         package enum Kind: Sendable {
@@ -25,7 +31,9 @@ extension TestCluster {
         var dataMegabytes: Int?
         /// The same for each PostgreSQL.
         var databaseMegabytes: Int?
-        /// The nodes have backups, small memories and keys of their own, for the `Office`.
+        /// The nodes get a business's payments, and have the smallest caches.
+        var hasCheckouts = false
+        /// The nodes have backups and keys of their own, for the `Office`.
         var hasOffice = false
         /// Nodes that may be added during the run.
         var spares: [Int] = []

@@ -1,3 +1,4 @@
+import API
 import Basics
 import Foundation
 package import HTTPSClient
@@ -16,6 +17,8 @@ package final class TestCluster: Sendable {
     let topics: StreamTopics
     /// Of nodes that run another one than at the beginning.
     private let programs = Mutex<[Int: String]>([:])
+    /// The nodes in the order of `FaultTarget.inTurn`.
+    let turns = Mutex(Layout.founders)
     private let lock: Int32
 
     /// The members that the cluster begins with.
@@ -113,7 +116,18 @@ package final class TestCluster: Sendable {
         guard await waitUntilReady(nodes, seconds: 60) else {
             throw ChaosError.late("the nodes are not ready after 60 s; their logs end so:\n\(logEnds)")
         }
+        if settings.hasCheckouts { try await awaitProgramVersion() }
         if settings.receivesAlerts { try await startListeners() }
+    }
+
+    /// A new cluster refuses references and counters until it has taken the version of its program.
+    private func awaitProgramVersion() async throws {
+        for node in nodes {
+            let hasVersion = await holds(within: 60) {
+                await view(node).map { $0.version == $0.clusterVersion } ?? false
+            }
+            guard hasVersion else { throw ChaosError.node(node, "has not taken its program's version after 60 s") }
+        }
     }
 
     /// Makes a node's directories, its PostgreSQL and its configuration.

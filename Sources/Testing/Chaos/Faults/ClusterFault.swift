@@ -39,10 +39,13 @@ package final class FaultSite: Sendable {
     let cluster: TestCluster
     /// Marks what belongs to this fault, such as its packet filter rules. No other fault of the run has the same.
     let tag: String
+    /// Nil in a run without them.
+    let checkouts: CheckoutWorkload?
     private let seed: UInt64
     private let state = Mutex(State())
 
-    init(cluster: TestCluster, tag: String, seed: UInt64) {
+    init(cluster: TestCluster, tag: String, seed: UInt64, checkouts: CheckoutWorkload? = nil) {
+        self.checkouts = checkouts
         self.cluster = cluster
         self.tag = tag
         self.seed = seed
@@ -78,6 +81,12 @@ package final class FaultSite: Sendable {
         switch target {
         case .node(let node): return node
         case .leader: return try await cluster.awaitLeader()
+        case .inTurn(let turn):
+            if turn == 0 {
+                let leader = try await cluster.awaitLeader()
+                cluster.turns.withLock { $0 = [leader] + cluster.others(than: leader) }
+            }
+            return cluster.turns.withLock { $0[turn] }
         case .follower:
             let leader = try await cluster.awaitLeader()
             let running = cluster.nodes.filter { $0 != leader && cluster.isNodeRunning($0) }
@@ -107,12 +116,15 @@ package enum FaultTarget: Sendable, Equatable {
     case leader
     case follower
     case node(Int)
+    /// Turn 0 is the leader. The following turns are the nodes that were its followers then.
+    case inTurn(Int)
 
     var word: String {
         switch self {
         case .leader: "leader"
         case .follower: "follower"
         case .node(let node): "node-\(node)"
+        case .inTurn(let turn): turn == 0 ? "leader" : "next"
         }
     }
 }

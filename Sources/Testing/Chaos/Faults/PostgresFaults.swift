@@ -21,6 +21,21 @@ extension ClusterFault {
         }
     }
 
+    /// All processes of a PostgreSQL are stopped (SIGSTOP). Its connections stay open, and nothing answers.
+    static func freezePostgres(_ target: FaultTarget) -> ClusterFault {
+        ClusterFault("freeze-postgres-\(target.word)", occupies: .postgres) { site in
+            let node = try await site.victim(target)
+            guard let server = site.cluster.processes.database(node) else {
+                throw ChaosError.node(node, "has no PostgreSQL that runs")
+            }
+            site.atEnd { for member in server.family { member.signal(SIGCONT) } }
+            // The server first, so that it starts no more children.
+            server.signal(SIGSTOP)
+            for member in server.family { member.signal(SIGSTOP) }
+            return { server.state == "T" ? "SIGSTOP froze the PostgreSQL of node \(node)" : nil }
+        }
+    }
+
     /// The file system of a node's PostgreSQL has no space left. Needs a scenario with `databaseMegabytes`.
     static func databaseFull(_ target: FaultTarget) -> ClusterFault {
         ClusterFault("database-full-\(target.word)", needs: [.mounts], occupies: .postgres) { site in

@@ -9,6 +9,8 @@ package struct CallRecord: Codable, Sendable, Equatable {
         case batch
         /// An invalid payment, which must be refused.
         case payInvalid = "pay_invalid"
+        /// Reports the outcome of a payment, by its reference.
+        case outcome
         /// Labels one payment.
         case label
         /// Labels several payments, each for itself.
@@ -75,7 +77,7 @@ package struct CallRecord: Codable, Sendable, Equatable {
     package var object: String?
     /// For a label what was written, `verdict:source`. For a read of a payment its label, `none` without one, `absent`
     /// without the payment. For an object its version, or the entries of a list. For a record on the topic its place,
-    /// `topic/partition@offset`.
+    /// `topic/partition@offset`. For an outcome `authorised` or `declined`.
     package var value: String?
     /// The version that the object must have to be changed.
     package var expected: String?
@@ -151,6 +153,8 @@ package struct StoredRecord: Codable, Sendable, Equatable {
     package var decisions: [String]?
     /// The newest label of each payment that has one, `verdict:source`.
     package var labels: [String: String]?
+    /// The outcome of each payment that has one.
+    package var outcomes: [String: String]?
     /// The payments that are not approved.
     package var suspicious: [String]
     /// The payments of the alerts, with repetitions; absent if the build has no alerts.

@@ -81,6 +81,9 @@ struct ContentReader {
         if try await cluster.query(node, "SELECT to_regclass('alert_search') IS NOT NULL") == "t" {
             record.wronglyDerived = try await wronglyDerived(node, seconds)
         }
+        let outcomes = try await rows(
+            "SELECT txn(transaction_id), string_agg(outcome, ' and ') FROM outcomes GROUP BY transaction_id")
+        record.outcomes = Dictionary(uniqueKeysWithValues: outcomes.map { ($0[0], $0[1]) })
         if cluster.settings.usesKafka {
             record.deadLetters = try await rows(
                 "SELECT topic || '/' || partition || '@' || stream_offset FROM dead_letters"

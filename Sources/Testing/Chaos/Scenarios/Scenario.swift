@@ -31,6 +31,12 @@ package struct Scenario: Sendable {
     var streamedPerSecond: Int?
     /// Listeners wait for alerts.
     package var receivesAlerts = false
+    /// The rate of `CheckoutWorkload`.
+    var checkoutsPerSecond = 24
+    /// See `ContinuityChecker`.
+    var demandsContinuity = false
+    /// See `LatencyChecker`.
+    var latencyLimitMilliseconds: Int64?
     /// How long faults go on by default.
     package var milliseconds = 25_000
     /// Puts the next faults behind those that are planned.

@@ -3,7 +3,7 @@ import Basics
 /// All scenarios, by name.
 package enum ScenarioCatalogue {
     package static let all =
-        network + processes + disks + databases + operations + streams + [changes, mixed, everything]
+        network + processes + disks + databases + checkouts + operations + streams + [changes, mixed, everything]
 
     package static func named(_ name: String) -> Scenario? { all.first { $0.name == name } }
 
@@ -123,6 +123,26 @@ package enum ScenarioCatalogue {
         },
     ]
 
+    /// Clients must not notice that one PostgreSQL is away.
+    private static let checkouts = [
+        Scenario(
+            name: "checkout", summary: "Each PostgreSQL is frozen, and killed, for 30 s at 200 checkouts a second.",
+            checkoutsPerSecond: 200, demandsContinuity: true, latencyLimitMilliseconds: 500, milliseconds: 180_000
+        ) { sequence, _ in
+            let targets = TestCluster.Layout.founders.indices.map(FaultTarget.inTurn)
+            for target in targets { sequence.then(.freezePostgres(target), for: 30_000...30_000) }
+            for target in targets { sequence.then(.killPostgres(target), for: 30_000...30_000) }
+        },
+        Scenario(
+            name: "checkout-short", summary: "The leader's PostgreSQL is frozen, and killed. No checkout may fail.",
+            demandsContinuity: true, milliseconds: 10_000
+        ) { sequence, _ in
+            // Longer than the deadline of a request, so that one that waits for the database fails.
+            sequence.then(.freezePostgres(.leader), for: 5_500...6_000, rest: 200...400)
+            sequence.then(.killPostgres(.leader), for: 2_000...2_500)
+        },
+    ]
+
     private static let operations: [Scenario] = [
         .repeating("transfer", "The leadership is handed over.", for: 300...1_500) {
             .transfer(count: Int.random(in: 1...3, using: &$0))
@@ -229,13 +249,13 @@ package enum ScenarioCatalogue {
     private static let everything = Scenario(
         name: "everything", summary: "All features are at work during kills, cuts, wrong clocks and full disks.",
         dataMegabytes: 400, databaseMegabytes: 600, hasOffice: true, usesKafka: true, receivesAlerts: true,
-        milliseconds: 100_000
+        milliseconds: 120_000
     ) { sequence, random in
         func any() -> FaultTarget { leaderOrFollower(&random) }
         let faults: [ClusterFault] = [
             .kill(any()), .kill(nil, withPostgres: true), .pause(any()), .partition(.blackhole, of: any()),
             .killPostgres(any()), .transfer(), .clockJump(any(), days: 100), .diskFull(any()), .databaseFull(any()),
-            .changedRow(any()),
+            .changedRow(any()), .freezePostgres(any()), .overload,
         ]
         // A short run has some of them.
         for fault in faults.shuffled(using: &random) where sequence.at < sequence.milliseconds {

@@ -35,6 +35,7 @@ package struct ScenarioRun: Sendable {
         settings.dataMegabytes = scenario.dataMegabytes
         // A database grows by about a megabyte a second, and it takes long to fill a large file system.
         settings.databaseMegabytes = scenario.databaseMegabytes.map { $0 + milliseconds / 1_000 }
+        settings.hasCheckouts = true
         settings.hasOffice = scenario.hasOffice
         settings.hasRelays = scenario.hasRelays
         settings.usesKafka = scenario.usesKafka
@@ -54,16 +55,19 @@ package struct ScenarioRun: Sendable {
     private func run(_ steps: [Scenario.Step], in cluster: TestCluster, _ recorder: HistoryRecorder) async throws {
         let workload = Workload(cluster, recorder, seed: seed)
         let observer = Observer(cluster, recorder)
+        let checkouts = CheckoutWorkload(cluster, recorder, seed: seed)
         try await cluster.client.run { try await workload.prepare() }
+        try await cluster.client.run { try await checkouts.prepare() }
         let stream = try await cluster.client.run {
             cluster.settings.usesKafka ? try StreamWorkload(cluster, recorder, seed: seed) : nil
         }
         let flood = try scenario.streamedPerSecond.map { try StreamFlood(cluster, perSecond: $0, seed: seed) }
         let office = scenario.hasOffice ? try await Office(cluster, seed: seed) : nil
         async let working: Void = cluster.client.run { await workload.run() }
+        async let paying: Void = cluster.client.run { await checkouts.run(perSecond: scenario.checkoutsPerSecond) }
         async let streaming: Void = cluster.client.run { await stream?.run() }
         async let watching: Void = cluster.client.run { await observer.run() }
-        await FaultRunner(cluster: cluster, recorder: recorder, seed: seed, say: say)
+        await FaultRunner(cluster: cluster, recorder: recorder, checkouts: checkouts, seed: seed, say: say)
             .run(steps, until: limitMilliseconds.map { recorder.now + Int64($0) * 1_000 } ?? .max)
         let healed = recorder.now
         if await !cluster.waitUntilReady(cluster.nodes, seconds: 120) {
@@ -73,6 +77,8 @@ package struct ScenarioRun: Sendable {
         try await Task.sleep(for: .seconds(4))
         stream?.stop()
         try await cluster.client.run { workload.stop() }
+        try await cluster.client.run { checkouts.stop() }
+        try await paying
         try await working
         try await streaming
         await note(recorder) { try await flood?.end(recorder) }
@@ -104,7 +110,8 @@ package struct ScenarioRun: Sendable {
         let seconds = 60.0
         let topics = cluster.settings.usesKafka ? try await TopicReader(cluster) : nil
         await note(recorder) { try await topics?.waitUntilTaken(seconds: seconds) }
-        let stored = try await ContentReader(cluster: cluster, users: Workload.users(seed)).read(seconds: seconds)
+        let users = Workload.users(seed) + CheckoutWorkload.checkedUsers
+        let stored = try await ContentReader(cluster: cluster, users: users).read(seconds: seconds)
         for record in stored { recorder.record(.stored(record)) }
         let raised = Set(stored.flatMap(\.suspicious))
         await note(recorder) {
@@ -148,6 +155,7 @@ package struct ScenarioRun: Sendable {
 private struct FaultRunner: Sendable {
     let cluster: TestCluster
     let recorder: HistoryRecorder
+    let checkouts: CheckoutWorkload
     let seed: UInt64
     let say: @Sendable (String) -> Void
 
@@ -183,7 +191,7 @@ private struct FaultRunner: Sendable {
     private func perform(_ step: Scenario.Step, number: Int) async {
         let name = step.fault.name
         var random = SeededRandom(seed: seed &+ UInt64(number))
-        let site = FaultSite(cluster: cluster, tag: "fault-\(number)", seed: random.next())
+        let site = FaultSite(cluster: cluster, tag: "fault-\(number)", seed: random.next(), checkouts: checkouts)
         let started = recorder.now
         var evidence: String?
         do {
