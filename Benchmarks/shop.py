@@ -30,13 +30,21 @@ BACKUPS = "backup: { full_minutes: 44640, bytes_per_second: 1073741824 }\n"
 BATCH = 1_000
 
 
-def payment(customer: int, seconds: float | None = None) -> str:
-    """Each customer has a device, a network, a card and an address, and buys at eight of 2,048 merchants."""
+def payment(customer: int, seconds: float | None = None, is_bare: bool = False) -> str:
+    """Each customer has a device, a network, a card and an address, and buys at eight of 2,048 merchants.
+
+    `BusinessPayment` in Sources/Base/HTTPSClient has the same customers.
+    """
     own = f"{(customer + 1) * 0x9E3779B97F4A7C15 % 2**64:016x}"
     when = time.strftime('"occurred_at":"%FT%TZ",', time.gmtime(seconds)) if seconds else ""
+    bare = (
+        f'{when}"user_id":"customer-{customer}","amount":"{random.lognormvariate(3.4, 0.5):.2f}","currency":"EUR",'
+        f'"merchant":"store {own[:2]}{random.getrandbits(3)}","location":"Hamburg, DE"'
+    )
+    if is_bare:
+        return f"{{{bare}}}"
     return (
-        f'{{{when}"user_id":"customer-{customer}","amount":"{random.lognormvariate(3.4, 0.5):.2f}","currency":"EUR",'
-        f'"merchant":"store {own[:2]}{random.getrandbits(3)}","location":"Hamburg, DE","channel":"online",'
+        f'{{{bare},"channel":"online",'
         f'"reference":"order-{random.getrandbits(120):030x}","device_id":"{own}",'
         f'"ip":"2001:db8:{own[2:6]}:{own[6:10]}::7",'
         f'"fields":{{"card":"card-{own}","bin":"{510000 + int(own[4:8], 16)}",'
@@ -47,7 +55,8 @@ def payment(customer: int, seconds: float | None = None) -> str:
 
 
 class Shop:
-    def __init__(self, folder: Path, program: Path, port_offset: int) -> None:
+    def __init__(self, folder: Path, program: Path, port_offset: int, is_bare: bool = False) -> None:
+        self.is_bare = is_bare
         self.folder = folder
         self.home = folder / "cluster"
         self.program = program
@@ -66,16 +75,19 @@ class Shop:
         lines = self.run("bash", "-c", 'source "$0" && env -0', self.home / "env").split("\0")
         self.environment.update(dict(line.split("=", 1) for line in lines if line.startswith("REDOUBT_")))
 
-    def shell(self, commands: str) -> None:
+    def shell(self, commands: str) -> str:
         """With the functions that the scripts in cluster/ share."""
-        self.run("bash", "-ec", f'source "$0/lib.sh"; source "$0/nodes.sh"; {commands}', REPOSITORY / "cluster")
+        return self.run("bash", "-ec", f'source "$0/lib.sh"; source "$0/nodes.sh"; {commands}', REPOSITORY / "cluster")
 
     def redoubt(self, *words: object) -> Any:
         return json.loads(self.run(self.program, *words, "--json"))
 
-    def ask(self, method: str, path: str, body: str | None = None, kind: str = "application/json") -> Any:
-        """Asks the first node, and again for as long as it says to."""
-        url = urlsplit(self.environment["REDOUBT_URLS"].split()[0])
+    def ask(
+        self, method: str, path: str, body: str | None = None, kind: str = "application/json", node: int = 1
+    ) -> Any:
+        """Asks again for as long as the node says to, up to ten minutes."""
+        deadline = time.monotonic() + 600
+        url = urlsplit(self.environment["REDOUBT_URLS"].split()[node - 1])
         context = ssl.create_default_context(cafile=self.environment["REDOUBT_CACERT"])
         headers = {"Authorization": f"Bearer {self.environment['REDOUBT_TOKEN']}", "Content-Type": kind}
         while True:
@@ -85,7 +97,7 @@ class Shop:
                 content = answer.read()
             if answer.status < 300:
                 return json.loads(content)
-            if answer.status not in (429, 503):
+            if answer.status not in (429, 503) or time.monotonic() > deadline:
                 raise SystemExit(f"{method} {path}: {answer.status} {content.decode()}")
             time.sleep(0.02 if body is None else 0.5)
 
@@ -106,7 +118,7 @@ class Shop:
 
         def post(_: int) -> None:
             while batch := list(itertools.islice(rest, BATCH)):
-                lines = "\n".join(payment(customer, next(self._clock)) for customer in batch)
+                lines = "\n".join(payment(customer, next(self._clock), self.is_bare) for customer in batch)
                 self.ask("POST", "/transactions/batch", lines, "application/x-ndjson")
 
         with ThreadPoolExecutor(2) as pool:
@@ -120,9 +132,13 @@ class Shop:
         return processor_seconds(self._processes("node-*/pid"))
 
     def database_seconds(self) -> float:
-        servers = self._processes("node-*/postgres/postmaster.pid")
-        children = [Path("/proc", pid) for server in servers for pid in self.run("pgrep", "-P", server.name).split()]
-        return processor_seconds(servers + children)
+        nodes = [int(file.parent.name.removeprefix("node-")) for file in self.home.glob("node-*/pid")]
+        return processor_seconds([Path(f"/proc/{pid}") for node in nodes for pid in self.database_processes(node)])
+
+    def database_processes(self, node: int) -> list[int]:
+        """The server, then its children. Empty if it does not run."""
+        found = self.shell(f"if find_postmaster {node}; then echo $PID; pgrep -P $PID; fi")
+        return [int(pid) for pid in found.split()]
 
     def peak_mebibytes(self) -> float:
         texts = [(process / "status").read_text() for process in self._processes("node-*/pid")]

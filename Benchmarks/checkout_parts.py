@@ -1,0 +1,187 @@
+"""One round of each measurement of `Benchmarks/run checkout`. Each leaves its cluster idle."""
+
+from __future__ import annotations
+
+import random
+import statistics
+import threading
+import time
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import AbstractContextManager
+from typing import Any
+
+from decisions import put
+from load import quantile
+from open_loop import Server, latencies
+from shop import BATCH, payment
+from shop_cluster import NODES, Phase, ShopCluster
+from turns import REPOSITORY
+
+Figures = dict[str, float]
+USUAL_RATE = 200
+WARM_UP_SECONDS = 2
+RECOVERY_SECONDS = 20
+# Below the usual limit of 1,024 open files.
+OVERLOAD_CONNECTIONS = 960
+
+
+def not_taken(report: Any) -> int:
+    """Payments and outcomes of a phase or a second."""
+    return sum(report[kind]["offered"] - report[kind]["taken"]["count"] for kind in ("payments", "outcomes"))
+
+
+def batch_cost(shop: ShopCluster, payments: int) -> Figures:
+    lines = [payment(random.randrange(shop.customers), is_bare=shop.is_bare) for _ in range(payments)]
+    bodies = ["\n".join(lines[first : first + BATCH]) for first in range(0, payments, BATCH)]
+    leader = shop.leader()
+    databases = shop.database_seconds()
+    nodes = shop.node_seconds()
+    began = time.monotonic()
+    with ThreadPoolExecutor(3) as pool:
+        list(
+            pool.map(lambda body: shop.ask("POST", "/transactions/batch", body, "application/x-ndjson", leader), bodies)
+        )
+    acknowledged = time.monotonic() - began
+    shop.wait_until_applied()
+    applied = time.monotonic() - began
+    shop.settle()
+    nodes = (shop.node_seconds() - nodes) / payments * 1e6
+    databases = (shop.database_seconds() - databases) / payments * 1e6
+    newest = shop.ask("GET", "/transactions?limit=100")["transactions"]
+    return {
+        "µs": nodes + databases,
+        "µs in nodes": nodes,
+        "µs in PostgreSQLs": databases,
+        "acknowledged a second": payments / acknowledged,
+        "applied a second": payments / applied,
+        "alerts in the last 100": sum(one["decision"] != "approve" for one in newest),
+    }
+
+
+def _latency(shop: ShopCluster, rate: int, seconds: int) -> Figures:
+    _, phase = shop.checkouts(Phase(rate, WARM_UP_SECONDS), Phase(rate, seconds))
+    taken = phase["payments"]["taken"]
+    figures = {"p50 ms": taken["p50_ms"], "p99 ms": taken["p99_ms"], "not taken": not_taken(phase)}
+    if not shop.is_bare:
+        figures["outcomes' p99 ms"] = phase["outcomes"]["taken"]["p99_ms"]
+    return figures
+
+
+def latency(shop: ShopCluster, rate: int, seconds: int) -> Figures:
+    figures = _latency(shop, rate, seconds)
+    shop.settle()
+    return figures
+
+
+def etcd_latency(members: list[Server], rate: int, seconds: int) -> Figures:
+    requests = [put(payment(customer)) for customer in range(rate * (WARM_UP_SECONDS + seconds))]
+    times = latencies(members, requests, rate)[rate * WARM_UP_SECONDS :]
+    return {"p50 ms": quantile(times, 0.5), "p99 ms": quantile(times, 0.99)}
+
+
+def database_away(
+    shop: ShopCluster, fault: Callable[[int], AbstractContextManager[None]], is_leader: bool, seconds: int
+) -> Figures:
+    """The load begins before the fault, and goes on while the database catches up."""
+    leader = shop.leader()
+    node = leader if is_leader else random.choice([node for node in NODES if node != leader])
+    with ThreadPoolExecutor(1) as pool:
+        load = pool.submit(shop.checkouts, Phase(USUAL_RATE, WARM_UP_SECONDS), Phase(USUAL_RATE, seconds + 10))
+        time.sleep(WARM_UP_SECONDS + 4)
+        with fault(node):
+            time.sleep(seconds)
+        _, phase = load.result()
+    shop.settle()
+    return {
+        "not taken": not_taken(phase),
+        "p99 ms": phase["payments"]["taken"]["p99_ms"],
+        "slowest payment ms": phase["payments"]["taken"]["max_ms"],
+        "slowest outcome ms": phase["outcomes"]["taken"]["max_ms"],
+    }
+
+
+def capacity(shop: ShopCluster, seconds: int) -> float:
+    """The most whole checkouts a second. The rate rises until the cluster completes less than 0.9 of it."""
+    best = 0.0
+    rate = 500
+    while True:
+        _, phase = shop.checkouts(Phase(rate, WARM_UP_SECONDS), Phase(rate, seconds))
+        shop.settle()
+        completed = phase["outcomes"]["taken"]["count"] / seconds
+        print(f"    {completed:.0f} of {rate} checkouts a second", flush=True)
+        best = max(best, completed)
+        if not best:
+            raise SystemExit(f"no checkout is completed at {rate} a second")
+        if completed < 0.9 * rate:
+            return best
+        rate = round(rate * 1.3)
+
+
+def seconds_until_normal(before: Any, after: Any) -> float:
+    """Until three seconds in a row in which all is taken, with a p50 of at most twice that before the overload."""
+    limit = 2 * before["payments"]["taken"]["p50_ms"]
+    normal = [not not_taken(one) and one["payments"]["taken"]["p50_ms"] <= limit for one in after["by_second"]]
+    return next((second for second in range(len(normal) - 2) if all(normal[second : second + 3])), float("inf"))
+
+
+def overload(shop: ShopCluster, step_seconds: int, seconds: int) -> Figures:
+    most = capacity(shop, step_seconds)
+    phases = [Phase(USUAL_RATE, 5), Phase(round(3 * most), seconds), Phase(USUAL_RATE, RECOVERY_SECONDS)]
+    before, during, after = shop.checkouts(*phases, connections=OVERLOAD_CONNECTIONS)
+    shop.settle()
+    payments = during["payments"]
+    outcomes = during["outcomes"]
+    each_second = [one["payments"]["taken"]["count"] for one in during["by_second"]]
+    print("    taken by second:", *each_second, flush=True)
+    return {
+        "capacity": most,
+        "payments taken / capacity": statistics.mean(each_second) / most,
+        "outcomes taken / capacity": outcomes["taken"]["count"] / seconds / most,
+        "p99 ms of taken": payments["taken"]["p99_ms"],
+        "p99 ms of refused": payments["refused"]["p99_ms"],
+        **{name: payments[name] + outcomes[name] for name in ("without_retry_after", "failed", "unsent")},
+        "s until normal": seconds_until_normal(before, after),
+    }
+
+
+def verify(shop: ShopCluster, _: threading.Event) -> None:
+    shop.redoubt("verify", "--full", "--timeout", 3_600)
+
+
+def backtest(shop: ShopCluster, is_over: threading.Event) -> None:
+    """At a follower, as by default. It is cancelled when the measurement is over."""
+    node = shop.leader() % len(NODES) + 1
+    name = shop.redoubt("rules", "backtest", "--node", node, "--no-wait")["id"]
+    while (status := shop.ask("GET", f"/rules/backtest/{name}", node=node))["state"] == "running":
+        if is_over.wait(0.5):
+            shop.ask("DELETE", f"/rules/backtest/{name}", node=node)
+            return
+    if status["state"] != "finished":
+        raise SystemExit(f"the backtest has not finished: {status}")
+
+
+def latency_during(shop: ShopCluster, work: Callable[[ShopCluster, threading.Event], None], seconds: int) -> Figures:
+    """Work that ends before the load is started again."""
+    is_over = threading.Event()
+
+    def repeat() -> None:
+        while not is_over.is_set():
+            work(shop, is_over)
+
+    with ThreadPoolExecutor(1) as pool:
+        working = pool.submit(repeat)
+        try:
+            figures = _latency(shop, USUAL_RATE, seconds)
+        finally:
+            is_over.set()
+        working.result()
+    shop.settle()
+    return figures
+
+
+def failover(shop: ShopCluster) -> Figures:
+    words = [] if shop.is_bare else ["--business", "--customers", shop.customers]
+    result = shop.bench("failover", "--rounds", 3, "--cluster-directory", REPOSITORY / "cluster", *words)
+    shop.settle()
+    return {"p50 ms": result["p50_ms"], "longest ms": result["max_ms"], "errors": result["errors"]}

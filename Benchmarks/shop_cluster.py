@@ -1,0 +1,136 @@
+"""A shop of three nodes: filling and keeping it, its load of checkouts, and faults of its PostgreSQLs."""
+
+from __future__ import annotations
+
+import json
+import os
+import signal
+import subprocess
+import time
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager, suppress
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from shop import SETTINGS, Shop
+from turns import PROGRAM, REPOSITORY
+
+NODES = (1, 2, 3)
+
+
+class Phase(NamedTuple):
+    rate: int
+    seconds: int
+
+
+class ShopCluster(Shop):
+    def __init__(self, folder: Path, program: Path, port_offset: int, is_bare: bool, customers: int) -> None:
+        super().__init__(folder, program, port_offset, is_bare)
+        self.customers = customers
+        self.is_running = False
+        # It has the number of customers once all have paid.
+        self._filled = self.home / "filled"
+
+    def start(self) -> None:
+        """With the data of an earlier run, if that run has finished filling."""
+        if self.is_running:
+            return
+        is_filled = self._filled.exists()
+        if is_filled and (kept := int(self._filled.read_text())) != self.customers:
+            raise SystemExit(f"{self.folder} has {kept} customers: pass --customers {kept}, or another folder")
+        # A run that was killed has left its nodes running.
+        self.stop(wipes=not is_filled)
+        self.home.mkdir(parents=True, exist_ok=True)
+        self.folder.chmod(0o711)
+        if not is_filled:
+            (self.home / "extra.yaml").write_text(SETTINGS)
+        self.script("up", "--no-sample")
+        if not is_filled:
+            self._fill()
+        self.is_running = True
+
+    def stop(self, wipes: bool = False) -> None:
+        self.is_running = False
+        self.run(REPOSITORY / "cluster/down", *(["--wipe"] if wipes else []))
+
+    def _fill(self) -> None:
+        if not self.is_bare:
+            self.add_cookbook()
+        began = time.monotonic()
+        for first in range(0, self.customers, 200_000):
+            end = min(first + 200_000, self.customers)
+            self.pay(range(first, end))
+            print(f"  {self.folder.name}: {end:,} customers after {time.monotonic() - began:.0f} s", flush=True)
+        self.settle()
+        self._filled.write_text(str(self.customers))
+
+    def leader(self) -> int:
+        return int(self.ask("GET", "/cluster")["leader"])
+
+    def wait_until_applied(self) -> None:
+        """Until every PostgreSQL has what is committed. A read would not show that: another node may answer it."""
+        goal = max(self.ask("GET", "/cluster", node=node)["commit_index"] for node in NODES)
+        deadline = time.monotonic() + 600
+        for node in NODES:
+            while self.ask("GET", "/cluster", node=node)["applied_index"] < goal:
+                if time.monotonic() > deadline:
+                    raise SystemExit(f"the PostgreSQL of node {node} has not caught up in ten minutes")
+                time.sleep(0.05)
+
+    def settle(self) -> None:
+        """Waits for the work that a load leaves behind, such as merging the store's files."""
+        self.wait_until_applied()
+        self.shell("wait_ready 1 2 3")
+        for _ in range(30):
+            before = self.node_seconds()
+            time.sleep(1)
+            if self.node_seconds() < before + 0.25:
+                return
+        print(f"  {self.folder.name}: the nodes are still busy 30 s after the load", flush=True)
+
+    def bench(self, *words: object) -> Any:
+        """Failed requests are part of the result."""
+        command = [str(word) for word in (PROGRAM, "bench", *words, "--json")]
+        done = subprocess.run(command, env=self.environment, text=True, capture_output=True)
+        result = json.loads(done.stdout or "{}")
+        if "errors" not in result:
+            raise SystemExit(f"{' '.join(command)}: {done.stdout}{done.stderr}")
+        if result["errors"]:
+            print(f"  {result['errors']} errors, the first: {result['first_error']}", flush=True)
+        return result
+
+    def checkouts(self, *phases: Phase, connections: int = 384) -> Any:
+        """Returns what `redoubt bench checkout` reports for each phase."""
+        words = ["--rate", *(phase.rate for phase in phases), "--seconds", *(phase.seconds for phase in phases)]
+        words += ["--customers", self.customers, "--connections", connections, *(["--bare"] if self.is_bare else [])]
+        return self.bench("checkout", *words)["phases"]
+
+    @contextmanager
+    def frozen_database(self, node: int) -> Iterator[None]:
+        # A stopped server starts no more children.
+        with _stopped(self.database_processes(node)[:1]), _stopped(self.database_processes(node)[1:]):
+            yield
+
+    @contextmanager
+    def killed_database(self, node: int) -> Iterator[None]:
+        # The supervisor starts the server again as soon as it continues.
+        with _stopped([int(self.shell(f"find_supervisor {node}; echo $PID"))]):
+            _signal(self.database_processes(node), signal.SIGKILL)
+            yield
+
+
+def _signal(processes: Iterable[int], number: int) -> None:
+    for process in processes:
+        with suppress(ProcessLookupError):
+            os.kill(process, number)
+
+
+@contextmanager
+def _stopped(processes: list[int]) -> Iterator[None]:
+    if not processes:
+        raise SystemExit("the PostgreSQL does not run")
+    try:
+        _signal(processes, signal.SIGSTOP)
+        yield
+    finally:
+        _signal(processes, signal.SIGCONT)
