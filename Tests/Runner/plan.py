@@ -39,8 +39,8 @@ AREAS = (
 # With --full these take longest.
 LONG_AREAS = ("imports", "kubernetes", "security", "backup", "packaging")
 DRILL_AREAS = ("console", "drills", "released")
-# It runs alone: its load takes two cores, and a node must catch up beside that.
-HEAVY_FAULT = "faults postgres-away"
+# Each runs alone: its load takes two cores, and a node must catch up beside that.
+HEAVY_FAULTS = ("faults postgres-away", "faults checkout")
 LINTS = ("format", "scripts", "python", "warnings", "deployment")
 NAMES = (*AREAS, "unit", "simulator", "faults", "runner", "lint", "upgrades", "mutants", "pictures")
 # An area runs up to three clusters, whose ports are ten apart.
@@ -130,8 +130,8 @@ class Plan:
             if self.word in "disasters":
                 # The short form follows the quick scenario, while `everything` still runs.
                 faults.insert(0 if is_full else len(faults), self._disasters())
-            yield [[step] for step in faults if step.name != HEAVY_FAULT], cores
-            yield [[step for step in faults if step.name == HEAVY_FAULT]], 1
+            yield [[step] for step in faults if step.name not in HEAVY_FAULTS], cores
+            yield [[step] for step in faults if step.name in HEAVY_FAULTS], 1
 
         # A mutant compiles few files, and leaves a core idle. What only calculates takes that time.
         upgrades = list(self._upgrades()) * self._wants("upgrades")
@@ -229,12 +229,12 @@ class Plan:
         for number, (name, _) in enumerate(scenarios):
             # It needs no root, so that every user's run has a scenario.
             is_volume = name == "kafka-volume"
-            is_usual = name in (*chosen, "everything") or (is_volume and not has_namespaces())
+            is_usual = name in (*chosen, "everything", "checkout-short") or (is_volume and not has_namespaces())
             if self.word in name and (is_usual or self.speed == "full" or self.word):
                 words = ["run", name, "--seed", self.seed, "--output", REPOSITORY / ".build/test-logs/faults"]
                 words += ["--minutes", 0.5] * (is_volume and self.speed != "full")
                 words += ["--minutes", 0.6] * (name == "everything" and self.speed != "full")
-                yield self._chaos(f"faults {name}", number, words, is_loopback=is_volume)
+                yield self._chaos(f"faults {name}", number, words, is_loopback=is_volume or "checkout" in name)
 
     def _disasters(self) -> Step:
         """It has the ports of the first area, which has ended by then."""
