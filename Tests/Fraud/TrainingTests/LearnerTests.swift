@@ -15,7 +15,8 @@ private struct Shop {
         var random = SeededRandom(seed: 4)
         let hash = SipHash(key: [UInt8](repeating: 1, count: 16))
         payments = (0..<6_000).map { number in
-            let (euros, time) = (10 + random.next(below: 90), Self.time(day: 0) + Int64(number) * 288_000_000)
+            let euros = 10 + random.next(below: 90)
+            let time = Self.time(day: 0) + Int64(number) * 288_000_000
             var event = PaymentEvent(
                 userKey: random.next(), merchantKey: 1, amountMinor: 100 * Int64(euros), currency: CurrencyTag("EUR")!,
                 minorUnitExponent: 2, occurredAtMicroseconds: time)
@@ -53,7 +54,8 @@ private struct Shop {
                 samples.label(number, label.verdict, atMicroseconds: label.labelledAtMicroseconds)
             })
         var options = Learner.Options()
-        (options.trainer.prior, options.trainer.fusions) = (try shipped ?? shippedModel.get(), 1)
+        options.trainer.prior = try shipped ?? shippedModel.get()
+        options.trainer.fusions = 1
         var models = Learner.Models(active: active, shadow: shadow)
         models.rejected = rejected
         models.previous = previous
@@ -85,17 +87,21 @@ extension Learner.Step {
         #expect(Learner.made(model) && model.header.frauds == 30)
 
         let detector = Detector(model: model, rules: shop.rules, lists: ValueLists(), cacheCapacity: 1)
-        var (profiles, budget, judged) = (Profiles(capacity: 20_000), AlertBudget(), [(Bool, Assessment)]())
+        var profiles = Profiles(capacity: 20_000)
+        var budget = AlertBudget()
+        var judged: [(isFraud: Bool, assessment: Assessment)] = []
         for payment in shop.payments {
             detector.stage(payment.event, profiles.observe(payment.event), history: TokenSequence())
             let terms = AlertTerms(.perThousand(30), at: payment.event.occurredAtMicroseconds)
             detector.assessStaged(&budget, terms) { judged.append((payment.isFraud, $0)) }
             profiles.fold(payment.event)
         }
-        let highest = judged.suffix(3_000).sorted { $0.1.score > $1.1.score }.prefix(60)
-        #expect(highest.count { $0.0 } >= 55)
+        let highest = judged.suffix(3_000).sorted { $0.assessment.score > $1.assessment.score }.prefix(60)
+        #expect(highest.count { $0.isFraud } >= 55)
         #expect(
-            Set(highest.map { $0.1.reasons[0].code }).isSuperset(of: ["model_fields_shipping", "model_fields_limit"]))
+            Set(highest.map { $0.assessment.reasons[0].code }).isSuperset(of: [
+                "model_fields_shipping", "model_fields_limit",
+            ]))
     }
 
     @Test func `and lets a model decide only if labels speak for it`() throws {

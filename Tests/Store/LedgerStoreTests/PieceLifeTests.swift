@@ -29,7 +29,8 @@ import struct Security.SealingKey
         defer { store.close() }
         var position = archiveOfDay(0).newChain(after: log.last, replacing: nil, nowMicroseconds: TestCommands.start)
         for day in days {
-            let (current, now) = (archiveOfDay(day), TestCommands.start + day * Self.day)
+            let current = archiveOfDay(day)
+            let now = TestCommands.start + day * Self.day
             if (try? current.checkEnd(at: position)) == nil {
                 position = current.newChain(after: log.last, replacing: position, nowMicroseconds: now)
             }
@@ -39,7 +40,8 @@ import struct Security.SealingKey
                 position = try current.ship(try log.source(log.last, log.last, .max), after: position)
             }
             try await store.applyAll(log)
-            let (writer, state) = (FullBackupWriter(current, nowMicroseconds: now), history.state.encodeHead())
+            let writer = FullBackupWriter(current, nowMicroseconds: now)
+            let state = history.state.encodeHead()
             try writer.add(try #require(RecordSource(history.state)), pace: .unlimited)
             let made = try await store.exportBackup(atLeast: log.last, pace: .unlimited, sink: writer.pieces) {
                 try writer.append($0)
@@ -54,7 +56,8 @@ import struct Security.SealingKey
     }
 
     @Test func `lasts as long as each backup under a rule that deletes by age`() async throws {
-        let (directory, term) = (try SnapshotDirectory(), 6 * Self.day)
+        let directory = try SnapshotDirectory()
+        let term = 6 * Self.day
         defer { withExtendedLifetime(directory) {} }
         let folder = FolderTarget(path: directory.path)
         let ruled = archive(
@@ -79,9 +82,11 @@ import struct Security.SealingKey
         let directory = try SnapshotDirectory()
         defer { withExtendedLifetime(directory) {} }
         let folder = FolderTarget(path: directory.path)
-        let (plain, silent) = (archive(folder), archive(LockedFolder(folder: folder, termsOfFile: { _ in [.unknown] })))
+        let plain = archive(folder)
+        let silent = archive(LockedFolder(folder: folder, termsOfFile: { _ in [.unknown] }))
         try await backUp(on: [0, 1], paying: [0], to: { _ in plain }, check: { _, _ in })
-        let (now, first) = (TestCommands.start + Self.day, try folder.names(in: "test/pieces"))
+        let now = TestCommands.start + Self.day
+        let first = try folder.names(in: "test/pieces")
         let cases: [(Archive, Int?, Int)] = [
             (plain, nil, 1), (silent, 0, 1), (silent, 25, 1), (silent, nil, 2), (plain, 1, 2),
         ]
@@ -106,10 +111,12 @@ import struct Security.SealingKey
         let directory = try SnapshotDirectory()
         defer { withExtendedLifetime(directory) {} }
         let folder = FolderTarget(path: directory.path)
-        let (old, new) = (archive(folder), archive(folder, key: 2))
+        let old = archive(folder)
+        let new = archive(folder, key: 2)
         let days: [Int64] = [0, 30, 31, 45]
         try await backUp(on: days, paying: days, to: { $0 <= 30 ? old : new }, check: { _, _ in })
-        let (pieces, log) = (try folder.names(in: "test/pieces"), try folder.names(in: "test/log"))
+        let pieces = try folder.names(in: "test/pieces")
+        let log = try folder.names(in: "test/log")
         for name in try folder.names(in: "test/needs") where !knowsNeeds { try folder.remove("test/needs/\(name)") }
         try new.prune(BackupRetention(), nowMicroseconds: TestCommands.start + 45 * Self.day)
         let gone = Set(pieces).subtracting(try folder.names(in: "test/pieces"))

@@ -12,7 +12,7 @@ import struct Security.KeyRing
 import struct Security.SealingKey
 
 /// A backup in a folder: full ones at the entries 4, 9 and 14, and log files of three entries each, from 3 through 20.
-/// Its snapshots have the whole state and all rows.
+/// The full backups have the whole state and all rows.
 private struct TestBackup: Sendable {
     let folder: SnapshotDirectory
     let archive: Archive
@@ -27,7 +27,8 @@ private struct TestBackup: Sendable {
         archive = Archive(
             target: FolderTarget(path: folder.path), clusterID: "test", key: SealingKey(bytes: Array(1...32)))
         scratch = try SharedPostgres.get().makeDatabase()
-        let (history, database) = (TestHistory(version: .v0_3), try SharedPostgres.get().makeDatabase())
+        let history = TestHistory(version: .v0_3)
+        let database = try SharedPostgres.get().makeDatabase()
         log = history.log
         position = archive.newChain(after: log.last, replacing: nil, nowMicroseconds: TestCommands.start)
         let store = try openStore(database, log)
@@ -100,7 +101,8 @@ private struct TestBackup: Sendable {
         let files = try ["full", "parts", "log", "digests"].flatMap(backup.files)
         let needed = try backup.files("parts") + backup.files("log").dropLast()
         for (name, other) in zip(files, files.dropFirst() + files) {
-            let (path, bytes) = (backup.folder.file(name), try #require(try backup.archive.target.read(name)))
+            let path = backup.folder.file(name)
+            let bytes = try #require(try backup.archive.target.read(name))
             var forms: [[UInt8]?] = [[], bytes.dropLast(), bytes + [0], try backup.archive.target.read(other)]
             // Magic, version, number, length, key, content, tag and hash.
             for place in [0, 8, 12, 28, 33, bytes.count / 2, bytes.count - 33, bytes.count - 1] {
@@ -118,7 +120,8 @@ private struct TestBackup: Sendable {
 
     @Test func `is restored around a damaged full one, and never ends early in silence`() async throws {
         let backup = try await TestBackup()
-        let (part, log) = (try #require(backup.files("parts").last), try backup.files("log")[4])
+        let part = try #require(backup.files("parts").last)
+        let log = try backup.files("log")[4]
         try backup.archive.target.remove(part)
         let report = try await backup.restore(.latest)
         #expect(report.digest == backup.digests[20] && report.warnings == ["\(part) is missing"])

@@ -30,7 +30,7 @@ import Testing
         storage = StateStorage(directory: directory.path, configuration: Self.smallest, cacheBytes: 1)
     }
 
-    /// Its reasons show every counter.
+    /// A business whose rules print every counter in their reasons.
     private func business() throws -> Business {
         var rules = "version: 2\nfields: {card: id, bin: text}\ncounters:\n"
         for (index, counter) in Self.counters.enumerated() { rules += "  c\(index): {\(counter)}\n" }
