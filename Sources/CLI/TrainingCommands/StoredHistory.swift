@@ -78,7 +78,7 @@ struct StoredHistory: HistorySource {
         do {
             while true {
                 while let item = items.popFirst() {
-                    if let known = try training(item) { return known }
+                    if let known = try advance(to: item) { return known }
                 }
                 guard let next = try history.next(&place) else { return nil }
                 items = next[...]
@@ -94,14 +94,13 @@ struct StoredHistory: HistorySource {
         return Int(truncatingIfNeeded: mixer.next() ^ UInt64(truncatingIfNeeded: id.rawValue))
     }
 
-    /// Nil for an item that training does not use.
-    private mutating func training(_ item: LedgerHistoryItem) throws -> Training.HistoryItem? {
+    /// Takes the place of `next` for a caller that reads the history itself. Nil for an item that training does not use.
+    mutating func advance(to item: LedgerHistoryItem) throws -> Training.HistoryItem? {
         switch item {
         case .transaction(let transaction):
             let event = try opener.event(of: transaction)
             eventsRead += 1
-            // An imported payment is stored with its own time.
-            isFromFile = transaction.acceptedAtMicroseconds == event.occurredAtMicroseconds
+            isFromFile = transaction.isImport(of: event)
             guard event.kind == .payment else { return .other(event, transaction.ruling) }
             return .payment(event, number: Self.number(transaction.id), ruling: transaction.ruling)
         case .label(let label):

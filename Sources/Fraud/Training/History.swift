@@ -159,36 +159,42 @@ public struct HistoryReplay: Sendable {
         var items = 0
         followLists(of: source)
         while let item = try source.next() {
-            switch item {
-            case .payment(let event, let number, let ruling):
-                let sent = source.isFromFile && event.outcome != nil ? event.withoutOutcome : event
-                var observation = profiles.observe(event)
-                observation.counts = profiles.counters.take(sent)
-                let history = profiles[user: event.userKey]?.sequence ?? TokenSequence()
-                var visit = Visit(
-                    number: number, event: sent, observation: observation, history: history, ruling: ruling,
-                    mayBeFraud: source.mayBeFraud(number), lists: source.lists)
-                visit.outcome = event.outcome
-                payment(visit)
-                profiles.fold(event, observation.token, ruling)
-                if profiles.counters.readDecisions { profiles.counters.note(ruling, of: sent) }
-                if sent.outcome != event.outcome {
-                    profiles.counters.fold(OutcomeEvent(PaymentFacts(sent, ruling), becomes: event))
-                }
-            case .listsChanged: followLists(of: source)
-            case .other(let event, let ruling): profiles.counters.fold(event, ruling)
-            case .outcome(let event, let number):
-                if let number { outcome(event.after.event.outcome, number) }
-                profiles.fold(event)
-            case .label(let event, let number):
-                label(event, number)
-                if event.isNews { profiles.fold(event) }
-                profiles.counters.fold(event)
-            }
-            do { try profiles.records.flushIfFull() } catch { throw TrainingError("the profiles on disk: \(error)") }
+            try fold(item, of: source, payment: payment)
+            if case .label(let event, let number) = item { label(event, number) }
+            if case .outcome(let event, let number?) = item { outcome(event.after.event.outcome, number) }
             items += 1
             if items.isMultiple(of: 1 << 14) { progress(source.fraction) }
         }
+    }
+
+    /// One step of `run`, with the item that the source has just returned.
+    package mutating func fold(
+        _ item: HistoryItem, of source: some HistorySource, payment: (Visit) -> Void = { _ in }
+    ) throws(TrainingError) {
+        switch item {
+        case .payment(let event, let number, let ruling):
+            let sent = source.isFromFile && event.outcome != nil ? event.withoutOutcome : event
+            var observation = profiles.observe(event)
+            observation.counts = profiles.counters.take(sent)
+            let history = profiles[user: event.userKey]?.sequence ?? TokenSequence()
+            var visit = Visit(
+                number: number, event: sent, observation: observation, history: history, ruling: ruling,
+                mayBeFraud: source.mayBeFraud(number), lists: source.lists)
+            visit.outcome = event.outcome
+            payment(visit)
+            profiles.fold(event, observation.token, ruling)
+            if profiles.counters.readDecisions { profiles.counters.note(ruling, of: sent) }
+            if sent.outcome != event.outcome {
+                profiles.counters.fold(OutcomeEvent(PaymentFacts(sent, ruling), becomes: event))
+            }
+        case .listsChanged: followLists(of: source)
+        case .other(let event, let ruling): profiles.counters.fold(event, ruling)
+        case .outcome(let event, _): profiles.fold(event)
+        case .label(let event, _):
+            if event.isNews { profiles.fold(event) }
+            profiles.counters.fold(event)
+        }
+        do { try profiles.records.flushIfFull() } catch { throw TrainingError("the profiles on disk: \(error)") }
     }
 
     private mutating func followLists(of source: some HistorySource) {

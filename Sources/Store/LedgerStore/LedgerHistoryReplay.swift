@@ -8,6 +8,8 @@ public import Security
 public struct LedgerHistoryReplay {
     public private(set) var profiles: Profiles
     public private(set) var registry = DetectionRegistry()
+    /// Fills `Moment.countsBeforeOutcome`.
+    package var countsImportsWithoutOutcome = false
     private var opener: HistoryOpener
     private let sealer: Sealer
     private let trial: RuleProgram?
@@ -42,6 +44,8 @@ public struct LedgerHistoryReplay {
         public let observation: Observation
         /// For the rules of the time. With a trial, `observation` has the counts for that.
         public let countsOfTheTime: Counts
+        /// What `countsOfTheTime` would be if an imported payment had come without its outcome; nil for other payments.
+        package let countsBeforeOutcome: Counts?
         /// The user's tokens before it.
         public let history: TokenSequence
     }
@@ -74,13 +78,15 @@ public struct LedgerHistoryReplay {
         case .transaction(let transaction):
             let event = try opener.event(of: transaction)
             var observation = profiles.observe(event)
+            let earlyCounts = countsBeforeOutcome(of: event, transaction)
             let counts = profiles.counters.take(event)
             observation.counts = trialCounters?.ofTrial(counts) ?? counts
             let tokens = profiles[user: event.userKey]?.sequence ?? TokenSequence()
             let ruling = try body(
                 Moment(
                     transaction: transaction, event: event, observation: observation,
-                    countsOfTheTime: trialCounters?.ofTheTime(counts) ?? counts, history: tokens), self)
+                    countsOfTheTime: trialCounters?.ofTheTime(counts) ?? counts, countsBeforeOutcome: earlyCounts,
+                    history: tokens), self)
             profiles.fold(event, observation.token, ruling)
             hasPayments = true
             if ruling != transaction.ruling { self[otherRulingOf: transaction.id] = ruling }
@@ -121,6 +127,17 @@ public struct LedgerHistoryReplay {
         }
     }
 
+    /// Leaves the counters as they are.
+    private mutating func countsBeforeOutcome(of event: PaymentEvent, _ transaction: HistoryTransaction) -> Counts? {
+        guard countsImportsWithoutOutcome, event.outcome != nil, transaction.isImport(of: event) else { return nil }
+        var undo = profiles.counters.beginUndo()
+        let counts = profiles.counters.take(event.withoutOutcome)
+        profiles.counters.endUndo(&undo)
+        profiles.counters.undo(undo)
+        profiles.records.releaseSavepoints()
+        return trialCounters?.ofTheTime(counts) ?? counts
+    }
+
     private mutating func adoptCounters() {
         guard trial != nil else { return profiles.counters.adopt(registry, hasHistory: hasPayments) }
         let filling = hasPayments ? Filling(revision: registry.revision) : nil
@@ -128,6 +145,11 @@ public struct LedgerHistoryReplay {
             registry.programWithInputs, inputs: registry.modelInputs.carried, lists: registry.valueLists,
             filling: filling, in: &profiles.counters)
     }
+}
+
+extension HistoryTransaction {
+    /// An imported payment is stored with its own time.
+    package func isImport(of event: PaymentEvent) -> Bool { acceptedAtMicroseconds == event.occurredAtMicroseconds }
 }
 
 /// Opens what the history holds sealed: the numbers of payments and of what labels say of them.

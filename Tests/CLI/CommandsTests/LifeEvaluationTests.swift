@@ -44,6 +44,31 @@ import TrainingCommands
         #expect(days.map(\.frauds) == [1])
     }
 
+    @Test(arguments: [
+        ("outcome == declined", Decision.approve), ("known(outcome_code)", .approve),
+        ("counters.declines > 0", .challenge),
+    ])
+    func `hear a row's outcome only after its decision`(condition: String, second: Decision) throws {
+        let payments = (0..<2).map { (day: Int64) in
+            var event = PaymentEvent(
+                userKey: 1, merchantKey: 1, amountMinor: 500, currency: CurrencyTag("EUR")!, minorUnitExponent: 2,
+                occurredAtMicroseconds: (20_000 + day) * CalendarDay.microseconds)
+            event.texts = PaymentFiles.texts([], OwnFields())
+            return LabelledPayment(
+                event: event.with(.declined, code: "59"), isFraud: false, labelledAtMicroseconds: nil)
+        }
+        var options = LifeEvaluation.Options()
+        options.limit = .perThousand(0)
+        options.rules = try RuleProgram(
+            yaml: """
+                counters: {declines: {by: user, within: 7d, where: outcome == declined and outcome_code == "59"}}
+                rules: [{id: declined, when: '\(condition)', decision: challenge}]
+                """)
+        let life = try LifeEvaluation(model: Array(Data(contentsOf: Self.model)), options: options)
+        let days = try life.run(payments).days
+        #expect(days.flatMap(\.decisions) == [.approve, second])
+    }
+
     @Test("keep to the budget, find frauds, and are the same each time")
     func weeks() throws {
         let result = try live(seed: 31, days: 10)

@@ -199,6 +199,31 @@ class OwnModels(ImportTest):
         self.assertTrue(table["counters.orders"].notna().all())
         self.assertIn("erasure", warnings)
 
+    def test_an_export_has_no_later_outcome_and_no_later_list_entry(self) -> None:
+        cluster = self.up()
+        rules = (
+            "version: 2\nrules: [{id: declined, when: outcome == declined, points: 0.25}]\ncounters:\n"
+            "  declines: {by: user, where: outcome == declined, within: 1d}\n"
+        )
+        self.set_rules(cluster, rules)
+        rows = [payment(PAST + number) | {"user_id": "eve", "outcome": "declined"} for number in range(4)]
+        cluster.redoubt("import", write_lines(self.folder / "past.ndjson", rows[:3]))
+        cluster.ask("PUT", "/lists/thieves", json.dumps({"kind": "user", "entries": ["eve"]}))
+        # This outcome is known at the decision.
+        cluster.ask("POST", "/transactions/batch", json.dumps(rows[3]))
+        rules += "  listed: {by: user, where: user in list thieves, within: 1d}\n"
+        rules += "  week: {by: user, where: outcome == declined, within: 7d}\nlists: {thieves: user}\n"
+        self.set_rules(cluster, rules)
+
+        for options in ([], ["--backfill"]):
+            table, _ = self.export(cluster, *options)
+            self.assertEqual(list(table["counters.declines"]), [0, 1, 2, 4])
+            self.assertEqual(list(table.rules_score), [0, 0, 0, 0.25])
+            self.assertEqual(list(table.replayed_score), list(table.score))
+            self.assertEqual(list(table.course), ["declined"] * 4)
+        self.assertEqual(list(table["counters.listed"]), [0, 0, 0, 1])
+        self.assertEqual(list(table["counters.week"]), [0, 1, 2, 4])
+
     def test_files_give_what_was_known_before_each_payment(self) -> None:
         (self.folder / "rules.yaml").write_text(RULES)
         (self.folder / "past.csv").write_text(

@@ -49,17 +49,17 @@ struct FeatureFile {
         parquet = ParquetWriter(front + columns.map { ($0.name, $0.isText ? .text : .float) }, compresses: true)
     }
 
-    /// - Parameter sources: one for each input; nil for a counter that did not exist.
+    /// - Parameter inputs: the value of each one; nil for a counter that did not exist.
     /// - Parameter version: the features of later versions are unknown.
     mutating func append(
-        _ payment: Payment, _ observation: Observation, points: Float, sources: [OwnSource?],
+        _ payment: Payment, _ observation: Observation, points: Float, inputs: [Float?],
         version: ClusterVersion = .latest
     ) throws {
         observation.modelFeatures.withUnsafeValues { row.replaceSubrange(0..<Feature.count, with: $0) }
         for index in Feature.count(in: version)..<Feature.count { row[index] = FeatureVector.unknown }
         row[FusionColumns.rulesScore] = points
-        for (index, source) in sources.enumerated() {
-            row[FusionColumns.count + 2 * index] = source?.read(payment.event, observation.counts).x ?? OwnInput.unknown
+        for (index, value) in inputs.enumerated() {
+            row[FusionColumns.count + 2 * index] = value ?? OwnInput.unknown
         }
         for (index, column) in columns.enumerated() {
             let cell: ParquetCell =

@@ -38,8 +38,9 @@ struct RecordedFeatures {
             guard failure == nil, period.contains(visit.event.occurredAtMicroseconds) else { return }
             let context = rules.context(for: visit.event, visit.observation, lists: lists).context
             let points = Float(rules.evaluate(context, phase: .beforeModel).points)
+            let inputs = sources.map { $0?.read(visit.event, visit.observation.counts).x }
             do {
-                try file.append(payment(visit.number), visit.observation, points: points, sources: sources)
+                try file.append(payment(visit.number), visit.observation, points: points, inputs: inputs)
             } catch {
                 failure = error
             }

@@ -10,6 +10,8 @@ import Training
 /// Nodes store no features, so the history is replayed with the code that decided. Parquet needs its columns in advance,
 /// and gets those of a training. Deleted payments leave no trace that a replay could notice. So each payment is
 /// also scored again: a score that differs from the stored one shows that its features differ too.
+///
+/// An import decides each row with its outcome. As in a training, the exported counters and points are those without it.
 struct StoredFeatures {
     let source: StoredHistory
     let backfills: Bool
@@ -33,8 +35,9 @@ struct StoredFeatures {
         var file = FeatureFile(output, definitions, history: history)
         var replay = LedgerHistoryReplay(
             configuration: storage.configuration, in: storage.makeRecordStorage(), sealer: sealer,
-            merchantNames: sealer.blindIndex, trial: backfills ? rules : nil,
-            today: today.valueLists)
+            merchantNames: sealer.blindIndex)
+        replay.countsImportsWithoutOutcome = true
+        var backfill = backfills ? try CounterBackfill(definitions, rules: rules, history: source) : nil
         // The replay's events have texts only if the rules of their time read any.
         var opener = HistoryOpener(sealer: sealer, readsTexts: true)
         var counting = rules
@@ -42,26 +45,34 @@ struct StoredFeatures {
         var gaps = ReplayGaps()
         let judge = Judge()
         try read(progress: { progress($0, "replaying") }) { item in
+            try backfill?.advance(to: item)
             try replay.take(item, of: history) { moment, replay in
                 let stored = moment.transaction
                 guard moment.event.kind == .payment, period.contains(moment.event.occurredAtMicroseconds) else {
                     return stored.ruling
                 }
-                if !backfills, counting !== replay.registry.programWithInputs {
+                if counting !== replay.registry.programWithInputs {
                     counting = replay.registry.programWithInputs
                     sources = definitions.sources(in: counting)
                 }
                 var event = moment.event
                 if event.texts == nil { event.texts = try opener.event(of: stored).texts }
-                let again = judge.assess(moment, by: replay.registry)
+                judge.adopt(replay.registry)
+                let again = judge.assess(moment.event, moment.countsOfTheTime, at: moment)
+                let early =
+                    moment.countsBeforeOutcome.map { judge.assess(event.withoutOutcome, $0, at: moment) } ?? again
+                let counts = moment.countsBeforeOutcome ?? moment.countsOfTheTime
+                let inputs = sources.enumerated().map { index, source in
+                    source?.read(event, counts).x ?? backfill?.value(ofInput: index, for: event)
+                }
                 try file.append(
                     FeatureFile.Payment(
                         event: event, name: stored.id.description, ruling: stored.ruling, stored: stored,
                         replayedScore: again.score),
-                    moment.observation, points: again.scores?.rules ?? again.score, sources: sources,
+                    moment.observation, points: early.scores?.rules ?? early.score, inputs: inputs,
                     version: replay.registry.version)
                 if again.score != stored.score { gaps.otherScores += 1 }
-                for (input, source) in zip(definitions.inputs, sources) where source == nil {
+                for (input, value) in zip(definitions.inputs, inputs) where value == nil {
                     gaps.absentCounters[input.name, default: 0] += 1
                 }
                 return stored.ruling
@@ -101,11 +112,12 @@ private struct ReplayGaps {
 }
 
 extension Judge {
-    fileprivate func assess(_ moment: LedgerHistoryReplay.Moment, by registry: DetectionRegistry) -> Assessment {
+    fileprivate func assess(_ event: PaymentEvent, _ counts: Counts, at moment: LedgerHistoryReplay.Moment)
+        -> Assessment
+    {
         var observation = moment.observation
-        observation.counts = moment.countsOfTheTime
-        adopt(registry)
-        stage(moment.event, observation, history: moment.history)
+        observation.counts = counts
+        stage(event, observation, history: moment.history)
         return judgeStaged()[0].assessment
     }
 }

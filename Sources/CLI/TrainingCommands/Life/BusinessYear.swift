@@ -22,10 +22,9 @@ package struct BusinessYear {
         }
     }
 
-    /// Its analysts have time for 2 % of an ordinary day's payments, and get one verdict in twenty wrong.
+    /// Analysts have time for 2 % of an ordinary day's payments, and get one verdict in twenty wrong.
     package static var options: LifeEvaluation.Options {
         var options = LifeEvaluation.Options()
-        options.reportsOutcomesLater = true
         options.analysts.verdictsPerDay = Int(0.02 * GeneratedYear.paymentsPerDay)
         options.analysts.errorShare = 0.05
         return options

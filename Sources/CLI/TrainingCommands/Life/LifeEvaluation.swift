@@ -4,6 +4,8 @@ package import Training
 
 /// Plays the world around a new cluster, in a closed loop: what the cluster decides changes what it gets to know.
 ///
+/// The cluster decides before it hears the outcome, as in a checkout.
+///
 /// A blocked payment gets neither an outcome nor a label. A reviewed order waits for an analyst, who cancels it or lets it
 /// go. Without a verdict it goes through. Only what went through gets the label that the stream has for it.
 package struct LifeEvaluation {
@@ -14,8 +16,6 @@ package struct LifeEvaluation {
         package var learner = Learner.Options()
         package var learns = true
         package var rules = RuleProgram.standard
-        /// The cluster decides before it hears of a decline, as in a checkout.
-        package var reportsOutcomesLater = false
 
         package init() {}
     }
@@ -84,8 +84,7 @@ package struct LifeEvaluation {
     }
 
     private mutating func pay(_ number: Int, _ payment: LabelledPayment, _ pattern: FraudPattern?) {
-        var event = payment.event
-        if options.reportsOutcomesLater { event.outcome = nil }
+        let event = payment.event.outcome == nil ? payment.event : payment.event.withoutOutcome
         let assessment = cluster.decide(event, ruledBefore: payment.ruling, mayBeFraud: payment.isFraud)
         let ruling = assessment.ruling
         let isDeclined = Course(payment.ruling, payment.event.outcome) != .wentThrough
