@@ -144,7 +144,9 @@ public struct ModelTrainer: Sendable {
             ?? DecisionThresholds(
                 alertsPerDay: options.alertsPerDay, probabilities: probabilities, weights: weights, days: samples.days,
                 block: options.blockProbability)
-        let doubtful = options.doubtfulProbability ?? min(5 * Float(frauds) / weights.reduce(0, +), 0.1)
+        // Very many frauds are thinned out too.
+        let allFrauds = tested.filter(samples.isKnownFraud).rows.reduce(0) { $0 + samples.weights[$1] }
+        let doubtful = options.doubtfulProbability ?? min(5 * allFrauds / weights.reduce(0, +), 0.1)
         let ranking = Ranking(scores: margins, isFraud: labels.map { $0 == 1 })
         var metrics: [String: Double] = [:]
         metrics["cross_fitted_auc"] = ranking.areaUnderROC

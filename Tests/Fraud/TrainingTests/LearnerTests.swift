@@ -31,9 +31,12 @@ private struct Shop {
         }
     }
 
-    mutating func block(_ number: Int) {
+    /// - Parameter isWrong: the customer complains, and the payment gets the label `legitimate`.
+    mutating func block(_ number: Int, isWrong: Bool = false) {
+        let event = payments[number].event
         payments[number] = LabelledPayment(
-            event: payments[number].event, isFraud: false, labelledAtMicroseconds: nil, ruling: .block)
+            event: event, isFraud: false, labelledAtMicroseconds: isWrong ? event.occurredAtMicroseconds : nil,
+            ruling: .block)
     }
 
     static func time(day: Int) -> Int64 { Int64(20_000 + day) * CalendarDay.microseconds }
@@ -154,24 +157,58 @@ extension Learner.Step {
     /// No order is above 99 euros, and nearly all above 90 are honest.
     @Test(arguments: [(500, true), (90, false)])
     func `and blocks what the shipped model blocks, unless that went well`(euros: Float, blocks: Bool) throws {
+        let shipped = try byAmount(blocksAbove: euros)
+        let model = try #require(try shop.step(day: 9, active: shipped, shipped: shipped).model)
+        #expect(isBlocked(euros: 600, by: model) == blocks)
+    }
+
+    @Test func `and keeps those blocks if payments just below them are honest`() throws {
+        let shipped = try byAmount(blocksAbove: 500, nearlyAbove: 90)
+        let model = try #require(try shop.step(day: 9, active: shipped, shipped: shipped).model)
+        #expect(isBlocked(euros: 600, by: model))
+    }
+
+    @Test func `and does not block what the shipped model only reviews`() throws {
+        let shipped = try byAmount(blocksAbove: 500, nearlyAbove: 200)
+        let model = try #require(try shop.step(day: 9, active: shipped, shipped: shipped).model)
+        #expect(!isBlocked(euros: 300, by: model))
+    }
+
+    @Test(arguments: [(8, true), (2, false)])
+    func `and weighs complaints against the blocks without any`(oneIn: Int, blocks: Bool) throws {
+        var blocking = shop
+        let large = shop.payments.indices.filter { shop.payments[$0].event.amountEuros > 96.5 }
+        for (index, number) in large.enumerated() { blocking.block(number, isWrong: index.isMultiple(of: oneIn)) }
+        let shipped = try byAmount(blocksAbove: 96.5)
+        let model = try #require(try blocking.step(day: 9, active: shipped, shipped: shipped).model)
+        #expect(isBlocked(euros: 600, by: model) == blocks)
+    }
+
+    /// A model to ship that reads only the amount. It says 0.982 for a block, and 0.976 for nearly one.
+    private func byAmount(blocksAbove: Float, nearlyAbove: Float? = nil) throws -> DetectionModel {
         let original = try shippedModel.get()
         var trees = FlatTrees(height: Learner.Options().trainer.fusion.height, columnCount: FusionColumns.count)
         trees.beginTree()
-        trees.setSplit(1, column: Int(Feature.amount.rawValue), threshold: euros, value: 0)
+        trees.setSplit(1, column: Int(Feature.amount.rawValue), threshold: nearlyAbove ?? blocksAbove, value: 0)
         trees.setLeaf(2, value: -3)
-        trees.setLeaf(3, value: 4)
-        let shipped = DetectionModel(
+        trees.setSplit(3, column: Int(Feature.amount.rawValue), threshold: blocksAbove, value: 0)
+        trees.setLeaf(6, value: 3.7)
+        trees.setLeaf(7, value: 4)
+        return DetectionModel(
             header: original.header, forest: original.forest, transformer: original.transformer,
             fusion: BoostedTrees(trees: trees, base: 0), calibration: .identity, thresholds: original.thresholds)
-        let model = try #require(try shop.step(day: 9, active: shipped, shipped: shipped).model)
+    }
+
+    /// The order is harmless apart from its amount.
+    private func isBlocked(euros: Int64, by model: DetectionModel) -> Bool {
         let honest = shop.payments[1].event
         var event = PaymentEvent(
-            userKey: 1, merchantKey: 1, amountMinor: 60_000, currency: honest.currency, minorUnitExponent: 2,
+            userKey: 1, merchantKey: 1, amountMinor: 100 * euros, currency: honest.currency, minorUnitExponent: 2,
             occurredAtMicroseconds: honest.occurredAtMicroseconds)
         event.texts = PaymentFiles.texts([], OwnFields([.init("shipping", "way 1"), .init("limit", "2000")]))
         let assessment = Detector(model: model, rules: shop.rules, lists: ValueLists(), cacheCapacity: 1)
             .assess(event, Profiles(capacity: 2).observe(event), history: TokenSequence())
-        #expect((assessment.ruling.decision == .block) == blocks)
+        return assessment.ruling.decision == .block
     }
 
     /// The same model with the opposite opinion.

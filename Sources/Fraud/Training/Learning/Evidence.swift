@@ -9,8 +9,9 @@ struct Evidence {
     /// An alert's label within this time is an analyst's verdict.
     private static let verdictTime = 7 * CalendarDay.microseconds
 
-    /// No new model needs a higher probability for a block.
-    static let highestBlock: Float = 0.97
+    /// A new model blocks from here on, where `ShippedFloor` puts the shipped model's threshold. From a lower value on it
+    /// would block what that model only reviews. Labels can't justify one, because wrong blocks seldom get any.
+    static let blockProbability: Float = 0.97
 
     let samples: TrainingSamples
     let selection: TrainingSamples.Selection
@@ -83,8 +84,7 @@ struct Evidence {
             }
             return min(max(new[keyPath: path], tooMany.map { scores[$0].nextUp } ?? 0), limit)
         }
-        let raised = DecisionThresholds(
-            review: level(\.review, atMost: 0.9), block: level(\.block, atMost: Self.highestBlock))
+        let raised = DecisionThresholds(review: level(\.review, atMost: 0.9), block: Self.blockProbability)
         // Budget and clear cases count together, so a better model gets room for more of either. What it adds to the
         // count is in part frauds that nobody has reported.
         let most = 1.15 * goodStopped(payments, rivalScores, rival)

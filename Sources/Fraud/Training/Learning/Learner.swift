@@ -28,7 +28,7 @@ public struct Learner: Sendable {
             trainer.genuinePerFraud = 15
             trainer.fraudsForTransformer = 3_000
             // Nobody checks the result, and it has to follow changing fraud.
-            trainer.blockProbability = 0.95
+            trainer.blockProbability = Evidence.blockProbability
             trainer.halfLifeDays = 45
             trainer.ownTrees = 30
         }
@@ -143,8 +143,8 @@ public struct Learner: Sendable {
         var shippedScores: [Float]?
         // Not the active model: it has seen these payments, and would pass its errors on to all that follow.
         if let shipped = options.trainer.prior {
-            ShippedFloor(shipped: shipped, evidence: evidence).apply(to: &fit)
             let scores = evidence.scores(of: shipped)
+            ShippedFloor(shipped: shipped, scores: scores, evidence: evidence).apply(to: &fit)
             fit.model = fit.model.with(
                 evidence.thresholds(fit.model.thresholds, fit.probabilities, like: shipped.thresholds, scores))
             shippedScores = scores

@@ -6,43 +6,80 @@ import Glibc
 ///
 /// A business sees too few takeovers and large single frauds to learn them again, so the new model gets a `MarginFloor`.
 /// In log odds the floor is a line: what the shipped model blocks stays blocked, and below that the floor falls faster than
-/// the shipped model's score. Labels have the last word. If they show the payments that a floor raises to be honest, a
-/// steeper one is tried, and in the end the model gets none.
+/// the shipped model's score. Labels have the last word, in two separate questions. Those of the payments below a block
+/// choose how steeply the floor falls. Only those of the blocks themselves can take the floor away.
 struct ShippedFloor {
-    /// The last one keeps hardly more than the blocks.
-    private static let slopes: [Float] = [1.1, 1.5, 2.5, 8]
-    /// The payments above each of these probabilities are checked, so that many reviews don't hide a few wrong blocks.
+    private static let slopes: [Float] = [1.1, 1.5, 2.5]
+    /// Keeps hardly more than the blocks.
+    private static let steepestSlope: Float = 8
+    /// The payments above each of these probabilities are checked, so that many low scores don't hide a few high ones.
     private static let checkedLevels: [Float] = [0.03, 0.3, 0.9]
     /// The floor may overstate the odds by this factor. Some frauds are never reported.
     private static let tolerance: Float = 3
+    /// The share of blocked customers who may seem honest, for the same reason.
+    private static let toleratedWrongBlocks: Float = 0.2
 
     let shipped: DetectionModel
+    /// What `shipped` says of the evidence.
+    let scores: [Float]
     let evidence: Evidence
 
     /// - Parameter fit: with `shipped` as its prior, and tested on the evidence.
     func apply(to fit: inout ModelTrainer.Fit) {
-        let block = Self.logOdds(shipped.thresholds.block)
-        for steepness in Self.slopes {
-            let slope = steepness * shipped.calibration.slope / fit.priorWeight
-            let offset = steepness * (shipped.calibration.offset - block) + Self.logOdds(Evidence.highestBlock)
-            let floors = fit.priorMargins.map { Mathematics.sigmoid(slope * $0 + offset) }
-            guard !isRefuted(floors, beside: fit.probabilities) else { continue }
-            let own = fit.model.calibration
-            fit.model = fit.model.with(
-                fit.model.fusion.withFloor(
-                    by: shipped.fusion.scaled(by: fit.priorWeight), slope: slope / own.slope,
-                    offset: (offset - own.offset) / own.slope))
-            fit.probabilities = zip(fit.probabilities, floors).map(max)
-            return
+        // Turns a margin of the prior into the log odds by which it exceeds a block.
+        let scale = shipped.calibration.slope / fit.priorWeight
+        let start = shipped.calibration.offset + drift(of: fit) - Self.logOdds(shipped.thresholds.block)
+        let block = Self.logOdds(Evidence.blockProbability)
+        let excesses = fit.priorMargins.map { scale * $0 + start }
+        func floors(_ slope: Float) -> [Float] { excesses.map { Mathematics.sigmoid(slope * $0 + block) } }
+
+        let addedBlocks = excesses.indices.filter {
+            excesses[$0] >= 0 && fit.probabilities[$0] < Evidence.blockProbability
         }
+        guard !areWrong(addedBlocks) else { return }
+        let slope = Self.slopes.first { !isTooHigh(floors($0), beside: fit.probabilities) } ?? Self.steepestSlope
+        let own = fit.model.calibration
+        fit.model = fit.model.with(
+            fit.model.fusion.withFloor(
+                by: shipped.fusion.scaled(by: fit.priorWeight), slope: slope * scale / own.slope,
+                offset: (slope * start + block - own.offset) / own.slope))
+        fit.probabilities = zip(fit.probabilities, floors(slope)).map(max)
     }
 
-    /// Whether the payments that the floor raises have too few frauds, by two standard errors.
-    private func isRefuted(_ floors: [Float], beside probabilities: [Float]) -> Bool {
+    /// With many frauds the shipped trees read a new forest and transformer, whose scores are on other scales. This is
+    /// the median of the log odds that the shipped model's clear cases lose by that.
+    private func drift(of fit: ModelTrainer.Fit) -> Float {
+        let losses = scores.indices.filter { scores[$0] >= shipped.thresholds.clear && scores[$0] < 1 }.map { index in
+            let margin = fit.priorMargins[index] / fit.priorWeight
+            return Self.logOdds(scores[index]) - (shipped.calibration.slope * margin + shipped.calibration.offset)
+        }
+        return losses.isEmpty ? 0 : losses.sorted()[losses.count / 2]
+    }
+
+    /// Whether too many of these blocks hit honest customers, by two standard errors. Each customer counts once.
+    ///
+    /// Only a wrong block gets a label, so one without counts as right. Otherwise a few complaints would end all blocks.
+    private func areWrong(_ blocks: [Int]) -> Bool {
+        let payments = evidence.payments()
+        let customers = Dictionary(grouping: blocks) { evidence.samples.facts[evidence.selection.rows[$0]].victim }
+        let tolerated = Self.toleratedWrongBlocks
+        var excess: Float = 0
+        var variance: Float = 1
+        for indexes in customers.values.sorted(by: { $0[0] < $1[0] }) {
+            let weight = indexes.reduce(0) { $0 + payments[$1].weight } / Float(indexes.count)
+            let honestShare = Float(indexes.count { payments[$0].victim == nil }) / Float(indexes.count)
+            excess += weight * (honestShare - tolerated)
+            variance += weight * weight * tolerated * (1 - tolerated)
+        }
+        return excess > 2 * variance.squareRoot()
+    }
+
+    /// Whether the payments that the floor raises without blocking them have too few frauds, by two standard errors.
+    private func isTooHigh(_ floors: [Float], beside probabilities: [Float]) -> Bool {
         let payments = evidence.payments()
         // A block that is kept is only an opinion.
         let raised = floors.indices.filter {
-            floors[$0] > probabilities[$0]
+            floors[$0] > probabilities[$0] && floors[$0] < Evidence.blockProbability
                 && (payments[$0].victim == nil || evidence.samples.isKnownFraud(evidence.selection.rows[$0]))
         }
         return Self.checkedLevels.contains { level in
