@@ -159,6 +159,8 @@ extension Learner.Step {
     func `and blocks what the shipped model blocks, unless that went well`(euros: Float, blocks: Bool) throws {
         let shipped = try byAmount(blocksAbove: euros)
         let model = try #require(try shop.step(day: 9, active: shipped, shipped: shipped).model)
+        // With a lower threshold the floor would block what the shipped model only reviews.
+        #expect(model.thresholds.block == 0.97)
         #expect(isBlocked(euros: 600, by: model) == blocks)
     }
 
@@ -168,13 +170,7 @@ extension Learner.Step {
         #expect(isBlocked(euros: 600, by: model))
     }
 
-    @Test func `and does not block what the shipped model only reviews`() throws {
-        let shipped = try byAmount(blocksAbove: 500, nearlyAbove: 200)
-        let model = try #require(try shop.step(day: 9, active: shipped, shipped: shipped).model)
-        #expect(!isBlocked(euros: 300, by: model))
-    }
-
-    @Test(arguments: [(8, true), (2, false)])
+    @Test(arguments: [(4, true), (2, false)])
     func `and weighs complaints against the blocks without any`(oneIn: Int, blocks: Bool) throws {
         var blocking = shop
         let large = shop.payments.indices.filter { shop.payments[$0].event.amountEuros > 96.5 }

@@ -19,6 +19,8 @@ struct Evidence {
     let now: Int64
     /// The share of payments that analysts look at.
     let alertShare: Double
+    /// By row, as in the training; nil: all count alike.
+    let recency: [Float]?
 
     /// Without a model the rules' points compete.
     func scores(of model: DetectionModel?) -> [Float] {
@@ -30,10 +32,11 @@ struct Evidence {
     func after(_ time: Int64) -> Evidence {
         let later = selection.filter { samples.times[$0] > time }
         return Evidence(
-            samples: samples, selection: later, delays: delays, now: now, alertShare: alertShare)
+            samples: samples, selection: later, delays: delays, now: now, alertShare: alertShare, recency: recency)
     }
 
-    /// - Parameter since: only what a model of this time can't have learned from counts.
+    /// - Parameter since: only what a model of this time can't have learned from counts. Older payments then count less. Otherwise
+    ///   the months before a new kind of fraud would keep a model that does not know it.
     func trial(_ scores: [Float], against rival: [Float], since: Int64? = nil) -> ModelTrial {
         let all = payments(since: since)
         let places = all.indices.filter { all[$0].weight > 0 }
@@ -51,8 +54,8 @@ struct Evidence {
             let isFraud = samples.labels[row] == .fraud
             // A fraud without a label is a block that is kept.
             let isEarly = facts.labelTime.map { facts.ruling.isAlert && $0 - time <= Self.verdictTime } ?? isFraud
-            let share =
-                (isEarly ? delays.share(atAge: now - time) : 1) * (since.map { unseenShare(of: row, at: $0) } ?? 1)
+            var share = isEarly ? delays.share(atAge: now - time) : 1
+            if let since { share *= unseenShare(of: row, at: since) * (recency?[row] ?? 1) }
             return ModelTrial.Payment(victim: isFraud ? facts.victim : nil, weight: weight * share)
         }
     }

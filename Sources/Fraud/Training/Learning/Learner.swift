@@ -122,8 +122,9 @@ public struct Learner: Sendable {
             case .perThousand(let alerts): Double(alerts) / 1_000
             case .perDay(let alerts): min(Double(alerts) * samples.days / max(payments, 1), 0.1)
             }
+        let recency = options.trainer.halfLifeDays.map(samples.recency)
         return Evidence(
-            samples: samples, selection: selection, delays: delays, now: now, alertShare: share)
+            samples: samples, selection: selection, delays: delays, now: now, alertShare: share, recency: recency)
     }
 
     /// Nil unless the active model has turned out worse than the one before it.

@@ -38,17 +38,22 @@ extension TrainingSamples {
         return selection
     }
 
-    /// A new kind of fraud must not drown in the months before it began. So payments fade from the time of the last
-    /// quarter of the frauds backwards. They keep a part, because old attacks return. Blocks count
-    /// threefold: beside them, wrong verdicts and missing reports would pull a sure attack below the threshold for a block.
-    private func fadedWeights(halfLifeDays: Double) -> [Float] {
+    /// A factor for each row's weight. A new kind of fraud must not drown in the months before it began. So payments fade
+    /// from the time of the last quarter of the frauds backwards. They keep a part, because old attacks return.
+    func recency(halfLifeDays: Double) -> [Float] {
         let frauds = times.indices.filter(isKnownFraud).map { times[$0] }.sorted()
         let start = frauds.suffix(frauds.count / 4).first ?? 0
-        return weights.indices.map { row in
-            let days = Double(max(start - times[row], 0)) / Double(CalendarDay.microseconds)
-            let share = facts[row].ruling.decision == .block ? 3 : max(exp2(-days / halfLifeDays), 0.1)
-            return weights[row] * Float(share)
+        return times.map { time in
+            let days = Double(max(start - time, 0)) / Double(CalendarDay.microseconds)
+            return Float(max(exp2(-days / halfLifeDays), 0.1))
         }
+    }
+
+    /// Blocks count threefold: beside them, wrong verdicts and missing reports would pull a sure attack below the
+    /// threshold for a block.
+    private func fadedWeights(halfLifeDays: Double) -> [Float] {
+        let recency = recency(halfLifeDays: halfLifeDays)
+        return weights.indices.map { weights[$0] * (facts[$0].ruling.decision == .block ? 3 : recency[$0]) }
     }
 
     /// A fold for each row. Stretches of time with equally many victims take turns, and a victim's payments stay together.
