@@ -9,8 +9,9 @@ struct Evidence {
     /// An alert's label within this time is an analyst's verdict.
     private static let verdictTime = 7 * CalendarDay.microseconds
 
-    /// No new model needs a higher probability for a block.
-    static let highestBlock: Float = 0.97
+    /// A new model blocks from here on, where `ShippedFloor` puts the shipped model's threshold. From a lower value on it
+    /// would block what that model only reviews. Labels can't justify one, because wrong blocks seldom get any.
+    static let blockProbability: Float = 0.97
 
     let samples: TrainingSamples
     let selection: TrainingSamples.Selection
@@ -18,6 +19,8 @@ struct Evidence {
     let now: Int64
     /// The share of payments that analysts look at.
     let alertShare: Double
+    /// By row, as in the training; nil: all count alike.
+    let recency: [Float]?
 
     /// Without a model the rules' points compete.
     func scores(of model: DetectionModel?) -> [Float] {
@@ -29,10 +32,11 @@ struct Evidence {
     func after(_ time: Int64) -> Evidence {
         let later = selection.filter { samples.times[$0] > time }
         return Evidence(
-            samples: samples, selection: later, delays: delays, now: now, alertShare: alertShare)
+            samples: samples, selection: later, delays: delays, now: now, alertShare: alertShare, recency: recency)
     }
 
-    /// - Parameter since: only what a model of this time can't have learned from counts.
+    /// - Parameter since: only what a model of this time can't have learned from counts. Older payments then count less. Otherwise
+    ///   the months before a new kind of fraud would keep a model that does not know it.
     func trial(_ scores: [Float], against rival: [Float], since: Int64? = nil) -> ModelTrial {
         let all = payments(since: since)
         let places = all.indices.filter { all[$0].weight > 0 }
@@ -50,8 +54,8 @@ struct Evidence {
             let isFraud = samples.labels[row] == .fraud
             // A fraud without a label is a block that is kept.
             let isEarly = facts.labelTime.map { facts.ruling.isAlert && $0 - time <= Self.verdictTime } ?? isFraud
-            let share =
-                (isEarly ? delays.share(atAge: now - time) : 1) * (since.map { unseenShare(of: row, at: $0) } ?? 1)
+            var share = isEarly ? delays.share(atAge: now - time) : 1
+            if let since { share *= unseenShare(of: row, at: since) * (recency?[row] ?? 1) }
             return ModelTrial.Payment(victim: isFraud ? facts.victim : nil, weight: weight * share)
         }
     }
@@ -83,8 +87,7 @@ struct Evidence {
             }
             return min(max(new[keyPath: path], tooMany.map { scores[$0].nextUp } ?? 0), limit)
         }
-        let raised = DecisionThresholds(
-            review: level(\.review, atMost: 0.9), block: level(\.block, atMost: Self.highestBlock))
+        let raised = DecisionThresholds(review: level(\.review, atMost: 0.9), block: Self.blockProbability)
         // Budget and clear cases count together, so a better model gets room for more of either. What it adds to the
         // count is in part frauds that nobody has reported.
         let most = 1.15 * goodStopped(payments, rivalScores, rival)
