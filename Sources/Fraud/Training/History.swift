@@ -174,6 +174,7 @@ public struct HistoryReplay: Sendable {
         switch item {
         case .payment(let event, let number, let ruling):
             let sent = source.isFromFile && event.outcome != nil ? event.withoutOutcome : event
+            profiles.prefetch(event)
             var observation = profiles.observe(event)
             observation.counts = profiles.counters.take(sent)
             let history = profiles[user: event.userKey]?.sequence ?? TokenSequence()

@@ -36,11 +36,11 @@ private struct MirroredRecords {
         plain = before
     }
 
-    func check(_ random: inout SeededRandom) throws {
+    mutating func check(_ random: inout SeededRandom) throws {
         let first = Self.keys[random.below(Self.keys.count)]
         let own = Self.keys.filter { $0.shard == first.shard }
-        let shard = records[shard: first.shard]
         if random.below(2) == 0 { records.prefetch(own + own) }
+        let shard = records[shard: first.shard]
         try #require(own.map { records[bytes: $0] } == own.map { plain[$0] ?? [] })
 
         // A record begins with a byte that names its parts.
