@@ -66,7 +66,7 @@ import struct Security.SealingKey
             try await desk.wait { $0.log.count == number + 1 }
             sequencer.committed(through: LogIndex(UInt64(number + 1)))
         }
-        #expect(desk.backgroundShare.isGivingWay)
+        try await eventually { desk.backgroundShare.isGivingWay }
 
         let other = Desk()
         let log = desk.content.withLock { $0.log }

@@ -45,7 +45,12 @@ struct ConcurrencyLimit {
         current.slow += latency > target ? 1 : 0
         current.latencies += latency
         current.concurrencies += concurrency
-        if now - current.start < target { period = current } else { adjust(after: current, at: now) }
+        guard now - current.start >= target else {
+            period = current
+            return
+        }
+        // A fast answer shows that the queue is gone, however slow those before it were.
+        if now < limitedUntil || latency > target { adjust(after: current, at: now) }
     }
 
     private mutating func adjust(after period: Period, at now: Int64) {
