@@ -277,7 +277,12 @@ extension Array: ByteCodable where Element: ByteCodable {
     }
 
     public init(from reader: inout ByteReader) throws(MalformedBytes) {
-        self = try Element.self == UInt8.self ? [UInt8](reader.readBlock()) as! Self : reader.readArray()
+        guard Element.self == UInt8.self else {
+            self = try reader.readArray()
+            return
+        }
+        // A cast with `as!` would convert each byte by itself.
+        self = unsafeBitCast([UInt8](try reader.readBlock()), to: Self.self)
     }
 }
 
