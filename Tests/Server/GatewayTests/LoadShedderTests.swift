@@ -41,7 +41,8 @@ private struct QueueModel {
     @Test func `three times the capacity keeps the rate and the latency, and ends at once`() {
         var model = QueueModel()
         #expect(model.run(1_000, offering: 1).refused == 0)
-        model.run(1_500, offering: 6)
+        // Less than one in a hundred of a minute's.
+        #expect(model.run(1_500, offering: 6).latencies.count { $0 > 250 } < 1_200)
         let overload = model.run(5_000, offering: 6)
         #expect(overload.latencies.count == 10_000 && overload.latencies.last! <= 100)
         model.run(200, offering: 1)
@@ -49,15 +50,16 @@ private struct QueueModel {
         #expect(after.refused == 0 && after.latencies.last == 5)
     }
 
-    @Test func `a burst, a short stall and an election are no overload`() {
+    @Test func `a burst, a stall and an election are no overload`() {
         var model = QueueModel()
         #expect(model.run(1, offering: 1_000).refused == 0)
         model.run(3_000, offering: 0)
         model.run(500, offering: 1)
-        model.run(150, offering: 1, isStalled: true)
+        model.run(400, offering: 1, isStalled: true)
         #expect(model.run(500, offering: 1).refused == 0)
         model.run(800, offering: 1, isStalled: true)
         model.leader = 2
+        #expect(model.run(700, offering: 2).refused == 0)
         #expect(model.run(2_000, offering: 1).refused == 0)
     }
 
@@ -68,7 +70,7 @@ private struct QueueModel {
         #expect(model.admit(.batch) == nil)
         model.finish(batch)
         #expect(model.run(1_000, offering: 3).refused > 0)
-        #expect((0..<100).compactMap { _ in model.admit(.outcome) }.count == 32)
+        #expect((0..<100).compactMap { _ in model.admit(.outcome) }.count == 16)
         #expect((0..<100).compactMap { _ in model.admit(.read) }.count == 4)
         model.run(1_100, offering: 1)
         #expect(LoadShedder.Kind.allCases.allSatisfy { model.admit($0) != nil })

@@ -1,13 +1,14 @@
 /// Finds how many requests of one kind may be in work at once.
 ///
-/// There is no limit until nearly all requests of a period take longer than the target. A burst or a short stall is over
-/// by then, as in CoDel. In a standing queue, latency grows with the number of requests in work (Little's law), so each
-/// period's averages give the number at which it would be well within the target. The limit ends when no request has
-/// reached it for a while. Times are nanoseconds on the monotonic clock.
+/// There is no limit until nearly all requests take longer than the target, and their queue grows or stands. The backlog
+/// of a burst or a stall shrinks by itself. In a queue, latency grows with the number of requests in work (Little's law),
+/// so each period's averages give the number at which it would be well within the target. The limit ends when no request
+/// has reached it for a while. Times are nanoseconds on the monotonic clock.
 struct ConcurrencyLimit {
-    /// The answered requests of a time as long as the target.
+    /// Requests that were answered one after the other.
     private struct Period {
         let start: Int64
+        let inWorkAtStart: Int
         var count = 0
         var slow = 0
         var latencies: Int64 = 0
@@ -40,26 +41,36 @@ struct ConcurrencyLimit {
 
     /// - Parameter concurrency: `inWork` when the request began.
     mutating func record(latency: Int64, concurrency: Int, at now: Int64) {
-        var current = period.take() ?? Period(start: now)
+        var current = period.take() ?? Period(start: now, inWorkAtStart: inWork)
         current.count += 1
         current.slow += latency > target ? 1 : 0
         current.latencies += latency
         current.concurrencies += concurrency
-        guard now - current.start >= target else {
-            period = current
-            return
+        if now < limitedUntil {
+            if now - current.start < target { period = current } else { adjust(after: current) }
+        } else if current.slow * 10 >= current.count * 9 {
+            watch(current, isLastSlow: latency > target, at: now)
         }
-        // A fast answer shows that the queue is gone, however slow those before it were.
-        if now < limitedUntil || latency > target { adjust(after: current, at: now) }
     }
 
-    private mutating func adjust(after period: Period, at now: Int64) {
-        let fitting = Int(Double(period.concurrencies) * Self.aim * Double(target) / Double(period.latencies + 1))
-        if now < limitedUntil {
-            limit = max(minimum, (limit + min(fitting, 2 * limit)) / 2)
-        } else if period.slow * 10 >= period.count * 9 {
-            limit = max(minimum, fitting)
+    private mutating func watch(_ slow: Period, isLastSlow: Bool, at now: Int64) {
+        let duration = now - slow.start
+        let isOver = duration >= 3 * target
+        let grows = duration >= target / 2 && 4 * inWork > 5 * slow.inWorkAtStart
+        let stands = isOver && 10 * inWork >= 9 * slow.inWorkAtStart
+        if isLastSlow, grows || stands {
+            limit = max(minimum, fitting(slow))
             limitedUntil = now + Self.lifetime
+        } else if !isOver {
+            period = slow
         }
+    }
+
+    private mutating func adjust(after period: Period) {
+        limit = max(minimum, (limit + min(fitting(period), 2 * limit)) / 2)
+    }
+
+    private func fitting(_ period: Period) -> Int {
+        Int(Double(period.concurrencies) * Self.aim * Double(target) / Double(period.latencies + 1))
     }
 }

@@ -28,7 +28,7 @@ package final class LoadShedder: Sendable {
 
     private static let second: Int64 = 1_000_000_000
     /// How many requests of the other kinds may be in work while decisions reach their limit.
-    private static let roomBesideDecisions: [Kind: Int] = [.outcome: 32, .batch: 0, .read: 4]
+    private static let roomBesideDecisions: [Kind: Int] = [.outcome: 16, .batch: 0, .read: 4]
 
     private let state: Mutex<State>
     private let refusals: [Kind: PrometheusCounter]
@@ -37,7 +37,7 @@ package final class LoadShedder: Sendable {
     package init(milliseconds: Int, registry: PrometheusRegistry) {
         state = Mutex(
             State(limits: [
-                .decision: ConcurrencyLimit(targetMilliseconds: milliseconds, minimum: 32),
+                .decision: ConcurrencyLimit(targetMilliseconds: milliseconds, minimum: 24),
                 .outcome: ConcurrencyLimit(targetMilliseconds: 3 * milliseconds, minimum: 64),
                 .batch: ConcurrencyLimit(targetMilliseconds: 20 * milliseconds, minimum: 2),
                 // PostgreSQL's pool limits them.
