@@ -35,6 +35,18 @@ import Testing
         #expect(follower.state.encode() == node.state.encode())
     }
 
+    @Test func `a verification leaves the next payments no large layer to copy`() {
+        var limits = Sequencer.Limits()
+        limits.bytesSealedBeforeCopy = 1_000
+        let node = SteppedNode(desk, limits: limits)
+        node.lead(term: 1)
+        node.submit(.change(author: "ada", VersionChange(to: .v0_4)))
+        node.pay(1)
+        #expect(node.state.records.unsealedBytes > 1_000 && node.writer.isIdle)
+        node.submit(.verification(id: 1))
+        #expect(node.state.records.unsealedBytes == 0 && !node.writer.isIdle)
+    }
+
     @Test func `a follower waits too, and leads only when it has folded everything`() {
         let first = leader(cacheBytes: 1 << 20)
         let second = SteppedNode(desk, cacheBytes: 1)

@@ -12,9 +12,11 @@ public final class RecordWrite: Sendable {
     private let erasures: [UInt32]
     private let clock: Int64
     private let base: StoredRecords
+    private let share: Mutex<BackgroundShare>
     private let written = Mutex<Result?>(nil)
 
-    init(_ layer: RecordLayer, erasures: [UInt32], clock: Int64, onto base: StoredRecords) {
+    init(_ layer: RecordLayer, erasures: [UInt32], clock: Int64, onto base: StoredRecords, share: BackgroundShare) {
+        self.share = Mutex(share)
         self.layer = layer
         self.erasures = erasures
         self.clock = clock
@@ -23,6 +25,9 @@ public final class RecordWrite: Sendable {
 
     /// Nil until `run` has succeeded.
     var result: Result? { written.withLock { $0 } }
+
+    /// Somebody waits for it, so it no longer gives way to decisions.
+    package func hurry() { share.withLock { $0 = .unlimited } }
 
     /// Blocks, on one thread at a time. May be repeated after a failure, and does nothing after a success.
     public func run() throws {
@@ -47,7 +52,7 @@ public final class RecordWrite: Sendable {
                         if differs { try put(change.key.storeKey, bytes) }
                     }
                     try writePages(ofShard: index, &journal, put)
-                    storage.share.giveWay()
+                    share.withLock { $0 }.giveWay()
                 }
                 var contents = ByteWriter()
                 ShardSummary.encode(summaries, into: &contents)

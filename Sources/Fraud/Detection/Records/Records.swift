@@ -204,11 +204,19 @@ public struct Records: Sendable {
     /// Whether the young layer must be sealed. It has half of the cache, and the one that is being written has the rest.
     public var isFull: Bool { stored.storage.map { (young.size + young.size).exceeds($0.cacheSize) } ?? false }
 
+    package var isHalfFull: Bool {
+        let twice = young.size + young.size
+        return stored.storage.map { (twice + twice).exceeds($0.cacheSize) } ?? false
+    }
+
+    /// What the first changes after a copy must copy.
+    package var unsealedBytes: Int { young.size.bytes }
+
     /// Makes the changes so far the `pendingWrite`, which any thread may run. None may be pending yet.
-    public mutating func seal() {
+    package mutating func seal(share: BackgroundShare = .unlimited) {
         precondition(pendingWrite == nil && undoLog == nil, "only one layer is written at a time, and none is undone")
         guard hasStorage, !young.isEmpty || erasures != stored.summaries.map(\.erasures) else { return }
-        pendingWrite = RecordWrite(young, erasures: erasures, clock: clock, onto: stored)
+        pendingWrite = RecordWrite(young, erasures: erasures, clock: clock, onto: stored, share: share)
         sealed.insert(exchange(&young, with: RecordLayer()), at: 0)
     }
 
@@ -230,7 +238,7 @@ public struct Records: Sendable {
     public mutating func flush() throws {
         try pendingWrite?.run()
         settle()
-        seal()
+        seal(share: stored.storage?.share ?? .unlimited)
         try pendingWrite?.run()
         settle()
     }

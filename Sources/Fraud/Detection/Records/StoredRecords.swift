@@ -9,7 +9,7 @@ import Synchronization
 /// throw.
 public final class RecordStorage: Sendable {
     let cacheSize: CacheSize
-    /// Writes keep to this. Only replays have one, because the sequencer waits for the writes of the node's state.
+    /// `Records.flush` keeps to this. Only replays have one.
     let share: BackgroundShare
     let makeStore: @Sendable () throws -> any KeyValueStore
     private let onFailure: @Sendable (any Error) -> Void

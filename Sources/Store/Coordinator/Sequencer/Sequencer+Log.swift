@@ -48,7 +48,7 @@ extension Sequencer {
         if let opened = try state.fold(command, answers, at: entry.index, sealer: sealer) {
             database.offer(opened, at: entry.index)
         }
-        if case .verify = command { digests.compute(state, at: entry.index) }
+        if case .verify = command { computeDigest(at: entry.index) }
         noteCommitted(command, at: entry.index)
     }
 
@@ -58,11 +58,16 @@ extension Sequencer {
             if let opened = speculation.undo?.opened { database.offer(opened, at: index) }
         } else {
             state.advance(to: index)
-            digests.compute(committedFold.state, at: index)
+            computeDigest(at: index)
         }
         noteCommitted(speculation.command, at: index)
         for (reply, outcome) in speculation.replies { reply(.committed(index, outcome)) }
         for reader in speculation.readers { reader.deliver() }
+    }
+
+    private func computeDigest(at index: LogIndex) {
+        sealBeforeCopy()
+        digests.compute(committedFold.state, at: index)
     }
 
     private func noteCommitted(_ command: Command, at index: LogIndex) {

@@ -1,3 +1,4 @@
+import Basics
 import Detection
 import Ledger
 package import Raft
@@ -5,24 +6,34 @@ package import Raft
 /// Hands changed records and checkpoints to their writer, one at a time.
 ///
 /// Only committed changes may reach the store, so records are sealed between two of the leader's entries. While the
-/// cache is full and the write before has not ended, the sequencer neither takes proposals nor folds entries.
+/// cache is full and the write before has not ended, the sequencer neither takes proposals nor folds entries. All nodes
+/// write at the same entry, so a write gives way to decisions until that comes near or somebody waits for it.
 extension Sequencer {
     /// What is due meanwhile remains due.
     func saveIfDue(isUrgent: Bool = false) {
         let isIdle = checkpoints.isIdle
         state.records.settle()
+        if isUrgent || isCheckpointWanted || state.records.isHalfFull { state.records.pendingWrite?.hurry() }
         guard isIdle else { return }
-        if let failed = state.records.pendingWrite { return checkpoints.write(failed) }
+        if let write = state.records.pendingWrite { return checkpoints.write(write) }
         let seals = state.records.hasStorage
         guard state.pendingCount == 0 || !seals else { return }
         let isUrgent = exchange(&isCheckpointWanted, with: false) || isUrgent
         if schedule.isDue(at: folded, newestBytes: checkpoints.newestBytes, isUrgent: isUrgent) {
-            if seals { state.records.seal() }
+            if seals { state.records.seal(share: isUrgent ? .unlimited : database.backgroundShare) }
             checkpoints.write(committedFold)
         } else if state.records.isFull {
-            state.records.seal()
+            state.records.seal(share: database.backgroundShare)
             if let write = state.records.pendingWrite { checkpoints.write(write) }
         }
+    }
+
+    /// For a copy of the state that another thread keeps. The next payments would otherwise copy the whole young layer.
+    func sealBeforeCopy() {
+        guard state.pendingCount == 0, state.records.pendingWrite == nil,
+            state.records.unsealedBytes > limits.bytesSealedBeforeCopy
+        else { return }
+        state.records.seal(share: database.backgroundShare)
     }
 
     /// False if the records must be written first.

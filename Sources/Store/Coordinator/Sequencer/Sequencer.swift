@@ -28,6 +28,8 @@ package final class Sequencer: @unchecked Sendable {
         package var yieldMilliseconds = 15
         /// While decisions come, batches are joined only up to this size.
         package var recordsBesideDecisions = 256
+        /// See `sealBeforeCopy`.
+        package var bytesSealedBeforeCopy = 16 << 20
         /// The memory for `RecentPayments`.
         package var recentBytes = 64 << 20
         /// After a fold, a follower lets further commits gather for so long, unless somebody waits for them.
@@ -275,7 +277,12 @@ package final class Sequencer: @unchecked Sendable {
     }
 
     /// The committed state of the fold.
-    package func committedFold() async throws -> CommittedFold { try await call { $0.committedFold } }
+    package func committedFold() async throws -> CommittedFold {
+        try await call { sequencer in
+            sequencer.sealBeforeCopy()
+            return sequencer.committedFold
+        }
+    }
 
     func call<Value: Sendable>(
         _ body: @escaping @Sendable (Sequencer) throws -> Value
