@@ -71,7 +71,9 @@ class Shop:
         return subprocess.check_output([str(word) for word in words], env=self.environment, text=True)
 
     def script(self, name: str, *words: object) -> None:
-        self.run(REPOSITORY / "cluster" / name, *words)
+        """From the program's own checkout if it has one, because an earlier release can't read today's model."""
+        checkout = next((folder for folder in self.program.parents if (folder / "cluster/up").exists()), REPOSITORY)
+        self.run(checkout / "cluster" / name, *words)
         lines = self.run("bash", "-c", 'source "$0" && env -0', self.home / "env").split("\0")
         self.environment.update(dict(line.split("=", 1) for line in lines if line.startswith("REDOUBT_")))
 
