@@ -47,6 +47,13 @@ import Testing
         #expect(node.state.records.unsealedBytes == 0 && !node.writer.isIdle)
     }
 
+    @Test func `a full cache does not wait for an earlier checkpoint`() {
+        let node = leader(cacheBytes: 1)
+        node.writer.hasOtherWork.withLock { $0 = true }
+        for number in 1...2 { node.pay(number) }
+        #expect(node.state.transactionCount == 2)
+    }
+
     @Test func `a follower waits too, and leads only when it has folded everything`() {
         let first = leader(cacheBytes: 1 << 20)
         let second = SteppedNode(desk, cacheBytes: 1)

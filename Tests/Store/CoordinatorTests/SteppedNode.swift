@@ -12,10 +12,11 @@ import Testing
 /// Writes only when the test says so.
 final class HeldWriter: Checkpoints {
     let isDiskFull = Mutex(false)
+    let hasOtherWork = Mutex(false)
     let folds = Mutex<[CommittedFold]>([])
     private let waiting = Mutex<RecordWrite?>(nil)
 
-    var isIdle: Bool { waiting.withLock { $0 == nil } }
+    var isIdle: Bool { waiting.withLock { $0 == nil } && !hasOtherWork.withLock { $0 } }
     var newestBytes: Int { 0 }
 
     func write(_ records: RecordWrite) {

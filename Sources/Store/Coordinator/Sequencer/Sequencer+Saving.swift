@@ -14,7 +14,11 @@ extension Sequencer {
         let isIdle = checkpoints.isIdle
         state.records.settle()
         if isUrgent || isCheckpointWanted || state.records.isHalfFull { state.records.pendingWrite?.hurry() }
-        guard isIdle else { return }
+        guard isIdle else {
+            // A checkpoint of version 0.3 takes many seconds, and the upgrade fills the cache at once.
+            if state.records.isFull { sealIfPossible() }
+            return
+        }
         if let write = state.records.pendingWrite { return checkpoints.write(write) }
         let seals = state.records.hasStorage
         guard state.pendingCount == 0 || !seals else { return }
@@ -30,9 +34,12 @@ extension Sequencer {
 
     /// For a copy of the state that another thread keeps. The next payments would otherwise copy the whole young layer.
     func sealBeforeCopy() {
-        guard state.pendingCount == 0, state.records.pendingWrite == nil,
-            state.records.unsealedBytes > limits.bytesSealedBeforeCopy
-        else { return }
+        if state.records.unsealedBytes > limits.bytesSealedBeforeCopy { sealIfPossible() }
+    }
+
+    /// `saveIfDue` hands the write over once the writer is idle.
+    private func sealIfPossible() {
+        guard state.pendingCount == 0, state.records.pendingWrite == nil else { return }
         state.records.seal(share: database.backgroundShare)
     }
 
