@@ -32,7 +32,13 @@ extension Responder {
         // An outcome needs no preparation, so it is enough that the leader recognises it.
         if route.loadKind == .outcome {
             request.keyedAuthor = asked
-            return try await route.handler(self, request)
+            do {
+                return try await route.handler(self, request)
+            } catch let problem as Problem {
+                // The leader may not have seen it, and a reused key is reported before any other fault.
+                _ = try await ledger.recognise(asked)
+                throw problem
+            }
         }
         request.keyedAuthor = try await ledger.recognise(asked)
         do {
