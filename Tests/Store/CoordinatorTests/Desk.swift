@@ -29,7 +29,7 @@ final class Desk: Consensus, LedgerDatabase {
     }
 
     let content = Mutex(Content())
-    /// Its clock stands still, and its rests take no time.
+    /// The share's clock stands still, and its rests take no time.
     let backgroundShare = BackgroundShare(cores: 1, now: { 0 })
     let checkpoints: CheckpointWriter
     let sealer = Sealer(key: SealingKey(bytes: [UInt8](repeating: 7, count: 32)))

@@ -190,8 +190,10 @@ func awaitMigration(_ database: String) async throws {
 }
 
 /// Opens a store whose table of payments stays plain at the upgrade, as a large one does.
-func openPlainStore(_ database: String, _ log: TestLog) async throws -> LedgerStore {
-    let store = try openStore(database, log)
+func openPlainStore(_ database: String, _ log: TestLog, _ configure: (inout LedgerStoreOptions) -> Void = { _ in })
+    async throws -> LedgerStore
+{
+    let store = try openStore(database, log, configure)
     try await store.waitUntilReady(deadline: soon)
     try connect(database).execute("CREATE VIEW own_view AS SELECT id FROM transactions")
     return store

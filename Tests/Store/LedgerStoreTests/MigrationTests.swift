@@ -1,3 +1,4 @@
+import Basics
 import Detection
 import Foundation
 import Ledger
@@ -149,7 +150,14 @@ import struct Security.SHA256Digest
         var payments = LinkedPayments(seed: 5)
         for _ in 0..<40 { log.append(payments.command(1_000)) }
         log.finishUpgrade()
-        var store = try await openPlainStore(database, log)
+        // Beside decisions the migration lasts long enough for four interruptions.
+        let share = BackgroundShare(cores: 0.05)
+        let isFlowing = Monitor(true)
+        defer { isFlowing.update { $0 = false } }
+        _ = DedicatedThread(name: "decisions") {
+            while isFlowing.wait(timeoutMilliseconds: 10, until: { $0 ? nil : true }) == nil { share.noteDecisions() }
+        }
+        var store = try await openPlainStore(database, log) { $0.backgroundShare = share }
         try await store.applyAll(log)
         var seen = 0
         for round in 0..<4 {
@@ -161,11 +169,12 @@ import struct Security.SHA256Digest
                 try server.start()
             } else {
                 store.close()
-                store = try openStore(database, log)
+                store = try openStore(database, log) { $0.backgroundShare = share }
             }
             log.append(payments.command(100))
             try await store.applyAll(log)
         }
+        isFlowing.update { $0 = false }
         defer { store.close() }
         try await awaitMigration(database)
         #expect(try linkedCount(database) == Int64(payments.all.count))
