@@ -27,7 +27,11 @@ struct Stored {
 extension LedgerModel {
     /// That of the payment which has the id. A deleted payment may keep its id for a while, or may not.
     private func fingerprint(of record: ProposedRecord, _ stored: Stored) -> UInt64? {
-        payments[record.id]?.fingerprint ?? (stored.has(record) ? nil : deleted[record.id]?.fingerprint)
+        if let payment = payments[record.id] { return payment.fingerprint }
+        guard !stored.has(record) else { return nil }
+        // Until the recall has the index, the memory of version 0.3 may still know an even earlier payment.
+        let wasDeletedEarlier = earlierDeletions[record.id]?.contains(record.fingerprint) == true
+        return wasDeletedEarlier ? record.fingerprint : deleted[record.id]?.fingerprint
     }
 
     /// The payment that has the reference of a record whose id is not stored. A deleted one may keep it for a while.
@@ -46,7 +50,10 @@ extension LedgerModel {
         guard let row = stored.records.popFirst(), row.id == record.id, row.fingerprint == record.fingerprint else {
             throw Violation(description: "durability: a new payment is not in the entry: \(record.id)")
         }
-        if deleted.removeValue(forKey: record.id) != nil { count(Counted.storedAgain) }
+        if let earlier = deleted.removeValue(forKey: record.id) {
+            earlierDeletions[record.id, default: []].insert(earlier.fingerprint)
+            count(Counted.storedAgain)
+        }
         var bodies = BodyReader(sealer: sealer)
         let event = try? bodies.event(row.id, row.userKey, row.body, group: 0)
         if let event, settings.blocks(user: event.userKey) {
@@ -204,7 +211,11 @@ extension LedgerModel {
     ) -> LabelOutcome {
         if let first = labelAnswers[label.number] {
             let age = first.at.map { observed.take.timeMicroseconds - $0 }
-            let isRecent = age.map { $0 < SimulatedTime.day } ?? (labelCount - first.place < memories.labels / 2)
+            // The upgrade to version 0.4 gives the numbers in memory one more day.
+            let isInMemory =
+                labelCount - first.place < memories.labels / 2
+                && observed.take.timeMicroseconds - SimulatedTime.day < recordsBeganAt
+            let isRecent = age.map { $0 < SimulatedTime.day } ?? isInMemory
             if isRecent || given == first.outcome && stored.labels.first?.number != label.number {
                 return first.outcome
             }

@@ -62,6 +62,10 @@ struct LedgerModel {
     /// By the labels' numbers, with their places in the order of all stored labels, and from version 0.4 on their times.
     var labelAnswers: [UInt64: (outcome: LabelOutcome, place: Int, at: Int64?)] = [:]
     var labelCount = 0
+    /// The time of the upgrade to version 0.4.
+    var recordsBeganAt = Int64.max
+    /// The fingerprints of deleted payments whose ids were used again.
+    var earlierDeletions: [TransactionID: Set<UInt64>] = [:]
     /// By the requests' numbers.
     var answers: [UInt128: (outcome: ProposalOutcome, at: Int64)] = [:]
     var paymentCount: UInt64 = 0
@@ -123,6 +127,7 @@ struct LedgerModel {
         case (.change(_, let change as VersionChange, _), _):
             if change.version > version { noteChange() }
             version = max(version, change.version)
+            if version >= .v0_4 { recordsBeganAt = min(recordsBeganAt, take.timeMicroseconds) }
         // A deposed leader may have missed an upgrade. The check of freshness shows that no client gets its answer.
         case (.change(_, let change, _), _)
         where type(of: change).kind.since > version || (change as? RegistryChange)?.refusal(in: version) != nil:
