@@ -27,11 +27,7 @@ struct Stored {
 extension LedgerModel {
     /// That of the payment which has the id. A deleted payment may keep its id for a while, or may not.
     private func fingerprint(of record: ProposedRecord, _ stored: Stored) -> UInt64? {
-        if let payment = payments[record.id] { return payment.fingerprint }
-        guard !stored.has(record) else { return nil }
-        // Until the recall has the index, the memory of version 0.3 may still know an even earlier payment.
-        let wasDeletedEarlier = earlierDeletions[record.id]?.contains(record.fingerprint) == true
-        return wasDeletedEarlier ? record.fingerprint : deleted[record.id]?.fingerprint
+        payments[record.id]?.fingerprint ?? (stored.has(record) ? nil : deleted[record.id]?.fingerprint)
     }
 
     /// The payment that has the reference of a record whose id is not stored. A deleted one may keep it for a while.
@@ -128,7 +124,12 @@ extension LedgerModel {
                 continue
             }
             let known = fingerprint(of: record, stored)
-            try require(known ?? record.fingerprint == record.fingerprint, "durability: a payment passes for another")
+            // Until the recall has the index, the memory of version 0.3 may still know an even earlier payment.
+            let repeatsEarlier =
+                payments[record.id] == nil && earlierDeletions[record.id]?.contains(record.fingerprint) == true
+            try require(
+                repeatsEarlier || known ?? record.fingerprint == record.fingerprint,
+                "durability: a payment passes for another")
             expected.append(
                 known == nil ? .accepted(try store(record, raisesAlert: true, &stored, observed)) : .duplicate)
         }
