@@ -18,7 +18,7 @@ package final class BackgroundShare: Sendable {
     /// A server that has hung for minutes is no reason to rest for an hour. This also bounds the wait for a job to stop.
     private static let longestRest = Duration.seconds(1)
 
-    /// Its jobs never rest.
+    /// A share whose jobs never rest.
     package static let unlimited = BackgroundShare(cores: .infinity)
 
     private struct Jobs {

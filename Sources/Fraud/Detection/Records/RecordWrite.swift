@@ -26,7 +26,7 @@ public final class RecordWrite: Sendable {
     /// Nil until `run` has succeeded.
     var result: Result? { written.withLock { $0 } }
 
-    /// Somebody waits for it, so it no longer gives way to decisions.
+    /// Stops giving way to decisions, because a caller waits for the write.
     package func hurry() { share.withLock { $0 = .unlimited } }
 
     /// Blocks, on one thread at a time. May be repeated after a failure, and does nothing after a success.
