@@ -49,8 +49,10 @@ extension Coordinator {
     }
 
     /// For the profiles and counters of one replay of the history. Its files end with it.
-    package func storageForReplay() -> RecordStorage? {
-        options.storage?.secondary.makeRecordStorage(share: store.backgroundShare)
+    ///
+    /// - Parameter givesWay: whether writing them is background work.
+    package func storageForReplay(givesWay: Bool = true) -> RecordStorage? {
+        options.storage?.secondary.makeRecordStorage(share: givesWay ? store.backgroundShare : .unlimited)
     }
 
     /// Spares the next start a long replay. Before version 0.4 the checkpoint would take longer than that.

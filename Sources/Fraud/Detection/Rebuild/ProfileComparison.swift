@@ -1,4 +1,4 @@
-package import Basics
+import Basics
 
 /// Finds the records in which a cluster's profiles differ from wanted ones, while both go on taking payments.
 ///
@@ -27,14 +27,12 @@ package struct ProfileComparison: Sendable {
     /// - Parameter erasedUsers: those whose marks the wanted profiles may still have. They are removed from every record
     ///   that is compared, like its expired cells, so that nothing comes back that a sweep has removed.
     package mutating func replacements(
-        inShard index: Int, of actual: Records, by wanted: inout Profiles, erasedUsers: [UInt64],
-        share: BackgroundShare = .unlimited
+        inShard index: Int, of actual: Records, by wanted: inout Profiles, erasedUsers: [UInt64]
     ) throws -> [RecordReplacement] {
         let shard = actual[shard: index]
         let keys =
             try changedKeys(shard, wanted.records[shard: index])
-            ?? differingKeys(
-                shard, wanted.records[shard: index], share)
+            ?? differingKeys(shard, wanted.records[shard: index])
         var found: [RecordReplacement] = []
         for start in stride(from: 0, to: keys.count, by: Self.keysAtOnce) {
             let some = Array(keys[start...].prefix(Self.keysAtOnce))
@@ -50,7 +48,6 @@ package struct ProfileComparison: Sendable {
                 found.append(RecordReplacement(key: key, replacedHash: hash, bytes: new.bytes))
             }
             try wanted.records.flushIfFull()
-            share.giveWay()
         }
         marks[index] = Mark(
             actual: (shard.erasures, actual.clock),
@@ -67,19 +64,14 @@ package struct ProfileComparison: Sendable {
         return Set(ofActual + ofWanted + mark.differing).filter { !$0.kind.isOfIndex }.sorted()
     }
 
-    private func differingKeys(_ actual: RecordShard, _ wanted: RecordShard, _ share: BackgroundShare) throws
-        -> [RecordKey]
-    {
+    private func differingKeys(_ actual: RecordShard, _ wanted: RecordShard) throws -> [RecordKey] {
         // Equal records cancel each other out.
         var unmatched: [RecordKey: UInt64] = [:]
-        var seen = 0
         for shard in [actual, wanted] {
             try shard.scan { key, bytes in
                 guard !key.kind.isOfIndex else { return false }
                 let hash = RecordChecksum(key, bytes).hash
                 unmatched[key] = unmatched[key] == hash ? nil : hash
-                seen += 1
-                if seen.isMultiple(of: 128) { share.giveWay() }
                 return true
             }
         }

@@ -78,6 +78,7 @@ package struct ImportUndoer: Sendable {
                 let rebuild = try await onOwnThread("rebuild") {
                     try ProfileRebuild(coordinator, erasures: erasures, interrupter: interrupter, isWanted: isWanted)
                 }
+                coordinator.logger.info("the undo has replayed the stored payments")
                 try await converge(rebuild, while: isWanted)
             } onCancel: {
                 interrupter.interrupt()
@@ -91,26 +92,13 @@ package struct ImportUndoer: Sendable {
     private func converge(_ rebuild: ProfileRebuild, while isWanted: () -> Bool) async throws {
         var pause = Self.pauseMilliseconds.lowerBound
         var attempts = 0
-        var share = store.backgroundShare
-        var lastPass: Duration?
         while isWanted() {
-            let start = ContinuousClock.now
-            let (compared, differences) = try await replaceDifferences(rebuild, share, while: isWanted)
+            let (compared, differences) = try await replaceDifferences(rebuild, while: isWanted)
             try await onOwnThread("rebuild") { try rebuild.flush() }
-            let took = ContinuousClock.now - start
-            let hasGained = lastPass.map { took < $0 * 3 / 4 } ?? true
-            lastPass = took
+            coordinator.logger.info("the undo has compared the profiles", metadata: ["differing": "\(differences)"])
             guard differences <= Self.recordsBeforeEnd,
                 coordinator.foldedIndex.rawValue <= compared.rawValue + Self.entriesBeforeEnd, isWanted()
-            else {
-                if !hasGained, share.isGivingWay {
-                    coordinator.logger.notice(
-                        "the undo no longer gives way, because new payments come as fast as it works")
-                    share = .unlimited
-                    rebuild.hurry()
-                }
-                continue
-            }
+            else { continue }
             try await proposeLastStep(rebuild, pausing: pause)
             guard try await coordinator.control(.local).importUndo != nil else { return }
             attempts += 1
@@ -122,7 +110,7 @@ package struct ImportUndoer: Sendable {
 
     /// One pass over all shards. Returns the entry at which it has compared them, and the number of records that differed.
     private func replaceDifferences(
-        _ rebuild: ProfileRebuild, _ share: BackgroundShare, while isWanted: () -> Bool
+        _ rebuild: ProfileRebuild, while isWanted: () -> Bool
     ) async throws -> (LogIndex, Int) {
         let state = try await sequencer.committedFold().state
         try await waitForDatabase(at: state.applied)
@@ -139,7 +127,7 @@ package struct ImportUndoer: Sendable {
                 let records = Array(waiting.prefix(Self.recordsOfStep))
                 waiting.removeFirst(records.count)
                 await propose(RebuildStep(records, comparedWith: state))
-                try await share.giveWay(since: start)
+                try await Task.sleep(until: start + .seconds(records.count) / rowsPerSecond)
             }
         }
         return (state.applied, differences)

@@ -9,7 +9,7 @@ import Raft
 /// The profiles, counters and alert budgets as the stored history makes them, beside those that the cluster has.
 ///
 /// It follows the log through PostgreSQL, and finds what a `RebuildStep` must replace. All calls block, and one thread
-/// at a time makes them.
+/// at a time makes them. It does not give way to decisions, because they use the wrong profiles until it has ended.
 final class ProfileRebuild: @unchecked Sendable {
     private let history: LedgerHistory
     private let isWanted: @Sendable () -> Bool
@@ -31,9 +31,10 @@ final class ProfileRebuild: @unchecked Sendable {
         isWanted: @escaping @Sendable () -> Bool
     ) throws {
         history = try coordinator.store.openHistory(interrupter: interrupter)
+        history.share = .unlimited
         self.isWanted = isWanted
         replay = LedgerHistoryReplay(
-            configuration: coordinator.capacitiesForReplay, in: coordinator.storageForReplay(),
+            configuration: coordinator.capacitiesForReplay, in: coordinator.storageForReplay(givesWay: false),
             sealer: coordinator.sealer,
             merchantNames: coordinator.blindIndex)
         erasuresMade = erasures.last?.number ?? 0
@@ -50,9 +51,6 @@ final class ProfileRebuild: @unchecked Sendable {
         replay.profiles.removeUsers(keys)
         try replay.profiles.records.flushIfFull()
     }
-
-    /// From now on it does not give way to decisions.
-    func hurry() { history.share = .unlimited }
 
     /// Takes the entries up to the state's, which PostgreSQL must have.
     func catchUp(with state: LedgerState) throws {
@@ -75,13 +73,13 @@ final class ProfileRebuild: @unchecked Sendable {
     /// The records of one shard that differ from the state's, with which it must have caught up.
     func replacements(inShard shard: Int, of state: LedgerState) throws -> [RecordReplacement] {
         try comparison.replacements(
-            inShard: shard, of: state.records, by: &replay.profiles, erasedUsers: erasedMeanwhile, share: history.share)
+            inShard: shard, of: state.records, by: &replay.profiles, erasedUsers: erasedMeanwhile)
     }
 
     /// Writes its changed records, so that the next comparison has little to look through.
     func flush() throws { try replay.profiles.records.flush() }
 
-    /// Catches up and compares as fast as it can, because payments wait. Nil if that is too much for one step.
+    /// Catches up and compares in one go, because payments wait. Nil if that is too much for one step.
     func lastStep(after state: LedgerState, maximumBytes: Int) throws -> RebuildStep? {
         guard let items = try history.items(after: reached, through: state.applied) else { return nil }
         comparison.prepare(&replay.profiles)
@@ -90,8 +88,7 @@ final class ProfileRebuild: @unchecked Sendable {
         reached = state.applied
         var records: [RecordReplacement] = []
         for shard in 0..<Records.shardCount {
-            records += try comparison.replacements(
-                inShard: shard, of: state.records, by: &replay.profiles, erasedUsers: erasedMeanwhile)
+            records += try replacements(inShard: shard, of: state)
         }
         let step = RebuildStep(
             records, comparedWith: state, ending: replay.profiles, budgets: budgets, hasPayments: replay.hasPayments)
