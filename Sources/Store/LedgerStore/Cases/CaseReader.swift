@@ -207,15 +207,12 @@ struct CaseReader {
 
     /// A sum may be larger than any `Amount`.
     private static func sums(_ amounts: [Amount]) -> [CaseAmount] {
-        var totals: [Currency: Int128] = [:]
+        var totals: [Currency: UInt128] = [:]
         for amount in amounts where amount != .noMoney {
-            totals[amount.currency, default: 0] += Int128(amount.minorUnits)
+            totals[amount.currency, default: 0] += UInt128(amount.minorUnits)
         }
-        let sums = totals.map { currency, total -> CaseAmount in
-            let (digits, decimals) = (String(total), Int(currency.exponent))
-            var text = String(repeating: "0", count: max(0, decimals + 1 - digits.count)) + digits
-            if decimals > 0 { text.insert(".", at: text.index(text.endIndex, offsetBy: -decimals)) }
-            return CaseAmount(amount: text, currency: currency.code)
+        let sums = totals.map { currency, total in
+            CaseAmount(amount: currency.text(ofSum: total), currency: currency.code)
         }
         return sums.sorted { $0.currency < $1.currency }
     }
