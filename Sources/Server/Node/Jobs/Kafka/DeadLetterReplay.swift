@@ -49,7 +49,8 @@ struct DeadLetterReplay {
         let page = try await coordinator.kafka.deadLetters(after: position, limit: Self.pageSize)
         let letters = page.records.filter { topic == nil || $0.partition.topic == topic }
         results = letters.map { LetterReplayAnswer.Group(firstPosition: "\($0.position)") }
-        for (index, letter) in letters.enumerated() { read(letter, at: index, state) }
+        let deleted = DeletedPayments(state.privacy, since: .min, at: coordinator.clock.now)
+        for (index, letter) in letters.enumerated() { read(letter, at: index, state, deleted) }
         if !isDryRun {
             try await submitPayments()
             try await submitReports()
@@ -72,7 +73,9 @@ struct DeadLetterReplay {
 
     // MARK: Reading
 
-    private mutating func read(_ letter: DeadLetterView, at index: Int, _ state: ControlState) {
+    private mutating func read(
+        _ letter: DeadLetterView, at index: Int, _ state: ControlState, _ deleted: DeletedPayments
+    ) {
         guard case .raw(let content) = letter.content else {
             return fail(index, letter.letter.reason, "it contradicts a stored payment, and its record was not kept")
         }
@@ -96,7 +99,9 @@ struct DeadLetterReplay {
                 let created = letter.createdAtMicroseconds
                 let written = min(created, RecordDecoder.time(of: record, readAt: created) ?? created)
                 let time = payment.mayBeUpdate ? min(written, payment.transaction.occurredAtMicroseconds) : written
-                if isDeleted(payment, at: time, state) {
+                // An erasure misses a letter in which a wrong mapping has found another customer, and a later change
+                // of the row.
+                if deleted.contains(paymentOf: userKey(of: payment), at: time) {
                     results[index].status = .erased
                 } else {
                     payments.append((index, payment))
@@ -110,10 +115,8 @@ struct DeadLetterReplay {
         }
     }
 
-    /// An erasure misses a letter in which a wrong mapping has found another customer, and a later change of the row.
-    private func isDeleted(_ payment: SubmittedTransaction, at time: Int64, _ state: ControlState) -> Bool {
-        let key = coordinator.blindIndex.index(payment.transaction.customer(of: payment.id!), in: .user)
-        return DeletedPayments(state.privacy, since: time, at: coordinator.clock.now).contains(paymentOf: key, at: time)
+    private func userKey(of payment: SubmittedTransaction) -> UInt64 {
+        coordinator.blindIndex.index(payment.transaction.customer(of: payment.id!), in: .user)
     }
 
     // MARK: Submitting
