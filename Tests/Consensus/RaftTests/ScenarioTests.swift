@@ -1,5 +1,4 @@
 import Foundation
-import TestSupport
 import Testing
 
 /// The stories in `Scenarios`. Each lists everything that a cluster does, so a change of behaviour changes a story.
