@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import subprocess
 import tempfile
 import unittest
 from contextlib import ExitStack
@@ -15,14 +16,15 @@ VERSION = (REPOSITORY / "VERSION").read_text().strip()
 
 
 def pack_release(version: str, sources: Path, output: Path) -> None:
-    """With that release's own script, unit and program. The script asks git for the date."""
+    """With that release's own script, unit and program. The script asks git for the date, and .build for notices."""
     sources.mkdir()
-    program = Path(run(REPOSITORY / "chaos/released", version, sources).strip())
-    (sources / ".build").symlink_to(program.parents[1])
+    # Without the time limit of `run`, because it may have to build.
+    program = subprocess.check_output([REPOSITORY / "chaos/released", version, sources], text=True).strip()
+    (sources / ".build").symlink_to(REPOSITORY / ".build")
     git = ("git", "-C", sources, "-c", "user.name=Test", "-c", "user.email=test@example.org")
     run(*git, "init")
     run(*git, "commit", "--allow-empty", "--no-gpg-sign", "--message", version)
-    run(sources / "packaging/build", output, environment=os.environ | {"REDOUBT_BINARY": str(program)})
+    run(sources / "packaging/build", output, environment=os.environ | {"REDOUBT_BINARY": program})
 
 
 class TestService(unittest.TestCase):
