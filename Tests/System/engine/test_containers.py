@@ -38,6 +38,9 @@ def allow_for_emulation(files: Path) -> None:
     small.write_text(re.sub(r"(?m)^COMPOSE_FILE=.*", r"\g<0>:slow.yml", small.read_text()))
     lines = [f"{key}: {json.dumps(value)}\n" for key, value in SLOW_NODE.items()]
     (files / "cluster/settings/extra.yaml").write_text("".join(lines))
+    # Only this script knows the databases' addresses. TLS and the login take longer than five seconds.
+    init = files / "cluster/container/init"
+    init.write_text(init.read_text().replace("/redoubt?sslmode=", "/redoubt?connect_timeout=120&sslmode="))
 
 
 class TestContainers(unittest.TestCase):
