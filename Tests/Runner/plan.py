@@ -229,8 +229,8 @@ class Plan:
                 yield Step(f"simulator {name}", command, limit_minutes=60 if self.speed == "full" else 30)
 
     def _mutants(self) -> Step:
-        script = 'source Tests/Runner/tools.sh; speed_up_compilers; exec chaos/mutants/run --seconds 900 --seeds 1000 "$@"'
-        words = ["--only", self.word] if self.word else []
+        script = 'source Tests/Runner/tools.sh; speed_up_compilers; exec chaos/mutants/run "$@"'
+        words = ["--seconds", "900", "--seeds", "1000", *["--only", self.word] * bool(self.word)]
         return Step("mutants", ["bash", "-euc", script, "bash", *words], limit_minutes=180)
 
     def _chaos(self, name: str, number: int, words: list[object], is_loopback: bool) -> Step:
