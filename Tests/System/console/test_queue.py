@@ -220,7 +220,10 @@ class QueueTests(LookTest):
     def test_a_new_alert_shows_within_a_second(self) -> None:
         merchant = f"Live {RUN}"
         self.office.list_merchant("watched_merchants", merchant)
-        desk = self.queue(merchant, 0)
+        desk = self.log_in("ada")
+        # The browser does not draw rows that are out of sight.
+        desk.show("queue", merchant=merchant, sort="newest")
+        desk.page.see("0 alerts")
         seconds = []
         for number in range(5 if IS_SHORT else 40):
             customer = f"{merchant} customer {number}."

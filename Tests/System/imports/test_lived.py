@@ -56,8 +56,8 @@ def judgements(cluster: Cluster) -> dict[str, list[str]]:
     cluster.digest()
     columns = "txn(id), decision, score, rules_score, forest_score, transformer_score, probability, reasons"
     rows = cluster.query(f"SELECT {columns} FROM transactions ORDER BY log_index, position").decode().splitlines()
-    # Only this note says that a payment was imported.
-    rows = [re.sub(r', \{"code": "mode.import"[^}]*\}', "", row) for row in rows]
+    # Only this note says that a payment was imported or observed.
+    rows = [re.sub(r', \{"code": "mode\.(import|observing)"[^}]*\}', "", row) for row in rows]
     return {id_: rest for id_, *rest in (row.split("|") for row in rows)}
 
 
@@ -111,7 +111,11 @@ class Lived(ImportTest):
     @only_full
     def test_the_first_live_day_is_judged_as_by_a_cluster_that_lived_the_past(self) -> None:
         lived = self.ready()
-        live(lived, self.past + self.day)
+        # An imported payment has gone through whatever its decision, and so has an observed one.
+        lived.redoubt("observe", "on")
+        live(lived, self.past)
+        lived.redoubt("observe", "off")
+        live(lived, self.day)
         expected, expected_labels = judgements(lived), labels(lived)
         lived.script("down", "--wipe")
         day = [event["transaction_id"] for event in self.day if "label" not in event]
