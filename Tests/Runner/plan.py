@@ -41,7 +41,7 @@ AREAS = (
 LONG_AREAS = ("imports", "kubernetes", "security", "backup", "packaging")
 DRILL_AREAS = ("console", "drills", "released")
 # Each runs alone: its load takes two cores, and a node must catch up beside that.
-HEAVY_FAULTS = ("faults postgres-away", "faults checkout")
+HEAVY_FAULTS = ("faults postgres-away", "faults kafka-volume", "faults checkout")
 LINTS = ("format", "scripts", "python", "node", "warnings", "deployment")
 NAMES = (*AREAS, "unit", "simulator", "faults", "runner", "lint", "upgrades", "engine", "mutants", "pictures")
 # An area runs up to three clusters, whose ports are ten apart.
