@@ -21,9 +21,9 @@ ROWS = "[...document.querySelectorAll('[role=option]')].map(row => row.dataset.i
 
 
 class QueueTests(LookTest):
-    def queue(self, merchant: str, alerts: int, analyst: str = "ada") -> Desk:
+    def queue(self, merchant: str, alerts: int, analyst: str = "ada", **query: str) -> Desk:
         desk = self.log_in(analyst)
-        desk.show("queue", merchant=merchant)
+        desk.show("queue", merchant=merchant, **query)
         desk.page.see(f"{alerts} alerts" if alerts != 1 else "1 alert")
         return desk
 
@@ -220,10 +220,8 @@ class QueueTests(LookTest):
     def test_a_new_alert_shows_within_a_second(self) -> None:
         merchant = f"Live {RUN}"
         self.office.list_merchant("watched_merchants", merchant)
-        desk = self.log_in("ada")
         # The browser does not draw rows that are out of sight.
-        desk.show("queue", merchant=merchant, sort="newest")
-        desk.page.see("0 alerts")
+        desk = self.queue(merchant, 0, sort="newest")
         seconds = []
         for number in range(5 if IS_SHORT else 40):
             customer = f"{merchant} customer {number}."
