@@ -66,11 +66,8 @@ class State(ClusterTest):
         return {user.to_bytes(8)[2:], user.to_bytes(8, "little"), *ends, *(end[::-1] for end in ends)}
 
     def found(self, keys):
-        content = b""
-        for pattern in ("state/*/*", "checkpoints/*/*"):
-            for file in self.nodes.home.glob(f"node-*/data/{pattern}"):
-                with suppress(FileNotFoundError, IsADirectoryError):
-                    content += file.read_bytes()
+        folders = ("data/state", "data/checkpoints/*")
+        content = b"".join(content for folder in folders for _, content in self.nodes.files(folder))
         return {key for key in keys if key in content}
 
     def test_an_erased_customers_keys_are_in_no_file_of_the_store(self):

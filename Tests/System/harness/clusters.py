@@ -18,7 +18,7 @@ import threading
 import time
 import unittest
 from collections.abc import Callable, Iterator
-from contextlib import closing, contextmanager
+from contextlib import closing, contextmanager, suppress
 from functools import cache
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
@@ -164,6 +164,15 @@ class Cluster:
 
     def log(self, node: int) -> str:
         return (self.home / f"node-{node}/log").read_text()
+
+    def files(self, folder: str) -> Iterator[tuple[Path, bytes]]:
+        """All files below this folder of each node, with their content. Nodes may delete some meanwhile."""
+        for top in self.home.glob(f"node-*/{folder}"):
+            # Unlike `Path.glob`, this passes over a folder that has just been deleted.
+            for parent, _, names in os.walk(top):
+                for file in (Path(parent, name) for name in names):
+                    with suppress(FileNotFoundError):
+                        yield file, file.read_bytes()
 
     def terminate(self) -> float:
         """Sends SIGTERM to all nodes. Returns the seconds until the last has ended."""

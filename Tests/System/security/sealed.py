@@ -32,11 +32,10 @@ def _opened(content: bytes, key: bytes) -> Iterator[bytes]:
 
 
 def _stored(cluster: Cluster) -> Iterator[tuple[str, bytes]]:
-    for file in [*cluster.home.glob("node-*/data/**/*"), *cluster.home.glob("node-*/log")]:
-        try:
-            yield re.sub(r"/\d.*|/ledger-.*", "", "/".join(file.relative_to(cluster.home).parts[1:])), file.read_bytes()
-        except (IsADirectoryError, FileNotFoundError):
-            continue
+    for file, content in cluster.files("data"):
+        yield re.sub(r"/\d.*|/ledger-.*", "", "/".join(file.relative_to(cluster.home).parts[1:])), content
+    for file in cluster.home.glob("node-*/log"):
+        yield "log", file.read_bytes()
     whole = "relkind IN ('r', 'p') AND NOT relispartition AND relnamespace = current_schema()::regnamespace"
     tables = cluster.query(f"SELECT relname FROM pg_class WHERE {whole}").decode().split()
     for database in cluster.environment["REDOUBT_DATABASES"].split():
