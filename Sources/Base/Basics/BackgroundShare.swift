@@ -73,15 +73,22 @@ package final class BackgroundShare: Sendable {
     /// For a job on a thread that may block. It costs a system call, and counts the thread's processor time since the
     /// last call. Waiting for a disk or a backup's target therefore causes no rest.
     ///
-    /// - Parameter serverTime: what PostgreSQL has spent on the job meanwhile.
-    package func giveWay(serverTime: Duration = .zero) {
+    /// - Parameters:
+    ///   - serverTime: what PostgreSQL has spent on the job meanwhile.
+    ///   - isAwaited: for a job that decisions may come to wait for. True ends its rest, and its further work does not
+    ///     count, not for the thread's next job either.
+    package func giveWay(serverTime: Duration = .zero, unless isAwaited: Monitor<Bool>? = nil) {
         guard isGivingWay else { return }
         let work = ThreadTime.sinceLastCall() + serverTime
+        if isAwaited?.withLock({ $0 }) == true { return }
         let due = jobs.withLock { jobs in
             jobs.unpaid += work
             return jobs.unpaid < Self.piece ? Duration.zero : exchange(&jobs.unpaid, with: .zero)
         }
-        if due > .zero { blockThread(for: beginRest(after: due)) }
+        guard due > .zero else { return }
+        let rest = beginRest(after: due)
+        guard let isAwaited else { return blockThread(for: rest) }
+        _ = isAwaited.wait(timeoutMilliseconds: Int(rest / .milliseconds(1))) { $0 ? true : nil }
     }
 
     /// For a task, whose piece counts with all the time since its `start`.

@@ -84,6 +84,26 @@ import Testing
         #expect(rest > .milliseconds(5) && taken >= rest)
     }
 
+    @Test func `ends the rest of a job that is awaited, and gives it no other`() {
+        let isAwaited = Monitor(false)
+        let share = BackgroundShare(
+            cores: 0.125, now: { 0 },
+            onRest: { rest in
+                rests.withLock { $0.append(rest) }
+                isAwaited.update { $0 = true }
+            })
+        decide(share)
+        let taken = ContinuousClock().measure {
+            for _ in 0..<30 {
+                isAwaited.update { $0 = false }
+                share.giveWay(serverTime: .seconds(1), unless: isAwaited)
+                share.giveWay(serverTime: .seconds(1), unless: isAwaited)
+            }
+        }
+        #expect(rests.withLock { $0 } == Array(repeating: .seconds(1), count: 30))
+        #expect(taken < .seconds(30))
+    }
+
     @Test func `leaves a task its rate without decisions`() async throws {
         let start = ContinuousClock.now
         try await makeShare().giveWay(since: start, period: .milliseconds(20))

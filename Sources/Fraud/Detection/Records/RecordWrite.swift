@@ -12,14 +12,12 @@ public final class RecordWrite: Sendable {
     private let erasures: [UInt32]
     private let clock: Int64
     private let base: StoredRecords
-    private let share: Mutex<BackgroundShare>
-    /// For the work that follows the write. No caller waits for that.
-    private let laterShare: BackgroundShare
+    private let share: BackgroundShare
+    private let isAwaited = Monitor(false)
     private let written = Mutex<Result?>(nil)
 
     init(_ layer: RecordLayer, erasures: [UInt32], clock: Int64, onto base: StoredRecords, share: BackgroundShare) {
-        self.share = Mutex(share)
-        laterShare = share
+        self.share = share
         self.layer = layer
         self.erasures = erasures
         self.clock = clock
@@ -30,13 +28,13 @@ public final class RecordWrite: Sendable {
     var result: Result? { written.withLock { $0 } }
 
     /// Stops giving way to decisions, because a caller waits for the write.
-    package func hurry() { share.withLock { $0 = .unlimited } }
+    package func hurry() { isAwaited.update { $0 = true } }
 
     /// Blocks, on one thread at a time. May be repeated after a failure, and does nothing after a success.
     public func run() throws {
         guard result == nil, let storage = base.storage else { return }
         let store = try base.store ?? storage.makeStore()
-        store.paceCompactions { [laterShare] in laterShare.giveWay() }
+        store.paceCompactions { [share] in share.giveWay() }
         var summaries = base.summaries
         var checksums = layer.tables.map { table in table.values.indices.map { table.values[$0].stored } }
         var journal = base.journal
@@ -56,7 +54,7 @@ public final class RecordWrite: Sendable {
                         if differs { try put(change.key.storeKey, bytes) }
                     }
                     try writePages(ofShard: index, &journal, put)
-                    share.withLock { $0 }.giveWay()
+                    share.giveWay(unless: isAwaited)
                 }
                 var contents = ByteWriter()
                 ShardSummary.encode(summaries, into: &contents)
