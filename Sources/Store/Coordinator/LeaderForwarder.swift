@@ -18,7 +18,7 @@ package final class LeaderForwarder: Sendable {
         /// The most records and bytes in one batch. A larger proposal is sent alone.
         package var recordsPerBatch = 4096
         package var bytesPerBatch = 4 << 20
-        /// The same for large requests. A batch becomes one entry, for which decisions wait.
+        /// The same for large requests and streams. A batch becomes one entry, for which decisions wait.
         package var recordsPerBulkBatch = 1_000
         /// So many requests with payments leave as a second batch. They would otherwise miss the leader's next entry.
         package var requestsForSecondBatch = 8
@@ -353,7 +353,8 @@ private struct ForwarderQueues: Sendable {
         var requests = [self[lane].removeFirst()]
         var records = requests[0].proposal.recordCount
         var bytes = requests[0].bytes
-        let maximumRecords = min(limits.recordsPerBatch, lane == .bulk ? limits.recordsPerBulkBatch : .max)
+        let isBulk = lane == .bulk || lane == .stream
+        let maximumRecords = min(limits.recordsPerBatch, isBulk ? limits.recordsPerBulkBatch : .max)
         // Proposals of other kinds are sent alone.
         while requests.count < requests[0].batchLimit, let next = self[lane].first,
             next.proposal.isJoinable(with: requests[0].proposal)

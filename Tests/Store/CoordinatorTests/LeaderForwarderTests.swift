@@ -118,6 +118,16 @@ private final class Leader: Sendable {
         #expect(answers.count == 8 && answers.filter { !$0.value }.map(\.key) == [5])
     }
 
+    @Test func `the backlog of a stream makes no larger entries than large requests do`() {
+        var limits = LeaderForwarder.Limits()
+        limits.recordsPerBulkBatch = 2
+        let leader = Leader()
+        let forwarder = leader.forwarder(limits)
+        for offset in 0..<4 { forwarder.submit(stretch(offset), deadline: soon) { _ in } }
+        forwarder.leadershipChanged(leader: n1, term: Term(1))
+        #expect(leader.all.map(\.groups.count) == [2])
+    }
+
     @Test func `stretches of a stream keep their order, and hold up no request`() async throws {
         let leader = Leader()
         let forwarder = leader.forwarder()

@@ -131,6 +131,14 @@ import Testing
             try entries(of: [.groups([desk.group(4)]), batch(from: 200)], at: node) == ["20 payments", "1 payments"])
     }
 
+    @Test func `changes pass a batch, but only so many`() throws {
+        let node = leader { $0.passesInARow = 2 }
+        let holds = (1...3).map { (key: UInt64) in
+            Proposal.change(author: "ada", PrivacyChange.hold(userKeys: [key], sealedUser: [], reason: "a case"))
+        }
+        #expect(try entries(of: [batch(from: 100)] + holds, at: node) == ["other", "other", "20 payments", "other"])
+    }
+
     @Test func `a slow database holds up only batches`() throws {
         let node = leader { $0.recordsUnapplied = 5 }
         desk.content.withLock { $0.applied = .zero }

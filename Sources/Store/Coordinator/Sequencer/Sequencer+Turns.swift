@@ -7,12 +7,16 @@ import Raft
 /// Decides which of the waiting proposals make the next entry, and when.
 ///
 /// A customer waits for a decision, so decisions go first. Any other proposal lets them pass for `yieldMilliseconds`, and
-/// then gets every second entry. Proposals that must keep their order never wait here together: see `LeaderForwarder`.
+/// then gets every second entry. Among these others, labels, reviews and changes pass batches and outcomes: one such
+/// request queues several times, for its look-up, its entry and its audit record, and would meet a batch each time.
+/// Proposals that must keep their order never wait here together: see `LeaderForwarder`.
 extension Sequencer {
     /// Times are on the monotonic clock, in microseconds.
     struct Turns {
         var wasOfDecisions = false
         var decisionsAt: Int64?
+        /// How many proposals have passed the oldest one that is no decision.
+        var passes = 0
         /// Nil unless the last entry of outcomes had several.
         var sharedOutcomesAt: Int64?
         /// How far PostgreSQL was when it last moved, while it lags.
@@ -42,10 +46,15 @@ extension Sequencer {
         if turns.wasOfDecisions {
             turns.decisionsAt = clock.monotonic()
             moveToHead { $0.isDecisions }
-        } else if other?.proposal.isOutcomes == true {
-            moveToHead { $0.proposal.isOutcomes }
+        } else if other?.mayPass == false, turns.passes < limits.passesInARow,
+            let index = waiting.firstIndex(where: \.mayPass)
+        {
+            turns.passes += 1
+            waiting.prepend(waiting.remove(at: index))
         } else {
-            moveToHead(where: isOther)
+            turns.passes = 0
+            let isOutcomes = other?.proposal.isOutcomes == true
+            moveToHead { isOutcomes ? $0.proposal.isOutcomes : isOther($0) }
         }
     }
 
@@ -106,6 +115,8 @@ extension Sequencer {
 }
 
 extension Sequencer.QueuedProposal {
+    fileprivate var mayPass: Bool { !proposal.isPayments && !proposal.isOutcomes && !proposal.isBulk }
+
     fileprivate var endsRebuild: Bool {
         if case .change(_, let step as RebuildStep, _) = proposal { step.end != nil } else { false }
     }

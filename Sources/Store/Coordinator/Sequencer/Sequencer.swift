@@ -26,6 +26,8 @@ package final class Sequencer: @unchecked Sendable {
         package var bytesThatHurry = 256 << 10
         /// Other proposals let decisions pass for so long, and outcomes gather meanwhile.
         package var yieldMilliseconds = 15
+        /// So many labels, reviews or changes may pass a batch or outcomes, which then get their turn.
+        package var passesInARow = 16
         /// While decisions come, batches are joined only up to this size.
         package var recordsBesideDecisions = 256
         /// See `sealBeforeCopy`.
