@@ -32,6 +32,13 @@ import Testing
         let kept = try admin.query(
             "SELECT has_table_privilege('public', 'transactions', 'SELECT') AND to_regclass('own_index') IS NOT NULL")
         #expect(try kept.bool(0, 0))
+        try admin.execute("ANALYZE transactions_2023_11")
+        let analysed = try admin.query(
+            """
+            SELECT string_agg(attname, ' ') FROM pg_stats
+                WHERE tablename = 'transactions_2023_11' AND attname IN ('user_key', 'reasons', 'body')
+            """)
+        #expect(try analysed.text(0, 0) == "user_key")
 
         try admin.execute("BEGIN; LOCK transactions IN ACCESS SHARE MODE")
         log.append(payments.command(500))

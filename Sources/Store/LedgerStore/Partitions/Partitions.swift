@@ -155,10 +155,13 @@ extension PostgresConnection {
     }
 
     /// In two steps, because `CREATE TABLE … PARTITION OF` would wait for a backup's lock.
+    ///
+    /// No plan depends on the values of `reasons` and `body`, and sorting them would be most of the work of each `ANALYZE`.
     func create(_ partition: Partition) throws(PostgresError) {
         try execute(
             """
             CREATE TABLE \(partition.name) (LIKE transactions INCLUDING DEFAULTS INCLUDING STORAGE);
+            ALTER TABLE \(partition.name) ALTER reasons SET STATISTICS 0, ALTER body SET STATISTICS 0;
             \(partition.attachment)
             """)
     }
