@@ -10,6 +10,9 @@ from pathlib import Path
 from clusters import ClusterTest
 from waiting import eventually, in_time
 
+WARNING = "PostgreSQL does not answer"
+ALL_CLEAR = "the silence of PostgreSQL has ended"
+
 
 def parent(pid):
     with suppress(OSError):
@@ -63,7 +66,9 @@ class Relay(ClusterTest):
         with frozen(cluster, node):
             work(payments[0])
             self.assertFalse(reads_its_own())
+            eventually("the warning", lambda: WARNING in cluster.log(node))
         eventually("the node's own database", reads_its_own)
+        eventually("the end of the warning", lambda: ALL_CLEAR in cluster.log(node).rpartition(WARNING)[2])
         cluster.script("kill-postgres", node)
         work(payments[1])
         eventually("the node's own database", reads_its_own)

@@ -14,6 +14,8 @@ final class SilenceWatch: Sendable {
     private static let readTicks = 2
     /// The server is silent if a probe takes so many.
     private static let probeTicks = 6
+    /// A shorter silence is not logged. A busy machine causes those, above all while the probe connects.
+    private static let warningTicks = 40
     static let silence = PostgresError(.connectionLost, "the server does not answer", isConnectionLost: true)
 
     private struct Read {
@@ -111,12 +113,21 @@ final class SilenceWatch: Sendable {
     }
 
     private func countTicks(onSilence: () -> Void) {
+        var silentTicks = 0
         while wait(until: \.isTicking) {
             _ = state.wait(timeoutMilliseconds: Self.tickMilliseconds) { $0.isClosed ? true : nil }
-            guard let abandoned = state.update(Self.tick) else { continue }
-            logger.warning("PostgreSQL does not answer: reads go through other members")
-            onSilence()
-            for read in abandoned { read.fail() }
+            if let abandoned = state.update(Self.tick) {
+                onSilence()
+                for read in abandoned { read.fail() }
+            }
+            if isSilent {
+                silentTicks += 1
+                guard silentTicks == Self.warningTicks else { continue }
+                logger.warning("PostgreSQL does not answer: reads go through other members")
+            } else {
+                if silentTicks >= Self.warningTicks { logger.notice("the silence of PostgreSQL has ended") }
+                silentTicks = 0
+            }
         }
     }
 
