@@ -95,23 +95,30 @@ class MappingTest(ClusterTest):
         nodes = self.nodes = self.cluster(kafka=RIGHT)
         nodes.script("up", "--no-model", "--kafka", "mock")
         order = {"order": "o-1", "buyer": "eve", "cents": 300, "occurred_at": int(time.time()) - 60}
-        self.send(event("placed", **order))
-        eventually("the payment", lambda: nodes.stored() == 1)
+        orders = [order, order | {"order": "g-1", "buyer": None}]
+        self.send(*(event("placed", **one) for one in orders))
+        eventually("the payments", lambda: nodes.stored() == 2)
         nodes.ask("POST", "/users/eve/erasure")
-        self.send(event("placed", **order, status="paid"), event("placed", order="o-2", buyer="eve", cents=100))
+        guest = nodes.ask("GET", "/transactions/g-1")["transaction_id"]
+        receipt = nodes.ask("POST", f"/users/{guest}/erasure")["number"]
+        # Until then the nodes still know the references.
+        eventually("the purge", lambda: not nodes.ask("GET", f"/erasures/{receipt}")["waiting_for_nodes"])
+        self.send(*(event("placed", **one, status="paid") for one in orders))
+        self.send(event("placed", **orders[1] | {"order": "g-2"}), event("placed", order="o-2", buyer="eve", cents=100))
         eventually("the new payment", lambda: nodes.request("GET", "/transactions/o-2")[0] == 200)
-        self.assertEqual((nodes.request("GET", "/transactions/o-1")[0], self.letters()), (404, []))
+        statuses = [nodes.request("GET", f"/transactions/{name}")[0] for name in ("o-1", "g-1", "g-2")]
+        self.assertEqual((statuses, self.letters()), ([404, 404, 200], []))
 
         # A change that the mapping can't read comes back with a replay.
-        self.send(event("placed", **order, status="boxed"))
-        eventually("its letter", self.letters)
+        self.send(*(event("placed", **one, status="boxed") for one in orders))
+        eventually("the letters", lambda: len(self.letters()) == 2)
         nodes.terminate()
         wider = json.dumps(MAPPING | {"values": {"outcome": {"boxed": "authorised"}}})
         for file in (nodes.home / "extra.yaml", *nodes.home.glob("node-*/node.yaml")):
             file.write_text(file.read_text().replace(json.dumps(MAPPING), wider))
         nodes.script("up", "--no-model")
         (result,) = self.kafka("replay", code=0)["results"]
-        self.assertEqual(result["status"], "erased")
+        self.assertEqual((result["status"], result["count"]), ("erased", 2))
 
     def test_an_erasure_leaves_nothing_of_an_outcome_that_it_overtakes(self):
         nodes = self.nodes = self.cluster(kafka=RIGHT | {"payment_wait_seconds": 10})

@@ -73,9 +73,12 @@ extension ReadingSession {
         var earliest = Int64.max
         for case .payment(let payment) in readings { earliest = min(earliest, payment.record.occurredAtMicroseconds) }
         let deleted = worker.sink.deletedPayments(since: earliest)
-        for case (let index, .payment(let payment)) in readings.enumerated()
-        where deleted.contains(paymentOf: payment.record.userKey, at: payment.record.occurredAtMicroseconds) {
-            readings[index] = .skipped(.filter)
+        for case (let index, .payment(let payment)) in readings.enumerated() {
+            let record = payment.record
+            let time = record.occurredAtMicroseconds
+            if deleted.contains(paymentOf: record.userKey, references: record.references, at: time) {
+                readings[index] = .skipped(.filter)
+            }
         }
     }
 

@@ -148,14 +148,24 @@ public struct PrivacyService: LedgerService {
         }
         let request = UInt64.random(in: .min ... .max)
         let inLists = try await coordinator.lists.furtherKeys(ofUser: userID)
+        let ofGuest = try await guestKeys(of: userID)
         let erasure = PrivacyChange.erase(
-            request: request, userKeys: keys + inLists, payments: UInt64(payments), unread: unread)
+            request: request, userKeys: keys + inLists + ofGuest, payments: UInt64(payments), unread: unread)
         let memo = try await make(erasure, by: author, memo: [request, payments > 0 || hasProfile ? 1 : 0].encoded)
             .memo(as: [UInt64].self)
         // It is committed, so no error may say that nothing was done.
         guard var receipt = try? await erasureReceipt(where: { $0.request == memo[0] }) else { throw .deadlineExceeded }
         receipt.customerKnown = memo[1] == 1
         return receipt
+    }
+
+    /// Empty unless this is the id of a guest's payment. Version 0.3 has no room for more keys.
+    private func guestKeys(of userID: String) async throws(BackendError) -> [UInt64] {
+        guard clusterVersion >= .v0_4, let id = TransactionID(userID),
+            let payment = try await coordinator.payments.transaction(id, consistency: .linearizable),
+            payment.customer == userID
+        else { return [] }
+        return ReferenceKeys(of: payment.transaction, blindIndex).map(\.guestKey)
     }
 
     public func erasure(_ number: UInt64) async throws(BackendError) -> ErasureReceipt {

@@ -1,5 +1,5 @@
 import Basics
-import Security
+package import Security
 
 /// The keyed hashes of the ids that others have given a payment: the client's reference and the provider's.
 ///
@@ -15,7 +15,7 @@ public struct ReferenceKeys: Sendable, Equatable, RandomAccessCollection {
         self.other = self.one == other ? nil : other
     }
 
-    init(of transaction: Transaction, _ blindIndex: BlindIndex) {
+    package init(of transaction: Transaction, _ blindIndex: BlindIndex) {
         self.init(
             transaction.reference.map { IdempotencyKey(reference: $0, blindIndex) },
             transaction.providerReference.map { IdempotencyKey(reference: $0, blindIndex) })

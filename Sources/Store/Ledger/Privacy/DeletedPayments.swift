@@ -23,8 +23,16 @@ public struct DeletedPayments: Sendable {
         if earliest < cutoffMicroseconds { heldUsers = Set(privacy.heldUsers) }
     }
 
-    public func contains(paymentOf userKey: UInt64, at time: Int64) -> Bool {
-        if let erased = erasureTimes[userKey], time <= erased { return true }
+    public func contains(paymentOf userKey: UInt64, references: ReferenceKeys = ReferenceKeys(), at time: Int64) -> Bool
+    {
+        func isErased(_ key: UInt64) -> Bool { erasureTimes[key].map { time <= $0 } ?? false }
+        if isErased(userKey) || references.contains(where: { isErased($0.guestKey) }) { return true }
         return time < cutoffMicroseconds && !heldUsers.contains(userKey)
     }
+}
+
+extension IdempotencyKey {
+    /// The key of a reference in the erasure of a guest. A guest's user key comes from the payment's id, and each record
+    /// of a topic gets another id, so only the reference shows that a later record is the same guest's.
+    package var guestKey: UInt64 { UInt64(truncatingIfNeeded: digest) }
 }

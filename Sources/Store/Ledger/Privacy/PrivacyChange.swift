@@ -156,7 +156,7 @@ extension PrivacyChange: Change {
 extension ByteReader {
     /// At least one, because a search without any would select every user.
     mutating func readUserKeys() throws(MalformedBytes) -> [UInt64] {
-        // From version 0.4 on, an erasure also has those of the id in lists of texts.
+        // From version 0.4 on, an erasure also has those of the id in lists of texts, and of a guest's references.
         let keys = try readArray(of: UInt64.self, atMost: 16)
         guard !keys.isEmpty else { throw MalformedBytes(offset: offset, reason: "a user without a key") }
         return keys

@@ -99,9 +99,10 @@ struct DeadLetterReplay {
                 let created = letter.createdAtMicroseconds
                 let written = min(created, RecordDecoder.time(of: record, readAt: created) ?? created)
                 let time = payment.mayBeUpdate ? min(written, payment.transaction.occurredAtMicroseconds) : written
+                let references = ReferenceKeys(of: payment.transaction, coordinator.blindIndex)
                 // An erasure misses a letter in which a wrong mapping has found another customer, and a later change
                 // of the row.
-                if deleted.contains(paymentOf: userKey(of: payment), at: time) {
+                if deleted.contains(paymentOf: userKey(of: payment), references: references, at: time) {
                     results[index].status = .erased
                 } else {
                     payments.append((index, payment))
