@@ -30,6 +30,10 @@ extension Request {
             view.transaction[field] = field.row.isFixed ? Self.mask : nil
         }
         view.transaction.country = nil
+        if view.transaction.hasPersonAsMerchant {
+            view.transaction.merchant = Self.mask
+            view.transaction.merchantID = nil
+        }
         view.transaction.fields = OwnFields(view.transaction.fields.all.map { OwnFields.Field($0.name, Self.mask) })
         view.decision = ScoredDecision(
             decision: view.decision.decision, score: view.decision.score, reasons: Self.masked(view.decision.reasons))
@@ -67,5 +71,12 @@ extension Request {
         var items = (try? JSONDocument.decode([Item].self, from: reasons)) ?? []
         for place in items.indices { items[place].text = mask }
         return (try? JSONDocument.encode(items)) ?? []
+    }
+}
+
+extension Transaction {
+    /// The merchant of such an event is a customer or a bank account.
+    fileprivate var hasPersonAsMerchant: Bool {
+        channel == PaymentChannel.transfer.name || eventKind == .payout || eventKind == .incoming
     }
 }

@@ -50,6 +50,23 @@ struct ViewerTests {
         }
     }
 
+    @Test("The other party of a transfer or a payout is hidden", arguments: [nil, "payout", "incoming"])
+    func otherParty(kind: String?) async throws {
+        var payment = try AlertRouteTests.alert().transaction
+        payment.transaction.kind = kind
+        payment.transaction.channel = kind == nil ? "transfer" : nil
+        payment.transaction.merchant = "Grace Hopper"
+        payment.transaction.merchantID = "customer-8"
+        try await TestGateway.run { [payment] (gateway: TestGateway) async throws -> Void in
+            gateway.backend.state.withLock { $0.transactions[payment.id] = payment }
+            let path = "/transactions/\(payment.id)"
+            let masked = try await gateway.request("GET", path, token: .roles([.viewer])).text
+            #expect(masked.contains(#""merchant":"***""#) && !masked.contains("customer-8"))
+            let whole = try await gateway.request("GET", path, token: .roles([.analyst])).text
+            #expect(whole.contains("Grace Hopper") && whole.contains("customer-8"))
+        }
+    }
+
     @Test("A search by it is refused")
     func searches() async throws {
         try await TestGateway.run { gateway in
