@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import json
+import os
+import signal
 from contextlib import closing
 from typing import Any
 
@@ -99,6 +101,21 @@ class RoutingTest(ClusterTest):
         self.assertEqual(list(found), ids)
         for name in ("reference", "decision", "score", "reasons", "alert"):
             self.assertEqual(found[ids[-1]][name], last[name])
+
+    def test_a_metric_shows_that_the_audit_topic_is_stuck(self) -> None:
+        cluster = self.up(kafka={"audit_topic": "audit"})
+
+        def waited() -> float:
+            return cluster.metric('redoubt_delivery_oldest_seconds{channel="kafka:audit"}', cluster.leader())
+
+        brokers = int(cluster.shell("find_kafka_mock; echo $PID"))
+        os.kill(brokers, signal.SIGSTOP)
+        try:
+            cluster.redoubt("users", "hold", "ada", "--reason", "a case")
+            eventually("the wait", lambda: waited() >= 3)
+        finally:
+            os.kill(brokers, signal.SIGCONT)
+        eventually("its end", lambda: waited() == 0)
 
     @only_full
     def test_all_nodes_take_the_customers_whose_records_the_cluster_reads(self) -> None:

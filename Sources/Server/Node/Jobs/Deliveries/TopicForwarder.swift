@@ -1,15 +1,21 @@
 import API
+import Basics
 import Coordinator
 import Kafka
 import KafkaIngest
 import Ledger
 import LedgerStore
 import Logging
+import Metrics
 import Services
+import Synchronization
 
 /// Sends decisions, dead letters and the audit log to their topics while this node leads. Continues at the cursors in the
 /// ledger and sends each record at least once, in order.
 struct TopicForwarder: Sendable {
+    private static let deadLetterChannel = "kafka:dead-letters"
+    private static let auditChannel = "kafka:audit"
+
     let coordinator: Coordinator
     let publisher: StreamPublisher
     let kafka: StreamConfiguration
@@ -24,21 +30,32 @@ struct TopicForwarder: Sendable {
                 group.addTask { await decisions.keepCursor() }
             }
             if let topic = kafka.deadLetterTopic {
-                group.addTask { await keepForwarding("dead letters") { try await forwardDeadLetters(to: topic) } }
+                let watch = ForwardingWatch(channel: Self.deadLetterChannel)
+                group.addTask { await watch.run() }
+                group.addTask {
+                    await keepForwarding("dead letters", watch) { try await forwardDeadLetters(to: topic) }
+                }
             }
             if let topic = kafka.auditTopic {
-                group.addTask { await keepForwarding("audit records") { try await forwardAudit(to: topic) } }
+                let watch = ForwardingWatch(channel: Self.auditChannel)
+                group.addTask { await watch.run() }
+                group.addTask { await keepForwarding("audit records", watch) { try await forwardAudit(to: topic) } }
             }
         }
     }
 
     /// Sends pages until the task is cancelled. Pauses for a second when `forward` returns false or throws, and logs
     /// the first of a series of errors.
-    private func keepForwarding(_ what: String, _ forward: () async throws -> Bool) async {
+    private func keepForwarding(
+        _ what: String, _ watch: ForwardingWatch? = nil, _ forward: () async throws -> Bool
+    ) async {
         var isKnown = false
         while !Task.isCancelled {
             do {
-                if try await forward() { continue }
+                watch?.pageBegan()
+                let hasMore = try await forward()
+                watch?.pageSucceeded()
+                if hasMore { continue }
                 isKnown = false
             } catch {
                 if !isKnown, !Task.isCancelled {
@@ -52,7 +69,7 @@ struct TopicForwarder: Sendable {
 
     /// Sends one page; false if there was none.
     private func forwardDeadLetters(to topic: String) async throws -> Bool {
-        let channel = "kafka:dead-letters"
+        let channel = Self.deadLetterChannel
         let deadlineMilliseconds = 5_000
         let position = try await coordinator.deliveries.state().channels[channel]?.position ?? .start
         let page = try await coordinator.store.deadLetters(
@@ -69,7 +86,7 @@ struct TopicForwarder: Sendable {
 
     /// Sends one page; true if more follow.
     private func forwardAudit(to topic: String) async throws -> Bool {
-        let channel = "kafka:audit"
+        let channel = Self.auditChannel
         var filter = AuditFilter()
         filter.isNewestFirst = false
         let position = try await coordinator.deliveries.state().channels[channel]?.position
@@ -82,5 +99,29 @@ struct TopicForwarder: Sendable {
             })
         try await coordinator.deliveries.note([.delivered(channel: channel, through: last.position)])
         return page.next != nil
+    }
+}
+
+/// Shows in a gauge how long a channel has tried to send its current page. It needs a task of its own, because one
+/// attempt can wait long for the brokers.
+private final class ForwardingWatch: Sendable {
+    private let oldest: Gauge
+    private let waitingSince = Mutex<ContinuousClock.Instant?>(nil)
+
+    init(channel: String) {
+        oldest = Gauge(label: "redoubt_delivery_oldest_seconds", dimensions: [("channel", channel)])
+    }
+
+    func pageBegan() { waitingSince.withLock { $0 = $0 ?? .now } }
+    func pageSucceeded() { waitingSince.withLock { $0 = nil } }
+
+    /// Runs until the task is cancelled.
+    func run() async {
+        while await sleepUntilNext(.seconds(1)) {
+            let now = ContinuousClock.now
+            let since = waitingSince.withLock { $0 } ?? now
+            oldest.record(since.duration(to: now).components.seconds)
+        }
+        oldest.record(0)
     }
 }
