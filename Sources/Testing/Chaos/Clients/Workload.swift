@@ -63,6 +63,9 @@ final class Workload: @unchecked Sendable {
     private var doubtful: [String] = []
     /// The payment that was acknowledged last.
     private var newest: String?
+    /// Acknowledged payments with a key that no reader has asked for. Only the answer has their ids, so they are never
+    /// among `underWay`.
+    private var unreadKeyed: [String] = []
     private var invalidPayments = 0
     private var isRunning = true
 
@@ -170,6 +173,7 @@ final class Workload: @unchecked Sendable {
         underWay.removeAll(where: operation.transactions.contains)
         let ids = result.transactions ?? operation.transactions
         known = (known + ids).suffix(200)
+        if operation.kind == .payKeyed, result.outcome == .ok { unreadKeyed = (unreadKeyed + ids).suffix(50) }
         if result.outcome != .ok {
             doubtful = (doubtful + ids).suffix(50)
         } else if !operation.goesThroughBrokers, let id = ids.last {
@@ -193,7 +197,8 @@ final class Workload: @unchecked Sendable {
         let id =
             switch Int.random(in: 0..<8, using: &random) {
             case 0..<4: underWay.randomElement(using: &random)
-            case 4..<6: newest
+            case 4: newest
+            case 5: unreadKeyed.popLast()
             case 6: doubtful.randomElement(using: &random)
             default: labelled.randomElement(using: &random)
             }
