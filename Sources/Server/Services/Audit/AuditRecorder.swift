@@ -214,13 +214,13 @@ public final class AuditRecorder: Sendable {
             }
             state.queue.commit()
             let committed = state.queue.committed
-            for waiter in state.waiters where waiter.count <= committed { waiter.continuation.resume() }
-            state.waiters.removeAll { $0.count <= committed }
             // Under the lock, so that this can't remove the file that `close` writes.
             if (1...committed).contains(state.kept) {
                 state.kept = 0
                 keep([])
             }
+            for waiter in state.waiters where waiter.count <= committed { waiter.continuation.resume() }
+            state.waiters.removeAll { $0.count <= committed }
             return true
         }
     }
