@@ -57,7 +57,7 @@ struct Office: Sendable {
         guard isShipped else { throw ChaosError.late("entry \(index) is not in the backup after 60 s") }
         let (home, scripts) = (layout.run + "/restored", cluster.settings.repository + "/cluster")
         try ClusterHome.makeDirectory(home, permissions: 0o711)
-        let limits = "limits: { \(TestCluster.cacheLimits()), \(Self.limits) }\n"
+        let limits = "limits: { \(TestCluster.smallCaches), \(Self.limits) }\n"
         try Data(limits.utf8).write(to: URL(fileURLWithPath: home + "/extra.yaml"))
         let environment = Self.environment(cluster).merging(["REDOUBT_HOME": home, "REDOUBT_PORT_OFFSET": "0"]) { $1 }
         let report = try await run(

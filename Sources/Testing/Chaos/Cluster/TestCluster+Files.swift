@@ -121,7 +121,7 @@ extension TestCluster {
         let limits: [String] = [
             settings.logRetainedBytes.map { "log_retained_bytes: \($0)" },
             settings.backgroundBytesPerSecond.map { "background_bytes_per_second: \($0)" },
-            settings.hasCheckouts ? Self.cacheLimits(entries: settings.cacheEntries) : nil,
+            settings.hasCheckouts ? Self.smallCaches : nil,
             settings.hasOffice ? Office.limits : nil,
         ].compactMap(\.self)
         if !limits.isEmpty { text += "limits: { \(limits.joined(separator: ", ")) }\n" }

@@ -1,14 +1,11 @@
 import Glibc
 
 extension TestCluster {
-    /// The fewest entries that a node allows for a cache.
-    static let smallestCache = 1_000
-
-    /// The limits that give each cache so many entries.
-    static func cacheLimits(entries: Int = smallestCache) -> String {
-        ["transaction_ids", "idempotency_keys", "labels", "users", "merchants"]
-            .map { "\($0)_remembered: \(entries)" }.joined(separator: ", ")
-    }
+    /// The smallest that a node allows.
+    static let smallCaches = """
+        transaction_ids_remembered: 1000, idempotency_keys_remembered: 1000, labels_remembered: 1000, \
+        users_remembered: 1000, merchants_remembered: 1000
+        """
 
     /// What a test cluster consists of.
     package struct Settings: Sendable {
@@ -34,9 +31,8 @@ extension TestCluster {
         var dataMegabytes: Int?
         /// The same for each PostgreSQL.
         var databaseMegabytes: Int?
-        /// The nodes get a business's payments, and their caches have `cacheEntries`.
+        /// The nodes get a business's payments, and have the smallest caches.
         var hasCheckouts = false
-        var cacheEntries = TestCluster.smallestCache
         /// The nodes have backups and keys of their own, for the `Office`.
         var hasOffice = false
         /// Nodes that may be added during the run.

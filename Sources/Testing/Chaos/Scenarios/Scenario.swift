@@ -31,9 +31,6 @@ package struct Scenario: Sendable {
     package var hasOwnTopics = false
     /// So many more payments a second come through the topic.
     var streamedPerSecond: Int?
-    /// The size of each of a node's caches. With the smallest, each batch waits for a write to the store, and a node that
-    /// has restarted folds its log hardly faster than a stream extends it.
-    var cacheEntries = TestCluster.smallestCache
     /// Listeners wait for alerts.
     package var receivesAlerts = false
     /// The rate of `CheckoutWorkload`.

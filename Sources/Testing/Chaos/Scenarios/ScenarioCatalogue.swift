@@ -173,7 +173,7 @@ package enum ScenarioCatalogue {
         Scenario(
             name: "kafka-volume",
             summary: "300,000 payments come through Kafka, each exactly once, while nodes are killed and stopped.",
-            usesKafka: true, streamedPerSecond: 1_250, cacheEntries: 20_000, receivesAlerts: true, milliseconds: 240_000
+            usesKafka: true, streamedPerSecond: 1_250, receivesAlerts: true, milliseconds: 240_000
         ) { sequence, random in
             sequence.shuffled(
                 [

@@ -36,7 +36,6 @@ package struct ScenarioRun: Sendable {
         // A database grows by about a megabyte a second, and it takes long to fill a large file system.
         settings.databaseMegabytes = scenario.databaseMegabytes.map { $0 + milliseconds / 1_000 }
         settings.hasCheckouts = true
-        settings.cacheEntries = scenario.cacheEntries
         settings.hasOffice = scenario.hasOffice
         settings.hasRelays = scenario.hasRelays
         settings.usesKafka = scenario.usesKafka
