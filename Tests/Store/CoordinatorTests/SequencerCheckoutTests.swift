@@ -139,6 +139,13 @@ import Testing
         #expect(try entries(of: [batch(from: 100)] + holds, at: node) == ["other", "other", "20 payments", "other"])
     }
 
+    @Test func `a change does not pass a checkout's outcome`() throws {
+        let node = leader()
+        node.pay(1)
+        let hold = Proposal.change(author: "ada", PrivacyChange.hold(userKeys: [1], sealedUser: [], reason: "a case"))
+        #expect(try entries(of: [outcome(1), hold], at: node) == ["1 outcomes", "other"])
+    }
+
     @Test func `a slow database holds up only batches`() throws {
         let node = leader { $0.recordsUnapplied = 5 }
         desk.content.withLock { $0.applied = .zero }

@@ -7,8 +7,8 @@ import Raft
 /// Decides which of the waiting proposals make the next entry, and when.
 ///
 /// A customer waits for a decision, so decisions go first. Any other proposal lets them pass for `yieldMilliseconds`, and
-/// then gets every second entry. Among these others, labels, reviews and changes pass batches and outcomes: one such
-/// request queues several times, for its look-up, its entry and its audit record, and would meet a batch each time.
+/// then gets every second entry. Among these others, labels, reviews and changes pass batches: one such request queues
+/// several times, for its look-up, its entry and its audit record, and would meet a batch each time.
 /// Proposals that must keep their order never wait here together: see `LeaderForwarder`.
 extension Sequencer {
     /// Times are on the monotonic clock, in microseconds.
@@ -46,7 +46,7 @@ extension Sequencer {
         if turns.wasOfDecisions {
             turns.decisionsAt = clock.monotonic()
             moveToHead { $0.isDecisions }
-        } else if other?.mayPass == false, turns.passes < limits.passesInARow,
+        } else if other?.proposal.isBulk == true, turns.passes < limits.passesInARow,
             let index = waiting.firstIndex(where: \.mayPass)
         {
             turns.passes += 1
