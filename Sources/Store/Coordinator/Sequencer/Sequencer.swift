@@ -26,7 +26,7 @@ package final class Sequencer: @unchecked Sendable {
         package var bytesThatHurry = 256 << 10
         /// Other proposals let decisions pass for so long, and outcomes gather meanwhile.
         package var yieldMilliseconds = 15
-        /// So many labels, reviews or changes may pass a batch or outcomes, which then get their turn.
+        /// So many labels, reviews or changes may pass a batch, which then gets its turn.
         package var passesInARow = 16
         /// While decisions come, batches are joined only up to this size.
         package var recordsBesideDecisions = 256
@@ -49,7 +49,7 @@ package final class Sequencer: @unchecked Sendable {
         package var recordsUnapplied = 200_000
         package var logBytes = 8 << 30
         /// The log bytes between two checkpoints. Limits how much a restart must fold again.
-        package var bytesPerCheckpoint = 64 << 20
+        package var bytesPerCheckpoint = 16 << 20
     }
 
     package typealias Reply = @Sendable (ProposalReply) -> Void
