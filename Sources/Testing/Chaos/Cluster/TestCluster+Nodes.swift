@@ -102,7 +102,9 @@ extension TestCluster {
 
     package func waitForPostgres(_ node: Int) async throws {
         let isThere = try await holds(within: 60) {
-            if (try? await query(node, "SELECT 1")) == "1" { return true }
+            // One psql after another would take a core from the nodes for as long as the recovery lasts.
+            let isStarting = (try? Layout.text(layout.postgres(node) + "/postmaster.pid"))?.hasSuffix("starting")
+            if isStarting != true, (try? await query(node, "SELECT 1")) == "1" { return true }
             guard isPostgresRunning(node) else {
                 throw ChaosError.node(node, "its PostgreSQL has ended; see \(layout.postgresLog(node))")
             }
