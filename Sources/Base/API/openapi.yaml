@@ -4281,7 +4281,8 @@ components:
         configured identity provider. At most 4096 bytes, or 12288 with a provider. The roles are ingest, viewer,
         analyst, supervisor and operator. From viewer on, each includes those before it; operator includes all. A viewer
         gets "***" for `user_id`, `location`, notes and the texts of reasons, gets no `device_id` and `ip`, and gets
-        status 403 for the parameters `user_id`, `device_id`, `ip` and `contains`.
+        status 403 for the parameters `user_id`, `device_id`, `ip` and `contains`. For transfers, payouts and incoming
+        money, a viewer also gets "***" for `merchant`, and no `merchant_id`.
     console:
       type: apiKey
       in: cookie
