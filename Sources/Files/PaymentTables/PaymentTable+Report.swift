@@ -120,6 +120,15 @@ extension PaymentTable {
                 "\(columns.header[time].shown) is read as the time of the payment. If \(name) is that, give "
                     + "--column occurred_at='\(name)'")
         }
+        if !has(.id), !has(.reference),
+            mentions("orderid", "orderno", "ordernr", "ordernum", "orderref", "invoiceid", "invoiceno", "invoicenum"),
+            !mentions("note")
+        {
+            table.say(
+                "Warning:",
+                "no column is read as an id, so later labels can't name these payments. If \(name) is one, give "
+                    + "--column reference='\(name)'")
+        }
         if let currency = columns[.currency].map({ columns.header[$0].shown }), isGuessed(.currency),
             mentions("amount"),
             mentions("original", "foreign", "local", "transaction")

@@ -42,6 +42,13 @@ import Testing
         #expect(report.contains("z is not read as time_zone"))
     }
 
+    @Test func `offers an order's number to payments without an id`() throws {
+        let advice = "--column reference='Order Number'"
+        #expect(try read("user,Order Number", "a,1001").report.contains(advice))
+        #expect(try !read("user,id,Order Number", "a,p-1,1001").report.contains(advice))
+        #expect(try !read("user,Order Notes", "a,fragile").report.contains("--column reference"))
+    }
+
     @Test func `finds every row without a date`() throws {
         let text = "date,text,amount\nsoon,a,1\n,b,2\nsoon,c,3\n2026-11-02,d,4\nPending,e,5\nTotal,,15\n"
         let report = try ReadPayments(text, mapping: "constants: {user_id: a}").report
