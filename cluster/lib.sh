@@ -65,6 +65,16 @@ offer_help() {
 
 need_cluster() {
     [[ -r $BASE/cluster-id ]] || fail "there is no cluster in $BASE; run cluster/up first"
+    refuse_moved_cluster
+}
+
+# The configurations have whole paths, and processes are recognised by them.
+refuse_moved_cluster() {
+    local file origin
+    file=$(node_directory "${NODES[0]}")/node.yaml
+    [[ -r $file ]] || return 0
+    origin=$(sed -n '/\\/d; s|^sealing_key: "\(/.*\)/keys/sealing.key"$|\1|p' "$file" | tail -n 1)
+    [[ -z $origin || -d $origin ]] || fail "this cluster was made in $origin; move $BASE back there"
 }
 
 # Takes the argument of scripts that are about a node that is there or may be.

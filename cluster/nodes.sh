@@ -70,6 +70,19 @@ wipe_node() {
 
 # --- Making ---
 
+need_free_ports() {
+    local number port setting=REDOUBT_PORT_OFFSET
+    [[ -z ${REDOUBT_DEMO:-} ]] || setting=--port-offset
+    for number in "${NODES[@]}"; do
+        for port in "$(gateway_port "$number")" "$(peer_port "$number")" "$(postgres_port "$number")"; do
+            # The address is 127.0.0.1 or any, and 0A is the state of a socket that listens.
+            if grep -qsE ": (0100007F|0+):$(printf %04X "$port") [0:]+ 0A " /proc/net/tcp /proc/net/tcp6; then
+                fail "port $port is in use; move all ports with $setting, which is now $PORT_OFFSET"
+            fi
+        done
+    done
+}
+
 prepare_base() {
     if ! [[ $PORT_OFFSET =~ ^[0-9]{1,5}$ ]] || ((PORT_OFFSET > 11000)); then
         fail "REDOUBT_PORT_OFFSET must be a number from 0 to 11000"
@@ -79,9 +92,14 @@ prepare_base() {
     umask 077
     chmod 711 "$BASE"
     take_lock
-    [[ -r $BASE/port-offset ]] || echo "$PORT_OFFSET" >"$BASE/port-offset"
-    [[ -r $BASE/cluster-id ]] || echo "local-$(openssl rand -hex 4)" >"$BASE/cluster-id"
     [[ -r $BASE/nodes ]] || write_nodes "${FOUNDERS[@]}"
+    if [[ ! -r $BASE/port-offset ]]; then
+        need_free_ports
+        echo "$PORT_OFFSET" >"$BASE/port-offset"
+    elif [[ ${REDOUBT_PORT_OFFSET:-$PORT_OFFSET} != "$PORT_OFFSET" ]]; then
+        say "  This cluster keeps its port offset, $PORT_OFFSET. Only a new one takes $REDOUBT_PORT_OFFSET."
+    fi
+    [[ -r $BASE/cluster-id ]] || echo "local-$(openssl rand -hex 4)" >"$BASE/cluster-id"
     local number
     for number in "${NODES[@]}"; do make_node_directory "$number"; done
     if ((EUID == 0)) && [[ ! -e $BASE/postgres-root ]] && ! as_postgres test -x "$(node_directory "${NODES[0]}")/."; then

@@ -127,10 +127,12 @@ public struct GatewayConfiguration: Sendable {
 public enum GatewayError: Error, Sendable, CustomStringConvertible {
     /// The text names the file and the fault.
     case certificate(String)
+    case addressInUse(String)
 
     public var description: String {
         switch self {
         case .certificate(let reason): "gateway certificate: \(reason)"
+        case .addressInUse(let address): "gateway: listening at \(address): address already in use"
         }
     }
 }

@@ -1,3 +1,4 @@
+import Glibc
 import Logging
 package import NIOCore
 import NIOHTTP1
@@ -23,6 +24,7 @@ struct Listener {
             // The usual end of a service that is not stopped gracefully.
         } catch {
             try? await group.shutdownGracefully()
+            if (error as? IOError)?.errnoCode == EADDRINUSE { throw GatewayError.addressInUse("\(host):\(port)") }
             throw error
         }
         try await group.shutdownGracefully()

@@ -3,6 +3,7 @@
 import os
 import re
 import shutil
+import socket
 from pathlib import Path
 
 from clusters import NODES, ClusterTest
@@ -27,6 +28,28 @@ class FirstStart(ClusterTest):
         self.assertEqual(
             re.findall(r"(?m)^(.*)SUBCOMMANDS:\n +(\w+)", run(PROGRAM, "--help"))[0], ("EVERYDAY ", "console")
         )
+
+    def test_a_taken_port_is_named_before_the_cluster_is_made(self):
+        cluster = self.cluster()
+        port = 7102 + int(cluster.environment["REDOUBT_PORT_OFFSET"])
+        with socket.create_server(("127.0.0.1", port)):
+            self.assertIn(f"port {port} is in use", cluster.script("up", "--no-model", fails=True))
+        self.assertFalse((cluster.home / "port-offset").exists())
+
+    def test_a_cluster_says_that_its_folder_and_its_ports_are_fixed(self):
+        cluster = self.cluster()
+        cluster.script("up", "--no-model")
+        cluster.variables["REDOUBT_PORT_OFFSET"] = "10999"
+        self.assertIn("keeps its port offset", cluster.script("up", "--no-model"))
+        cluster.script("stop", 3)
+        with socket.create_server(("127.0.0.1", cluster.port(3))):
+            self.assertIn(f"listening at 127.0.0.1:{cluster.port(3)}: ", cluster.script("start", 3, fails=True))
+
+        moved = cluster.home.rename(self.folder / "moved")
+        self.addCleanup(moved.rename, cluster.home)
+        for script in ("up", "status", "down"):
+            told = cluster.run("env", f"REDOUBT_HOME={moved}", REPOSITORY / "cluster" / script, fails=True)
+            self.assertIn(f"was made in {cluster.home}", told)
 
     def checkout(self):
         """The scripts without sources, and a cluster that names no program."""
