@@ -296,9 +296,8 @@ class TestHosts(HostTest):
     def test_archive_runs_the_tutorial(self) -> None:
         host = self.host(1)
         host.run("useradd --create-home ada")
-        prepare = (
-            "cd && tar -xf /srv/redoubt.tar.gz && PATH=$(echo ~/redoubt-*/bin):$PATH && export REDOUBT_HOME=.redoubt"
-        )
+        prepare = "cd && tar -xf /srv/redoubt.tar.gz && PATH=$(echo ~/redoubt-*/bin):$PATH"
+        prepare += ' && export REDOUBT_HOME="$PWD/.redoubt"'
 
         def as_demo(script: str) -> str:
             return script.replace(" --quick", "").replace("cluster/", "redoubt demo ")
@@ -324,9 +323,10 @@ class TestPackedFiles(ClusterTest):
         cluster = self.cluster()
         demo = ["--home", cluster.home]
         (cluster.home / "extra.yaml").unlink()
-        cluster.run(program, "demo", "up", *demo)
+        self.assertIn(f"--home {cluster.home}", cluster.run(program, "demo", "up", *demo))
         self.assertIn("decision", cluster.request("POST", "/transactions", PAYMENT, {"Prefer": "wait"})[1])
         self.assertTrue(cluster.ask("GET", "/alerts?limit=1")["alerts"])
+        cluster.run(program, "rules", "put", program.parent.parent / "share/redoubt/examples/rules/shop.yaml")
 
     @only_full
     def test_lintian_has_no_errors_or_warnings(self) -> None:
