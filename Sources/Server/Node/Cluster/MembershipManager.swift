@@ -63,7 +63,8 @@ actor MembershipManager: NodePart {
             addresses.named(contact, by: applicant, now: .now)
             return await replica.suggest(address, for: applicant)
         }
-        guard leads else { return }
+        // Version and timeline are known once the earlier terms are folded. The node asks again.
+        guard leads, coordinator.foldedTerm == replica.overview.status.term else { return }
         let needed = coordinator.clusterVersion
         guard version ?? ClusterVersion.v0_1.rawValue >= needed.rawValue else {
             let reason =

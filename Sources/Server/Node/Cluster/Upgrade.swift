@@ -23,7 +23,7 @@ final class Upgrade: NodePart {
 
     /// At the leader. Throws a conflict that names the members which are not ready.
     func finish(author: String) async throws(BackendError) -> UpgradeReceipt {
-        let (before, version) = (coordinator.clusterVersion, ClusterVersion.latest)
+        let (before, version) = (try await coordinator.currentVersion(), ClusterVersion.latest)
         guard before < version else {
             return UpgradeReceipt(from: "\(before)", to: "\(before)", index: nil)
         }
@@ -54,6 +54,8 @@ final class Upgrade: NodePart {
         let status = replica.overview.status
         guard status.leader == node, status.established else { return }
         respellLists()
+        // Until it has folded the earlier terms, the log of any cluster may look newer than its version.
+        guard coordinator.foldedTerm == status.term else { return }
         guard replica.isLogNewer(than: coordinator.clusterVersion), reasonsNotReady.isEmpty else { return }
         _ = try? await finish(author: VersionChange.founder)
     }
