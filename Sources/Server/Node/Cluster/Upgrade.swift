@@ -23,10 +23,14 @@ final class Upgrade: NodePart {
 
     /// At the leader. Throws a conflict that names the members which are not ready.
     func finish(author: String) async throws(BackendError) -> UpgradeReceipt {
-        let (before, version) = (try await coordinator.currentVersion(), ClusterVersion.latest)
+        let before = try await coordinator.currentVersion()
+        let version = ClusterVersion.latest
         guard before < version else {
             return UpgradeReceipt(from: "\(before)", to: "\(before)", index: nil)
         }
+        // A member that has just been restarted may be ready before it has said its new version.
+        let deadline = ContinuousClock.now + .seconds(2)
+        while !reasonsNotReady.isEmpty, .now < deadline, await sleepUntilNext(.milliseconds(50)) {}
         let reasons = reasonsNotReady
         guard reasons.isEmpty else {
             throw .conflict(code: .upgradeUnderWay, detail: reasons.joined(separator: "; "))
