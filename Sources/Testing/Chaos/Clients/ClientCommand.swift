@@ -51,15 +51,14 @@ struct StreamFlood: Sendable {
     private let topic: String
     private let acknowledged: String
 
-    init(_ cluster: TestCluster, perSecond: Int, seed: UInt64) throws {
+    init(_ cluster: TestCluster, perSecond: Int, seconds: Int, seed: UInt64) throws {
         topic = cluster.topics.payments
         acknowledged = cluster.layout.run + "/acknowledged"
         // Mock brokers forget what is older than 5 MB, so the producer stays close to the ledger.
         command = try ClientCommand(
             [
-                "kafka", "produce", "--records", "100000000", "--rate", "\(perSecond)", "--with-ids", "--seed",
-                "\(seed)",
-                "--poison-every", "1000", "--window", "20000", "--acked-file", acknowledged,
+                "kafka", "produce", "--records", "\(perSecond * seconds)", "--rate", "\(perSecond)", "--with-ids",
+                "--seed", "\(seed)", "--poison-every", "1000", "--window", "20000", "--acked-file", acknowledged,
             ], in: cluster)
     }
 

@@ -173,8 +173,7 @@ package enum ScenarioCatalogue {
         Scenario(
             name: "kafka-volume",
             summary: "300,000 payments come through Kafka, each exactly once, while nodes are killed and stopped.",
-            // Half of what a node folds when three share two slow cores, so that a restarted one can catch up.
-            usesKafka: true, streamedPerSecond: 750, receivesAlerts: true, milliseconds: 400_000
+            usesKafka: true, streamedPerSecond: 1_250, receivesAlerts: true, milliseconds: 240_000
         ) { sequence, random in
             sequence.shuffled(
                 [

@@ -66,14 +66,19 @@ package struct ScenarioRun: Sendable {
             cluster.settings.hasOwnTopics ? try DecisionListener(cluster, recorder) : nil
         }
         async let listening: Void? = decisions?.run()
-        let flood = try scenario.streamedPerSecond.map { try StreamFlood(cluster, perSecond: $0, seed: seed) }
+        let flood = try scenario.streamedPerSecond.map {
+            try StreamFlood(cluster, perSecond: $0, seconds: milliseconds / 1_000 + 1, seed: seed)
+        }
+        // A restarted node must gain on the flood, with the part of a core that the others leave it.
+        let calmSeconds = flood == nil ? 60 : 120
         let office = scenario.hasOffice ? try await Office(cluster, seed: seed) : nil
         async let working: Void = cluster.client.run { await workload.run() }
         async let paying: Void = cluster.client.run { await checkouts.run(perSecond: scenario.checkoutsPerSecond) }
         async let streaming: Void = cluster.client.run { await stream?.run() }
         async let watching: Void = cluster.client.run { await observer.run() }
+        let end = limitMilliseconds.map { recorder.now + Int64($0) * 1_000 } ?? .max
         await FaultRunner(cluster: cluster, recorder: recorder, checkouts: checkouts, seed: seed, say: say)
-            .run(steps, until: limitMilliseconds.map { recorder.now + Int64($0) * 1_000 } ?? .max)
+            .run(steps, until: end, calmSeconds: calmSeconds)
         let healed = recorder.now
         if await !cluster.waitUntilReady(cluster.nodes, seconds: 120) {
             recorder.record(.trouble("not all nodes were ready 120 s after the last fault"))
@@ -168,15 +173,15 @@ private struct FaultRunner: Sendable {
 
     /// Returns when all faults have ended. If one takes longer than planned, the later ones are delayed, but not those
     /// that happen during it. None begins after `end`.
-    func run(_ steps: [Scenario.Step], until end: Int64) async {
+    func run(_ steps: [Scenario.Step], until end: Int64, calmSeconds: Int) async {
         let numbered = steps.enumerated().map { (number: $0.offset + 1, step: $0.element) }
         var rest = numbered[...]
         var began = recorder.now
         while recorder.now < end, let first = rest.popFirst() {
             let due = began + Int64(first.step.atMilliseconds) * 1_000
             try? await Task.sleep(for: .microseconds(max(0, due - recorder.now)))
-            guard await cluster.waitUntilCalm(seconds: 60) else {
-                recorder.record(.trouble("not all nodes are ready 60 s after the faults before"))
+            guard await cluster.waitUntilCalm(seconds: Double(calmSeconds)) else {
+                recorder.record(.trouble("not all nodes are ready \(calmSeconds) s after the faults before"))
                 return
             }
             began += max(0, recorder.now - due)
