@@ -1,3 +1,4 @@
+import Basics
 import Coordinator
 import LedgerStore
 package import Raft
@@ -6,12 +7,14 @@ import Synchronization
 
 /// Judges whether a node is up to date and hears a leader, so that it should get requests.
 ///
-/// A node that starts, or that was without a leader or its PostgreSQL, first has to hold everything that was committed at
-/// that moment. After such a round it is as far behind as the round took, so more follow while they are long and get
-/// shorter. From then on it may lag a little. Short troubles don't count: the node carries requests across them.
+/// A node that starts, has stood still, or was without a leader or its PostgreSQL, first has to hold everything that was
+/// committed at that moment. After such a round it is as far behind as the round took, so more follow while they are long
+/// and get shorter. From then on it may lag a little. Short troubles don't count: the node carries requests across them.
 package struct Readiness: Sendable {
     /// Trouble that lasts longer counts.
     static let patience: Duration = .seconds(2)
+    /// The longest time between two observations of a node that runs.
+    static let period: Duration = .seconds(1)
 
     package struct Observation: Sendable {
         /// Why no leader is heard; nil if one is.
@@ -23,6 +26,7 @@ package struct Readiness: Sendable {
         /// All nodes do that at the same entry and lag together, so it must not take them out of service.
         package var isDroppingPartition = false
         package var isDatabaseAway = false
+        package var timeSinceLast = Duration.zero
 
         package init(silence: String? = nil, committed: LogIndex?, held: LogIndex) {
             self.silence = silence
@@ -44,6 +48,8 @@ package struct Readiness: Sendable {
     }
 
     private enum Phase {
+        /// The node has stood still. What it knows, and the first messages that it reads, are from before.
+        case waking(until: ContinuousClock.Instant)
         /// Nil: a round begins when a leader is heard next.
         case catchingUp(Round?)
         case upToDate(troubledSince: ContinuousClock.Instant?)
@@ -59,7 +65,11 @@ package struct Readiness: Sendable {
     ) -> String? {
         let isBehind = observation.lag > LedgerStoreProgress.lagMaximum
         let outage = observation.silence ?? (observation.isDatabaseAway ? "PostgreSQL stores no entries" : nil)
+        if observation.timeSinceLast > Self.period + Self.patience { phase = .waking(until: now + Self.period) }
         switch phase {
+        case .waking(let end):
+            if now >= end { phase = .catchingUp(nil) }
+            return outage ?? "this node has stood still, and may be behind"
         case .catchingUp(let round):
             if let outage {
                 // An earlier goal would leave out what is committed meanwhile.
@@ -98,15 +108,26 @@ package struct Readiness: Sendable {
 final class ReadinessWatch: NodePart {
     let core: NodeCore
     private let membershipManager: MembershipManager
-    private let state: Mutex<(readiness: Readiness, isIncomplete: Bool)>
+    private let state: Mutex<State>
+
+    private struct State {
+        var readiness = Readiness()
+        var isIncomplete: Bool
+        var lastLook: ContinuousClock.Instant?
+    }
 
     init(_ core: NodeCore, membershipManager: MembershipManager) {
         self.core = core
         self.membershipManager = membershipManager
-        state = Mutex((Readiness(), core.directory.isIncomplete))
+        state = Mutex(State(isIncomplete: core.directory.isIncomplete))
     }
 
-    /// Why this node is not up to date, in words; nil if it is. To be called at least once a second.
+    /// It waits for nothing but the clock, so a gap between two looks means that the process has stood still.
+    func run() async {
+        while await sleepUntilNext(Readiness.period) { _ = look() }
+    }
+
+    /// Why this node is not up to date, in words; nil if it is.
     func look() -> String? {
         let overview = replica.overview.current
         let isRemoved = membershipManager.isRemoved
@@ -131,7 +152,10 @@ final class ReadinessWatch: NodePart {
         observation.isDroppingPartition = progress.isDroppingPartition
         observation.isDatabaseAway = progress.state != .ready || progress.obstacle != nil
         return state.withLock { state in
-            var reason = state.readiness.reasonNotReady(observation, now: .now)
+            let now = ContinuousClock.now
+            observation.timeSinceLast = now - (state.lastLook ?? now)
+            state.lastLook = now
+            var reason = state.readiness.reasonNotReady(observation, now: now)
             if let snapshot = overview.incomingSnapshot {
                 reason =
                     "this node receives a snapshot: it has \(overview.incomingSnapshotBytes) of \(snapshot.byteCount) bytes"

@@ -90,6 +90,19 @@ import Testing
         #expect(reason(&readiness, at: 21_000, committed: 950, held: 900) == nil)
     }
 
+    @Test func `that has stood still does not trust the commit index that it wakes with`() {
+        var readiness = Readiness()
+        var stale = Readiness.Observation(committed: LogIndex(5), held: LogIndex(5))
+        stale.timeSinceLast = .seconds(3)
+        #expect(readiness.reasonNotReady(stale, now: start) == nil)
+        stale.timeSinceLast = .seconds(10)
+        #expect(readiness.reasonNotReady(stale, now: start + .seconds(10))?.contains("has stood still") == true)
+        #expect(reason(&readiness, at: 10_100, committed: 6, held: 6) != nil)
+        #expect(reason(&readiness, at: 11_000, committed: 400, held: 100) != nil)
+        #expect(reason(&readiness, at: 11_100, committed: 400, held: 120)?.contains("120 of 400") == true)
+        #expect(reason(&readiness, at: 12_000, committed: 450, held: 400) == nil)
+    }
+
     @Test func `that was cut off for long catches up first`() {
         var readiness = Readiness()
         #expect(reason(&readiness, at: 0, committed: 5, held: 5) == nil)

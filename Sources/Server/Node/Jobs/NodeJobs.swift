@@ -23,7 +23,7 @@ struct NodeJobs: NodePart {
         }
         let purger = Purger(core)
         let jobs: [(any Service)?] = [
-            Job(loops: [{ await checkEverySecond() }]),
+            Job(loops: [{ await checkEverySecond() }, { await backend.readinessWatch.run() }]),
             Job(loops: [{ await scrubber.run() }, { await core.transfer.pace.run() }]),
             Job(loops: [{ await StateWatch(core: core).keepScrubbing() }]),
             learning,
