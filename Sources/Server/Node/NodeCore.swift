@@ -183,4 +183,10 @@ extension NodePart {
     var scrubber: Scrubber { core.transfer.scrubber }
     var sealer: Sealer { core.coordinator.sealer }
     var logger: Logger { core.coordinator.logger }
+
+    /// Whether this node leads and has folded the earlier terms. Before that, its state may be of any age.
+    var leadsWithCurrentState: Bool {
+        let status = replica.overview.status
+        return status.role == .leader && status.established && coordinator.foldedTerm == status.term
+    }
 }

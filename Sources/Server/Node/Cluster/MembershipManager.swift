@@ -64,7 +64,7 @@ actor MembershipManager: NodePart {
             return await replica.suggest(address, for: applicant)
         }
         // Version and timeline are known once the earlier terms are folded. The node asks again.
-        guard leads, coordinator.foldedTerm == replica.overview.status.term else { return }
+        guard leadsWithCurrentState else { return }
         let needed = coordinator.clusterVersion
         guard version ?? ClusterVersion.v0_1.rawValue >= needed.rawValue else {
             let reason =

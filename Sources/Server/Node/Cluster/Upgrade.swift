@@ -59,7 +59,7 @@ final class Upgrade: NodePart {
         guard status.leader == node, status.established else { return }
         respellLists()
         // Until it has folded the earlier terms, the log of any cluster may look newer than its version.
-        guard coordinator.foldedTerm == status.term else { return }
+        guard leadsWithCurrentState else { return }
         guard replica.isLogNewer(than: coordinator.clusterVersion), reasonsNotReady.isEmpty else { return }
         _ = try? await finish(author: VersionChange.founder)
     }
