@@ -1,4 +1,5 @@
 internal import Basics
+internal import Glibc
 package import Raft
 internal import RaftLog
 
@@ -198,7 +199,11 @@ extension Node {
             }
         } catch {
             cluster.note("\(id) ends: \(error)")
-            if case .system(_, _, 5) = error { end(.failedSync) } else { end(.noSpace) }
+            switch error {
+            case .system(_, _, EIO): end(.failedSync)
+            case .system(_, _, ENOSPC): end(.noSpace)
+            default: cluster.fail("\(id) ends for a reason that no fault explains: \(error)")
+            }
         }
     }
 

@@ -190,7 +190,8 @@ package struct PlanGenerator {
         shape.raft.maxUncommittedBytes *= 20
         shape.raft.snapshotChunkBytes *= 500
         shape.raft.maxInflightSnapshotBytes *= 500
-        shape.segmentBytes = seed.isMultiple(of: 3) ? 128 << 10 : 24 << 10
+        // Some entries are larger than the smallest segments, which then grow.
+        shape.segmentBytes = [128 << 10, 24 << 10, 8 << 10][Int(seed % 3)]
         shape.compactionEntries = 1 + shape.compactionEntries / 5
         let hostileTime = generator.random.within(5...15) * second
         var plan = generator.plan(shape, hostileTime: 3 * hostileTime)

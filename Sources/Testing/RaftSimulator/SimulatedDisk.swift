@@ -68,6 +68,7 @@ final class SimulatedDisk: @unchecked Sendable {
         fileSystem = DiskCalls(
             write: { [unowned(unsafe) self] in write($0, $1, $2) },
             sync: { [unowned(unsafe) self] in sync($0) },
+            allocate: { [unowned(unsafe) self] in allocate($0, $1) },
             read: { [unowned(unsafe) self] in read($0, $1, $2) },
             duplicate: { [unowned(unsafe) self] in descriptor(of: opened[Int($0)]!) },
             close: { [unowned(unsafe) self] in close($0) })
@@ -185,9 +186,19 @@ final class SimulatedDisk: @unchecked Sendable {
         freeDescriptors.append(descriptor)
     }
 
+    /// The spare segment grows for a write that is larger than a segment. The new size is durable at once.
+    private func allocate(_ descriptor: Int32, _ byteCount: Int) -> Int32 {
+        guard !isFull else { return ENOSPC }
+        let file = opened[Int(descriptor)]!
+        file.bytes += repeatElement(0, count: max(0, byteCount - file.bytes.count))
+        return 0
+    }
+
     private func write(_ descriptor: Int32, _ source: UnsafeRawBufferPointer, _ offset: Int) -> Int {
         let file = opened[Int(descriptor)]!
-        precondition(offset + source.count <= file.bytes.count, "segments are never grown in a simulation")
+        precondition(offset + source.count <= file.bytes.count, "space is allocated before it is written")
+        // The zeros of a grown segment do not begin it.
+        if file.writtenEnd == 0, source.allSatisfy({ $0 == 0 }) { return source.count }
         let isFresh = offset >= file.writtenEnd
         if file.writtenEnd == 0 { begunSegments += 1 }
         let before = isFresh ? [] : Array(file.bytes[offset..<offset + source.count])
