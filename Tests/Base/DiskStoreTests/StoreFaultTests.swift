@@ -89,7 +89,7 @@ struct StoreFaultTests {
     }
 
     /// Each round leaves another page free, so that every step of a write, a save and a compaction fails once.
-    @Test(.enabled("needs the right to mount") { try SmallDisk() != nil })
+    @Test(.enabled("needs root and namespaces") { try SmallDisk() != nil })
     func aFullDiskIsReportedUntilItHasRoom() throws {
         let disk = try #require(try SmallDisk())
         var random = SeededRandom(seed: 1)
