@@ -58,9 +58,13 @@ CALCULATING = (
 CALCULATING_SUITES = "A business in a closed loop|LifeEvaluationTests|TransactionParserFuzzTests"
 STORING = "LedgerStore|Postgres"
 STREAMING = "Kafka|KafkaIngest|Deliveries"
-# Those that take minutes without optimisation, or wait for brokers.
+# The targets and suites that take minutes without optimisation, or wait for brokers.
 NOT_QUICK = (
     "Training|Detection|Generator|RaftSimulator|LedgerSimulator|Identity|LedgerStore|Kafka|KafkaIngest|Chaos|Released"
+)
+NOT_QUICK_SUITES = (
+    f"{CALCULATING_SUITES}|ImportUndoTests|The history of a model's scores"
+    r"|^LedgerTests\.(ModelInput|Import|CacheSize|Counter)Tests"
 )
 
 
@@ -207,7 +211,8 @@ class Plan:
         for name, words in groups.items():
             events = self.scratch / f"{name}.events"
             command = [self._built / "redoubtPackageTests.xctest", "--testing-library", "swift-testing", *words]
-            command += ["--skip", targets(NOT_QUICK)] * (self.speed == "quick" and not self.word)
+            if self.speed == "quick" and not self.word:
+                command += ["--skip", f"{targets(NOT_QUICK)}|{NOT_QUICK_SUITES}"]
             command += ["--event-stream-output-path", events, "--event-stream-version", "0"]
             # A test's deadline also runs while it waits for its turn, so only a few run at a time.
             environment = {"REDOUBT_TEST_SEED": str(self.seed), "SWT_EXPERIMENTAL_MAXIMUM_PARALLELIZATION_WIDTH": "8"}
