@@ -12,10 +12,10 @@ from contextlib import AbstractContextManager
 from typing import Any
 
 from decisions import put
-from load import quantile
+from load import NODES, quantile
 from open_loop import Server, latencies
 from shop import BATCH, payment
-from shop_cluster import NODES, Phase, ShopCluster
+from shop_cluster import Phase, ShopCluster
 from turns import REPOSITORY
 
 Figures = dict[str, float]

@@ -17,7 +17,7 @@ import time
 from datetime import UTC, datetime
 from pathlib import Path
 
-from load import CUSTOMERS, MERCHANTS, Connection
+from load import CUSTOMERS, MERCHANTS, wait_until_applied
 
 PROGRAM = os.environ.get("REDOUBT_BINARY", str(Path(__file__).parent.parent / ".build/release/redoubt"))
 START = 1_700_000_000
@@ -65,8 +65,7 @@ def timed(*command: object, node: int | None = None) -> tuple[float, float, floa
 def settle() -> float:
     """Waits until every node's PostgreSQL has everything. Returns the seconds."""
     began = time.monotonic()
-    for number in range(3):
-        Connection(number).ask("GET", "/transactions?limit=1")
+    wait_until_applied()
     return time.monotonic() - began
 
 

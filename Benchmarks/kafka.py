@@ -28,9 +28,9 @@ from pathlib import Path
 
 from confluent_kafka import Consumer, Producer, TopicPartition  # type: ignore[import-not-found]
 
-from load import Connection
+from load import NODES, Connection
 from shop import BATCH, payment
-from shop_cluster import NODES, ShopCluster
+from shop_cluster import ShopCluster
 from turns import PROGRAM, comparison, order, positive, spread
 
 PARTS = ("backlog", "live", "mapped", "posts")

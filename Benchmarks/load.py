@@ -10,7 +10,7 @@ import socket
 import ssl
 import statistics
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
 from contextlib import contextmanager
 from datetime import UTC, datetime
@@ -18,6 +18,7 @@ from typing import Any
 
 CUSTOMERS = 150_000
 MERCHANTS = 4_000
+NODES = (1, 2, 3)
 
 
 class Connection:
@@ -83,8 +84,22 @@ def fill(payments: int) -> None:
 
     with ThreadPoolExecutor(3) as pool:
         list(pool.map(post, range(3)))
-    for number in range(3):
-        Connection(number).ask("GET", "/transactions?user_id=nobody&consistency=linearizable")
+    wait_until_applied()
+
+
+def _status(node: int) -> Any:
+    return Connection(node - 1).ask("GET", "/cluster")
+
+
+def wait_until_applied(status: Callable[[int], Any] = _status) -> None:
+    """Until every PostgreSQL has what is committed. A read would not show that: another node may answer it."""
+    goal = max(status(node)["commit_index"] for node in NODES)
+    deadline = time.monotonic() + 600
+    for node in NODES:
+        while status(node)["applied_index"] < goal:
+            if time.monotonic() > deadline:
+                raise SystemExit(f"the PostgreSQL of node {node} has not caught up in ten minutes")
+            time.sleep(0.05)
 
 
 _stop = multiprocessing.Event()

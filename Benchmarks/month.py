@@ -12,7 +12,7 @@ import time
 from datetime import UTC, date, datetime, timedelta
 
 from growth import sql
-from load import Connection, quantile, steady_load
+from load import Connection, quantile, steady_load, wait_until_applied
 
 # One payment in 100 becomes an alert, and one in 500 has the label `fraud`, which keeps it.
 ATTACHMENTS = """
@@ -64,7 +64,7 @@ def main() -> None:
             while sql(database, file) == old:
                 time.sleep(1)
             node.ask("DELETE", "/retention")
-            node.ask("GET", "/transactions?limit=1&consistency=linearizable")
+            wait_until_applied()
             ended = time.time()
             pause()
         print(f"{before - stored() + len(payments):,} of {before:,} payments were deleted in {ended - began:.1f} s")

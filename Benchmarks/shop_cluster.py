@@ -12,10 +12,10 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from load import wait_until_applied
 from shop import SETTINGS, Shop
 from turns import PROGRAM, REPOSITORY
 
-NODES = (1, 2, 3)
 # Scrubbing costs by the second, not by the payment. At its usual rate a turn would wait for it, and pay for it.
 SLOW_SCRUBBING = "limits: { scrub_bytes_per_second: 65536 }\n"
 
@@ -74,14 +74,7 @@ class ShopCluster(Shop):
         return int(self.ask("GET", "/cluster")["leader"])
 
     def wait_until_applied(self) -> None:
-        """Until every PostgreSQL has what is committed. A read would not show that: another node may answer it."""
-        goal = max(self.ask("GET", "/cluster", node=node)["commit_index"] for node in NODES)
-        deadline = time.monotonic() + 600
-        for node in NODES:
-            while self.ask("GET", "/cluster", node=node)["applied_index"] < goal:
-                if time.monotonic() > deadline:
-                    raise SystemExit(f"the PostgreSQL of node {node} has not caught up in ten minutes")
-                time.sleep(0.05)
+        wait_until_applied(lambda node: self.ask("GET", "/cluster", node=node))
 
     def settle(self) -> None:
         """Waits for the work that a load leaves behind, such as merging the store's files."""
