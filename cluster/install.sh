@@ -78,7 +78,9 @@ find_swift() {
     for candidate in "$(command -v swift || true)" "${HOME:-/}/.local/share/swiftly/bin/swift" \
         /opt/swift/usr/bin/swift /usr/local/swift/usr/bin/swift; do
         [[ -n $candidate && -x $candidate ]] || continue
-        version=$("$candidate" --version 2>/dev/null | sed -nE 's/.*Swift version ([0-9]+)\.([0-9]+).*/\1 \2/p' | head -n 1)
+        # With --version it refuses the flags of speed_up_compilers.
+        version=$(env -u ADDITIONAL_SWIFT_DRIVER_FLAGS "$candidate" --version 2>/dev/null) || continue
+        version=$(sed -nE 's/.*Swift version ([0-9]+)\.([0-9]+).*/\1 \2/p' <<<"$version" | head -n 1)
         [[ -n $version ]] || continue
         # shellcheck disable=SC2086
         set -- $version
