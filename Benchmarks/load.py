@@ -14,6 +14,7 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
 from contextlib import contextmanager
 from datetime import UTC, datetime
+from functools import lru_cache
 from typing import Any
 
 CUSTOMERS = 150_000
@@ -87,12 +88,15 @@ def fill(payments: int) -> None:
     wait_until_applied()
 
 
-def _status(node: int) -> Any:
-    return Connection(node - 1).ask("GET", "/cluster")
+def _status_reader() -> Callable[[int], Any]:
+    """Keeps the connection while it asks the same node: handshakes would disturb what is measured."""
+    connect = lru_cache(maxsize=1)(Connection)
+    return lambda node: connect(node - 1).ask("GET", "/cluster")
 
 
-def wait_until_applied(status: Callable[[int], Any] = _status) -> None:
+def wait_until_applied(status: Callable[[int], Any] | None = None) -> None:
     """Until every PostgreSQL has what is committed. A read would not show that: another node may answer it."""
+    status = status or _status_reader()
     goal = max(status(node)["commit_index"] for node in NODES)
     deadline = time.monotonic() + 600
     for node in NODES:
