@@ -22,7 +22,7 @@ enum SampleFields {
               users_of_email: {by: fields.email, distinct: user, within: 30d}
               tries_of_card: {by: fields.card, within: 1h}
               tries_of_bin: {by: fields.bin, within: 6h}
-              spent_by_card: {by: fields.card, sum: amount, where: kind == payment, within: 10m}
+              spent_by_card: {by: fields.card, sum: amount, in: EUR, where: kind == payment, within: 10m}
               declines_on_ip: {by: fields.client_ip, where: outcome == declined, within: 1h}
               card_age: {by: [user, fields.card], since: first, within: 90d}
 
