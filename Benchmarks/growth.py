@@ -102,6 +102,8 @@ def fill(database: str, millions: int) -> None:
             data=rows([day for day in days if day < yesterday], sorted(users)),
         )
     sql(database, COPY.format(table, ""), f"ANALYZE {table}", data=rows([yesterday], users))
+    # Otherwise autovacuum runs during the measurement, and the server that was filled last seems slower.
+    subprocess.run(["psql", database, "-qX", "-vON_ERROR_STOP=1", "-cVACUUM"], check=True)
 
 
 def search_milliseconds(node: int) -> float:
