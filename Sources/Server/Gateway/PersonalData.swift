@@ -3,6 +3,7 @@ import Coordinator
 import Detection
 import HTTPTypes
 import Ledger
+import LedgerStore
 import Security
 import Services
 
@@ -11,16 +12,14 @@ extension Request {
     private static let mask = "***"
     private static let personalParameters = ["user_id", "device_id", "ip", "contains", "reference"]
 
-    private var seesPersonalData: Bool { principal.may(.analyst) }
+    fileprivate var seesPersonalData: Bool { principal.may(.analyst) }
 
     /// A search would show whom the masked results belong to.
     func checkSearch(by given: String? = nil) throws(Problem) {
         guard !seesPersonalData, let name = given ?? Self.personalParameters.first(where: { query[$0] != nil }) else {
             return
         }
-        throw Problem(
-            .forbidden, "a search by \"\(name)\" takes the role \"analyst\"",
-            fields: [.wwwAuthenticate: "Bearer realm=\"redoubt\", error=\"insufficient_scope\""])
+        throw .forbiddenSearch(by: "\"\(name)\"")
     }
 
     func shown(_ view: TransactionView) -> TransactionView {
@@ -71,6 +70,39 @@ extension Request {
         var items = (try? JSONDocument.decode([Item].self, from: reasons)) ?? []
         for place in items.indices { items[place].text = mask }
         return (try? JSONDocument.encode(items)) ?? []
+    }
+}
+
+extension Responder {
+    /// How many of a merchant's newest events show whether it is a shop or a payee.
+    private static let merchantSampleSize = 20
+
+    /// Refuses a viewer's search for a merchant that is a payee, whose name the results would mask.
+    ///
+    /// The search's other conditions play no part. Otherwise the refusals would show which events are the payee's.
+    func checkSearchByMerchant(_ request: Request) async throws {
+        guard !request.seesPersonalData else { return }
+        var byName = TransactionFilter()
+        byName.merchant = try request.query.text(.merchant)
+        var byID = TransactionFilter()
+        byID.merchantID = try request.query.text(.merchantID)
+        for filter in [byName, byID] where filter != TransactionFilter() {
+            var query = TransactionQuery(filter)
+            query.limit = Self.merchantSampleSize
+            query.consistency = try request.query.consistency()
+            let newest = try await backend.payments.transactions(query).records
+            if !newest.isEmpty, newest.allSatisfy(\.transaction.hasPersonAsMerchant) {
+                throw Problem.forbiddenSearch(by: "a payee")
+            }
+        }
+    }
+}
+
+extension Problem {
+    fileprivate static func forbiddenSearch(by subject: String) -> Problem {
+        Problem(
+            .forbidden, "a search by \(subject) takes the role \"analyst\"",
+            fields: [.wwwAuthenticate: "Bearer realm=\"redoubt\", error=\"insufficient_scope\""])
     }
 }
 

@@ -67,6 +67,26 @@ struct ViewerTests {
         }
     }
 
+    @Test(
+        "A search by a payee is refused, and one by a shop that also pays out is not",
+        arguments: [
+            "/transactions?merchant=m", "/transactions?merchant_id=m", "/alerts?merchant=m", "/cases?merchant=m",
+        ])
+    func searchByPayee(target: String) async throws {
+        let purchase = try AlertRouteTests.alert().transaction
+        var payout = purchase
+        payout.transaction.kind = "payout"
+        try await TestGateway.run { [payout] (gateway: TestGateway) async throws -> Void in
+            gateway.backend.state.withLock { $0.page = Page([payout], next: nil) }
+            let refusal = try await gateway.request("GET", target, token: .roles([.viewer]))
+            #expect(refusal.status == 403 && refusal.text.contains("a search by a payee"))
+            let usual = try await gateway.request("GET", target, token: .roles([.analyst])).status
+            #expect(usual != 403)
+            gateway.backend.state.withLock { $0.page = Page([payout, purchase], next: nil) }
+            #expect(try await gateway.request("GET", target, token: .roles([.viewer])).status == usual)
+        }
+    }
+
     @Test("A search by it is refused")
     func searches() async throws {
         try await TestGateway.run { gateway in

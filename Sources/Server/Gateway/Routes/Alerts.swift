@@ -104,6 +104,7 @@ extension Responder {
 
     func alerts(_ request: Request) async throws -> Reply {
         let filter = try alertFilter(request, order: .newest)
+        try await checkSearchByMerchant(request)
         let page = try await backend.alerts.alerts(
             try request.query.page(filter) { text in
                 let cursor = try AlertCursor(text)

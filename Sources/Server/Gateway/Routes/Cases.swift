@@ -37,6 +37,7 @@ extension CaseService: CaseBackend {}
 extension Responder {
     fileprivate func cases(_ request: Request) async throws -> Reply {
         let filter = try caseFilter(request, order: .newest)
+        try await checkSearchByMerchant(request)
         let page = try await backend.cases.cases(try request.query.page(filter) { try CaseCursor($0) })
         let documents = try page.cases.map { try request.document(of: $0) { _ in } }
         var json = JSONWriter(capacity: 128 + documents.count * 1_280)

@@ -202,6 +202,7 @@ extension Responder {
         filter.ip = try query.address()
         filter.reference = try query.text(.reference)
         let wanted: TransactionQuery = try query.page(filter) { try TransactionCursor($0) }
+        try await checkSearchByMerchant(request)
         guard let sieve = try request.sieve() else {
             return paymentPage(try await backend.payments.transactions(wanted), scanned: nil, request)
         }
