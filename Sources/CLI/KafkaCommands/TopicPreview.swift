@@ -27,6 +27,9 @@ struct TopicPreview: CommandResult {
     }
 
     private static let shownCharacters = 600
+    private static let missingTimeWarning =
+        "payments have no occurred_at, so an update of one that was erased or has expired would be stored as a new "
+        + "payment; map the time of the order"
 
     let topic: String
     let records: [Record]
@@ -34,12 +37,17 @@ struct TopicPreview: CommandResult {
 
     init(_ newest: [KafkaTail.Record], of topic: String, sources: [TopicSource]) {
         let interpreter = RecordInterpreter(sources)
+        var hasOrderWithoutTime = false
         self.topic = topic
         records = newest.map { partition, received in
             var record = Record(partition: partition, offset: received.offset)
             guard !received.isEnvelope else { return record }
             do throws(RecordFault) {
-                record.describe(try interpreter.event(of: received, in: topic, now: wallClockMicroseconds()))
+                let event = try interpreter.event(of: received, in: topic, now: wallClockMicroseconds())
+                record.describe(event)
+                if case .payment(let payment) = event, !payment.isOccurrenceGiven, record.values["reference"] != nil {
+                    hasOrderWithoutTime = true
+                }
             } catch {
                 record.reading = .deadLetter
                 record.reason = "\(error)"
@@ -48,13 +56,14 @@ struct TopicPreview: CommandResult {
             return record
         }
         let matches = newest.compactMap { interpreter.match($0.record, in: topic) }
-        warnings = sources.flatMap { source -> [String] in
+        let unusedSettings = sources.flatMap { source -> [String] in
             let own = matches.filter { $0.source == source }
             guard !own.isEmpty else { return ["none of these records fits an entry for \(source.holds.rawValue)"] }
             return Set(source.mapping?.namedKeys ?? []).subtracting(own.flatMap(\.keys)).sorted().map {
                 "none of these \(source.holds.rawValue) has the key \($0), which the mapping names"
             }
         }
+        warnings = unusedSettings + (hasOrderWithoutTime && !sources.isEmpty ? [Self.missingTimeWarning] : [])
     }
 
     var isFailure: Bool { records.contains { $0.reading == .deadLetter } }

@@ -71,7 +71,9 @@ class MappingTest(ClusterTest):
         draft = nodes.home / "extra.yaml"
         for file in (draft, *nodes.home.glob("node-*/node.yaml")):
             file.write_text(file.read_text().replace(json.dumps(WRONG), json.dumps(RIGHT)))
-        records = self.kafka("preview", "--kafka-config", draft, code=0)["records"]
+        preview = self.kafka("preview", "--kafka-config", draft, code=0)
+        self.assertIn("payments have no occurred_at", preview["warnings"][-1])
+        records = preview["records"]
         self.assertEqual([record["reading"] for record in records[:4]], ["payment", "outcome", "label", "skipped"])
         self.assertEqual(records[0]["values"]["amount"], "12.50")
 
@@ -98,6 +100,7 @@ class MappingTest(ClusterTest):
         orders = [order, order | {"order": "g-1", "buyer": None}]
         self.send(*(event("placed", **one) for one in orders))
         eventually("the payments", lambda: nodes.stored() == 2)
+        self.assertNotIn("occurred_at", " ".join(self.kafka("preview", code=0)["warnings"]))
         nodes.ask("POST", "/users/eve/erasure")
         guest = nodes.ask("GET", "/transactions/g-1")["transaction_id"]
         receipt = nodes.ask("POST", f"/users/{guest}/erasure")["number"]
