@@ -1,11 +1,13 @@
 package import Basics
-import Synchronization
+package import Synchronization
 
 /// A `KeyValueStore` in memory, whose writes fail on demand. It traps if a caller breaks the protocol's rules.
 package final class MemoryKeyValueStore: KeyValueStore {
     /// The error of a write that was told to fail.
     package struct Full: Error {}
 
+    /// Whether `paceCompactions` has been called. A test may reset it.
+    package let isPaced = Mutex(false)
     private let content: Mutex<Content>
     private let isFull: @Sendable () -> Bool
 
@@ -18,8 +20,8 @@ package final class MemoryKeyValueStore: KeyValueStore {
     /// Takes the place of a saved folder.
     package var snapshot: Content { content.withLock { $0 } }
 
-    /// It has no work of its own.
-    package func paceCompactions(by pause: @escaping @Sendable () -> Void) {}
+    /// It has no work of its own, so it never pauses.
+    package func paceCompactions(by pause: @escaping @Sendable () -> Void) { isPaced.withLock { $0 = true } }
 
     package func view() -> any KeyValueView { snapshot }
 

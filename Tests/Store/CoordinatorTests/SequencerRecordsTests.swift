@@ -4,6 +4,7 @@ import Detection
 import Ledger
 import Raft
 import RaftLog
+import SimulatedStore
 import Synchronization
 import Testing
 
@@ -45,6 +46,19 @@ import Testing
         #expect(node.state.records.unsealedBytes > 1_000 && node.writer.isIdle)
         node.submit(.verification(id: 1))
         #expect(node.state.records.unsealedBytes == 0 && !node.writer.isIdle)
+    }
+
+    @Test func `compactions give way without a write, as after a restart`() throws {
+        let node = leader(cacheBytes: 1 << 24)
+        node.pay(1)
+        node.sequencer.requestCheckpoint(after: .zero)
+        node.work()
+        node.finishWrite()
+        let store = try #require(node.state.records.stored.store as? MemoryKeyValueStore)
+        store.isPaced.withLock { $0 = false }
+        node.pay(2)
+        #expect(node.writer.isIdle)
+        #expect(store.isPaced.withLock { $0 })
     }
 
     @Test func `a full cache does not wait for an earlier checkpoint`() {

@@ -13,6 +13,7 @@ extension Sequencer {
     func saveIfDue(isUrgent: Bool = false) {
         let isIdle = checkpoints.isIdle
         state.records.settle(share: database.backgroundShare)
+        if state.records.pendingWrite == nil { paceCompactions() }
         if isUrgent || isCheckpointWanted || state.records.isHalfFull { state.records.pendingWrite?.hurry() }
         guard isIdle else {
             // A checkpoint of version 0.3 takes many seconds, and the upgrade fills the cache at once.
@@ -30,6 +31,12 @@ extension Sequencer {
             sealIfPossible()
             if let write = state.records.pendingWrite { checkpoints.write(write) }
         }
+    }
+
+    /// A write sets its own pace for compactions, but they go on between writes. They would otherwise run at full speed
+    /// after an urgent write, and in a store that was opened from a checkpoint or a snapshot.
+    private func paceCompactions() {
+        state.records.stored.store?.paceCompactions { [share = database.backgroundShare] in share.giveWay() }
     }
 
     /// For a copy of the state that another thread keeps. The next payments would otherwise copy the whole young layer.
