@@ -103,7 +103,8 @@ def fill(database: str, millions: int) -> None:
         )
     sql(database, COPY.format(table, ""), f"ANALYZE {table}", data=rows([yesterday], users))
     # Otherwise autovacuum runs during the measurement, and the server that was filled last seems slower.
-    subprocess.run(["psql", database, "-qX", "-vON_ERROR_STOP=1", "-cVACUUM"], check=True)
+    quiet = "-cSET client_min_messages = error"
+    subprocess.run(["psql", database, "-qX", "-vON_ERROR_STOP=1", quiet, "-cVACUUM"], check=True)
 
 
 def search_milliseconds(node: int) -> float:
