@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 """Imports and exports on a new cluster of REDOUBT_URLS. It leaves its payments there.
 
-Imports take turns with those of version 0.2.0's command, which chaos/released builds once, and exports with psql's
-COPY TO of the sealed rows. Peak memory is that of the command and of the first node, which serves the export, for a
-tenth of the payments and for all.
+Imports take turns with `redoubt replay`, which posts such a file as live payments, and exports with psql's COPY TO of
+the sealed rows. Peak memory is that of the command and of the first node, which serves the export, for a tenth of the
+payments and for all.
 """
 
 import argparse
@@ -75,19 +75,19 @@ def spread(values: list[float], places: int) -> str:
 
 def measure_imports(folder: Path, count: int, ids: bool) -> None:
     file = folder / "past.csv"
-    released = subprocess.check_output([Path(__file__).parent.parent / "chaos/released", "0.2.0"], text=True).strip()
+    commands = (["import"], ["replay", "--batch", "1000"])
     rates: tuple[list[float], list[float]] = ([], [])
     peaks = [0.0, 0.0]
     for turn in range(2 * ROUNDS):
         write_past(file, turn * count, count, ids)
         # The cluster grows, so each command goes first in every other round.
         which = (1, 0, 0, 1)[turn % 4]
-        seconds, peak, _ = timed((PROGRAM, released)[which], "import", file)
+        seconds, peak, _ = timed(PROGRAM, *commands[which], file)
         rates[which].append(count / (seconds + settle()))
         peaks[which] = max(peaks[which], peak)
     ratios = [own / other for own, other in zip(*rates, strict=True)]
     print(f"import of {count:,} payments, its check included: {spread(rates[0], 0)} a second, {peaks[0]:.0f} MB")
-    print(f"the command of 0.2.0: {spread(rates[1], 0)} a second, {peaks[1]:.0f} MB; ratio {spread(ratios, 2)}")
+    print(f"replay: {spread(rates[1], 0)} a second, {peaks[1]:.0f} MB; ratio {spread(ratios, 2)}")
 
 
 def measure_exports(folder: Path, count: int, node: int) -> None:
@@ -112,7 +112,7 @@ def measure_exports(folder: Path, count: int, node: int) -> None:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--payments", type=int, default=1_000_000, help="each command imports half of them")
-    parser.add_argument("--no-ids", action="store_true", help="rows without ids: neither command stores references")
+    parser.add_argument("--no-ids", action="store_true", help="rows without ids: the import stores no references")
     options = parser.parse_args()
     node = int(Path(os.environ["REDOUBT_CONFIG"]).with_name("pid").read_text())
     count = options.payments // (2 * ROUNDS)
