@@ -44,7 +44,8 @@ struct TransactionParserFuzzTests {
                 if let number = try? container.decode(Decimal.self, forKey: key) { return "\(number)" }
                 return try container.decodeIfPresent(String.self, forKey: key)
             }
-            userID = try #require(try id(.userID))
+            // A guest has no id.
+            userID = try id(.userID) ?? ""
             currency = try container.decode(String.self, forKey: .currency)
             merchant = try container.decode(String.self, forKey: .merchant)
             location = try container.decode(String.self, forKey: .location)
