@@ -44,11 +44,11 @@ struct TransactionParserFuzzTests {
                 if let number = try? container.decode(Decimal.self, forKey: key) { return "\(number)" }
                 return try container.decodeIfPresent(String.self, forKey: key)
             }
-            // A guest has no id.
+            // Customer, merchant and location are optional.
             userID = try id(.userID) ?? ""
             currency = try container.decode(String.self, forKey: .currency)
-            merchant = try container.decode(String.self, forKey: .merchant)
-            location = try container.decode(String.self, forKey: .location)
+            merchant = try container.decodeIfPresent(String.self, forKey: .merchant) ?? ""
+            location = try container.decodeIfPresent(String.self, forKey: .location) ?? ""
             merchantID = try id(.merchantID)
             deviceID = try id(.deviceID)
             ip = try container.decodeIfPresent(String.self, forKey: .ip)
