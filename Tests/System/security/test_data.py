@@ -106,6 +106,9 @@ class StoredData(ClusterTest):
         receipt = cluster.redoubt("users", "erase", "ada.lovelace", "--wait", 0)
         self.assertEqual((receipt["payments"], receipt["complete"]), (3, False))
         self.assertTrue(receipt["customer_known"])
+        said = cluster.shell(f"{shlex.quote(str(PROGRAM))} users erase nobody --wait 3 2>&1")
+        self.assertRegex(said, r"(?s)^erased; receipt (\d+) waits for .*node 3.*Erasure \1, .* Payments: 0\.")
+        self.assertRegex(cluster.refusal("verify", "--timeout", 3), f"(?m)^waiting: .*:{cluster.port(3)}")
         cluster.script("start", 3)
         eventually("a complete receipt", lambda: cluster.redoubt("users", "receipt", receipt["number"])["complete"])
         self.assertFalse(abandoned.exists())
@@ -124,7 +127,7 @@ class StoredData(ClusterTest):
         self.assertEqual(cluster.redoubt("rules", "backtest")["processed"], 3)
 
         new, report = self.restore("--to", before)
-        self.assertIn("Later erasures, which were repeated: 2.", report)
+        self.assertIn("Later erasures, which were repeated: 3.", report)
         self.assertIn("Legal holds that were placed later, and are repeated: 2.", report)
         self.assertIn("Retention was later set to --days 400", report)
         self.assertIn("legal hold", new.refusal("users", "erase", "grace.hopper"))

@@ -41,12 +41,12 @@ package struct VerifyCommand: AsyncParsableCommand {
         let renewal = timeout.isRenewed ? limit : nil
         let started: Started = try await cluster.poll(
             "POST", full ? "/cluster/verify?full=true" : "/cluster/verify", status: 202, at: cluster.endpoints,
-            until: deadline)
+            until: deadline, isQuiet: format.json)
         let nodes = await cluster.endpoints.concurrentMap { endpoint in
             do {
                 let answer: NodeDigest = try await cluster.poll(
                     "GET", "/cluster/digest/\(started.index)", status: 200, at: [endpoint], until: deadline,
-                    renewal: renewal)
+                    renewal: renewal, isQuiet: format.json)
                 return VerificationResult.Node(endpoint, answer)
             } catch {
                 return VerificationResult.Node(endpoint, nil, error: "\(error)")
@@ -150,13 +150,17 @@ extension ClusterClient {
     ///
     /// Throws the last error when the time is up. A refusal that no repetition changes ends it at once.
     ///
-    /// - Parameter renewal: the time that is left after each answer which says that the node is working.
+    /// - Parameters:
+    ///   - renewal: the time that is left after each answer which says that the node is working.
+    ///   - isQuiet: whether to wait in silence for a node that does not answer.
     fileprivate func poll<Answer: Decodable>(
         _ method: String, _ path: String, status: Int, at endpoints: [HTTPSEndpoint],
-        until deadline: ContinuousClock.Instant, renewal: Duration? = nil
+        until deadline: ContinuousClock.Instant, renewal: Duration? = nil, isQuiet: Bool
     ) async throws -> Answer {
         var deadline = deadline
         let request = HTTPSRequest(method, path, token: token)
+        var progress = ProgressLine(isQuiet: isQuiet)
+        defer { progress.finish() }
         while true {
             var failure: (any Error)?
             for endpoint in endpoints {
@@ -173,6 +177,10 @@ extension ClusterClient {
                 }
             }
             if let failure, ContinuousClock.now >= deadline { throw failure }
+            switch failure as? HTTPSError {
+            case .refused, nil: break
+            case let error?: progress.show(fraction: nil, "waiting: \(error)")
+            }
             try await Task.sleep(for: .milliseconds(100))
         }
     }

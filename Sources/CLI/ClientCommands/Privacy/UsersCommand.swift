@@ -61,7 +61,10 @@ struct UserEraseCommand: AdministrationCommand {
         var receipt: ErasureReceipt = try await cluster.send(.erase(user))
         let deadline = ContinuousClock.now + .seconds(wait)
         let isKnown = receipt.customerKnown
+        var progress = ProgressLine(isQuiet: administration.format.json)
+        defer { progress.finish() }
         while !receipt.complete, .now < deadline {
+            progress.show(fraction: nil, "erased; receipt \(receipt.number) waits for \(receipt.awaited)")
             try await Task.sleep(for: .milliseconds(500))
             receipt = (try? await cluster.send(.erasure(receipt.number))) ?? receipt
         }
@@ -119,14 +122,18 @@ struct HoldsCommand: AdministrationCommand {
 }
 
 extension ErasureReceipt: CommandResult {
+    fileprivate var awaited: String {
+        (waitingForNodes.map { "node \($0)" } + (waitingForBackup ? ["the backup"] : [])).joined(separator: ", ")
+    }
+
     package var text: String {
-        let waiting = waitingForNodes.map { "node \($0)" } + (waitingForBackup ? ["the backup"] : [])
         let state =
             complete
             ? "Complete: no node has the customer's data in its tables, log, checkpoints or snapshots."
-            : "It waits for \(waiting.joined(separator: ", ")). Look again with: redoubt users receipt \(number)"
+            : "It waits for \(awaited). Look again with: redoubt users receipt \(number)\n"
+                + "While a member is away, the others keep their log for it. `redoubt cluster status` shows that."
         let unknown = "\nThe cluster knew no such customer. Ids count in upper and lower case as they were sent."
-        return "Erasure \(number) of \(payments) payments, requested by \(requestedBy) at \(requestedAt).\n\(state)"
+        return "Erasure \(number), requested by \(requestedBy) at \(requestedAt). Payments: \(payments).\n\(state)"
             + (customerKnown == false ? unknown : "")
     }
 }
