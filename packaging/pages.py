@@ -21,14 +21,14 @@ OTHERS = {
 LINK = re.compile(r'```.*?```|`[^`]*`|(\]\(|<img src=")([\w./-]+)(?=[#)"])', re.DOTALL)
 
 
-def relinked(text: str, page: str, places: dict[str, str]) -> str:
+def relinked(text: str, page: str, place: str, places: dict[str, str]) -> str:
     def replace(found: re.Match[str]) -> str:
         if not found[2]:
             return found[0]
         target = os.path.normpath(Path(page).parent / found[2])
         if target not in places:
             sys.exit(f"{page} links to {target}, which the packages do not have")
-        return found[1] + os.path.relpath(places[target], Path(places[page]).parent)
+        return found[1] + os.path.relpath(places[target], Path(place).parent)
 
     return LINK.sub(replace, text)
 
@@ -39,13 +39,11 @@ def main(repository: Path, folder: Path) -> None:
     places = {f"docs/{file}": str(file) for file in files} | OTHERS
     for source, place in places.items():
         (folder / place).parent.mkdir(parents=True, exist_ok=True)
-        if source.endswith(".md") and (repository / source).is_symlink():
-            # An earlier name of a page: its links resolve only from the folder of the page itself.
-            (folder / place).symlink_to((repository / source).readlink())
-            continue
         content = (repository / source).read_bytes()
         if source.endswith(".md"):
-            content = relinked(content.decode(), source, places | {"LICENSE": "copyright"}).encode()
+            # A symbolic link is an earlier name of a page, whose links start from the folder of the page itself.
+            page = os.path.relpath((repository / source).resolve(), repository.resolve())
+            content = relinked(content.decode(), page, place, places | {"LICENSE": "copyright"}).encode()
         (folder / place).write_bytes(gzip.compress(content, mtime=0) if place.endswith(".gz") else content)
 
 

@@ -358,7 +358,7 @@ class TestPackedFiles(ClusterTest):
     def test_pages_link_to_packed_files_and_dashboards_are_there(self) -> None:
         share = shared.unpacked / "usr/share"
         link = re.compile(r"""(?:\]\(|src=")([\w./-]+)[#)"]""")
-        pages = [page for page in share.rglob("*.md") if not page.is_symlink()]
+        pages = share.rglob("*.md")
         targets = {page.parent / name for page in pages for name in link.findall(page.read_text())}
         self.assertIn(share / "doc/redoubt/images/queue.png", targets)
         self.assertEqual([target for target in targets if not target.is_file()], [])
