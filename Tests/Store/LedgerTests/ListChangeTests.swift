@@ -88,28 +88,31 @@ import Testing
     mutating func `one entry costs about the same in a long list`(name: String) throws {
         let later = ListEntryDetails(until: 9 * Self.second)
         change(.addToList(name: name, values: (100..<200).map(value), details: later))
-        let short = try nanosecondsToAddAndEnd(in: name)
+        var withShortList = self
         change(.addToList(name: name, values: (200..<30_000).map(value), details: later))
-        #expect(try nanosecondsToAddAndEnd(in: name) < 5 * short)
+        var short = Int.max
+        var long = Int.max
+        // In turns, because the speed of a shared processor changes from one second to the next.
+        for key: UInt64 in 1...99 {
+            short = min(short, try withShortList.nanosecondsToAddAndEnd(key, in: name))
+            long = min(long, try nanosecondsToAddAndEnd(key, in: name))
+        }
+        #expect(long < 5 * short)
         #expect(registry.list(name)?.count == 29_900)
     }
 
-    /// The least processor time of several tries, each while a copy exists as on a leader.
-    private mutating func nanosecondsToAddAndEnd(in name: String) throws -> Int {
+    /// The processor time of one try, while a copy exists as on a leader.
+    private mutating func nanosecondsToAddAndEnd(_ key: UInt64, in name: String) throws -> Int {
         func now() -> Int {
             var time = timespec()
             clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time)
             return time.tv_sec * 1_000_000_000 + time.tv_nsec
         }
-        var least = Int.max
-        for key: UInt64 in 1...30 {
-            let start = now()
-            var copies = [registry]
-            change(.addToList(name: name, values: [value(key)], details: ListEntryDetails(until: Self.second)))
-            copies.append(registry)
-            change(try #require(registry.removalOfEnded(at: Self.second)))
-            withExtendedLifetime(copies) { least = min(least, now() - start) }
-        }
-        return least
+        let start = now()
+        var copies = [registry]
+        change(.addToList(name: name, values: [value(key)], details: ListEntryDetails(until: Self.second)))
+        copies.append(registry)
+        change(try #require(registry.removalOfEnded(at: Self.second)))
+        return withExtendedLifetime(copies) { now() - start }
     }
 }
