@@ -2,7 +2,7 @@ import Foundation
 import Testing
 
 /// The stories in `Scenarios`. Each lists everything that a cluster does, so a change of behaviour changes a story.
-/// `REDOUBT_REWRITE_SCENARIOS=1 swift test -c release` rewrites them: then read what changed.
+/// `REDOUBT_REWRITE=1 swift test -c release` rewrites them: then read what changed.
 @Suite("A scenario")
 struct ScenarioTests {
     private static let directory = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "Scenarios")
@@ -17,7 +17,8 @@ struct ScenarioTests {
         let file = Self.directory.appending(path: story)
         let script = try String(contentsOf: file, encoding: .utf8)
         let replayed = Scenario.replay(script)
-        if ProcessInfo.processInfo.environment["REDOUBT_REWRITE_SCENARIOS"] == "1" {
+        let environment = ProcessInfo.processInfo.environment
+        if environment["REDOUBT_REWRITE"] == "1" || environment["REDOUBT_REWRITE_SCENARIOS"] == "1" {
             try replayed.write(to: file, atomically: true, encoding: .utf8)
             return
         }

@@ -57,22 +57,42 @@ struct RulingTests {
         #expect(rulings(by: byRule).allSatisfy { $0 == .block })
     }
 
-    @Test func `follows the manual's table`() throws {
-        let page = try String(contentsOf: repositoryRoot.appending(path: "docs/analyse/rules.md"), encoding: .utf8)
-        let rows = page.components(separatedBy: "\n").drop { !$0.hasPrefix("| Rules that fire |") }
-            .prefix { $0.hasPrefix("|") }.dropFirst(2).map { $0.split(separator: "|") }
-        #expect(rows.count == 6)
-        for cells in rows {
-            let fired = Decision.allCases.map(\.name).filter { cells[0].contains("`\($0)`") }
-            let rules = fired.map { "when: 'true', decision: \($0)" }
-            for (cell, (scores, points)) in zip(cells[1...], [("approve", 0.1), ("review", 0.6), ("block", 0.9)]) {
-                let byPoints = try detector(rules + ["when: 'true', points: \(points)"])
-                for result in [ruling(by: try detector(rules, model: model(that: scores))), ruling(by: byPoints)] {
-                    #expect(
-                        cell == " `\(result.decision.name)`\(result.isAlert ? ", alert" : "") ", "\(fired), \(scores)")
-                }
-            }
+    /// - Parameter fired: the decisions of the rules that fire.
+    /// - Returns: the rulings if the score alone approves, reviews and blocks, as in "review, alert".
+    private func rulingsByScore(_ fired: [String], hasModel: Bool = true) throws -> [String] {
+        let rules = fired.map { "when: 'true', decision: \($0)" }
+        return try [("approve", 0.1), ("review", 0.6), ("block", 0.9)].map { (score: String, points: Double) in
+            let byModel = try detector(rules, model: model(that: score))
+            let byPoints = try detector(rules + ["when: 'true', points: \(points)"])
+            let result = ruling(by: hasModel ? byModel : byPoints)
+            return result.decision.name + (result.isAlert ? ", alert" : "")
         }
+    }
+
+    @Test(arguments: [true, false]) func `combines the rules' decisions with the score`(hasModel: Bool) throws {
+        func rulings(_ fired: String...) throws -> [String] { try rulingsByScore(fired, hasModel: hasModel) }
+        #expect(try rulings() == ["approve", "review, alert", "block, alert"])
+        #expect(try rulings("review") == ["review, alert", "review, alert", "block, alert"])
+        #expect(try rulings("challenge") == ["challenge", "challenge, alert", "block, alert"])
+        #expect(try rulings("review", "challenge") == ["challenge, alert", "challenge, alert", "block, alert"])
+        #expect(try rulings("block") == ["block, alert", "block, alert", "block, alert"])
+        #expect(try rulings("approve") == ["approve", "approve", "approve"])
+    }
+
+    @Test func `generates the manual's table`() throws {
+        func row(_ title: String, _ fired: String...) throws -> [String] {
+            try [title] + rulingsByScore(fired).map { $0.replacing(/^\w+/) { "`\($0.output)`" } }
+        }
+        let rows = try [
+            row("None with a decision"),
+            row("`review`", "review"),
+            row("`challenge`", "challenge"),
+            row("`challenge` and `review`", "review", "challenge"),
+            row("`block`, with or without others", "block"),
+            row("Only `approve`", "approve"),
+        ]
+        let header = ["Rules that fire", "Score approves", "Score reviews", "Score blocks"]
+        try GeneratedTable("rulings", header: header, rows: rows).check(in: "docs/analyse/rules.md")
     }
 
     @Test(arguments: UInt64(1)...8)
