@@ -21,7 +21,7 @@ def options_of(script: Path) -> frozenset[str]:
 
 
 def options_of_all_scripts() -> set[str]:
-    files = (file for folder in FOLDERS for file in (REPOSITORY / folder).rglob("*") if file.is_file())
+    files = (file for folder in (*FOLDERS, "Benchmarks") for file in (REPOSITORY / folder).rglob("*") if file.is_file())
     return {option for file in files for option in options_of(file)}
 
 
