@@ -1,4 +1,5 @@
 import Basics
+import TestSupport
 import Testing
 
 @Suite struct `The share of background work` {
@@ -84,7 +85,7 @@ import Testing
         #expect(rest > .milliseconds(5) && taken >= rest)
     }
 
-    @Test func `ends the rest of a job that is awaited, and gives it no other`() {
+    @Test func `ends the rest of a job that is awaited, and gives it no other`() async throws {
         let isAwaited = Monitor(false)
         let share = BackgroundShare(
             cores: 0.125, now: { 0 },
@@ -93,15 +94,17 @@ import Testing
                 isAwaited.update { $0 = true }
             })
         decide(share)
-        let taken = ContinuousClock().measure {
-            for _ in 0..<30 {
-                isAwaited.update { $0 = false }
-                share.giveWay(serverTime: .seconds(1), unless: isAwaited)
-                share.giveWay(serverTime: .seconds(1), unless: isAwaited)
+        // The full rests would take an hour.
+        try await finishes("the job") {
+            try await onOwnThread("job") {
+                for _ in 0..<3_600 {
+                    isAwaited.update { $0 = false }
+                    share.giveWay(serverTime: .seconds(1), unless: isAwaited)
+                    share.giveWay(serverTime: .seconds(1), unless: isAwaited)
+                }
             }
         }
-        #expect(rests.withLock { $0 } == Array(repeating: .seconds(1), count: 30))
-        #expect(taken < .seconds(30))
+        #expect(rests.withLock { $0 } == Array(repeating: .seconds(1), count: 3_600))
     }
 
     @Test func `leaves a task its rate without decisions`() async throws {

@@ -45,7 +45,7 @@ struct DiskStoreTests {
         }
     }
 
-    @Test func compactionsPause() throws {
+    @Test func compactionsPause() async throws {
         let store = try directory.store()
         let hasPaused = Monitor(false)
         store.paceCompactions { hasPaused.update { $0 = true } }
@@ -56,7 +56,8 @@ struct DiskStoreTests {
                 }
             }
         }
-        #expect(hasPaused.wait(timeoutMilliseconds: 30_000) { $0 ? true : nil } == true)
+        try await eventually("a pause") { hasPaused.withLock { $0 } }
+        withExtendedLifetime(store) {}
     }
 
     @Test func aWriteThatFailsLeavesNothing() throws {

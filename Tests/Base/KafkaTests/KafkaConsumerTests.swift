@@ -89,9 +89,14 @@ import Testing
         await reader.close()
     }
 
-    @Test func `reads on after the brokers were away, and ends in time without them`() async throws {
+    @Test func `reads on after the brokers were away, and ends without waiting for them`() async throws {
         try await brokers.fill("payments", numbers: 0..<10)
-        let reader = try brokers.makeConsumer(of: "payments")
+        let reader = try brokers.makeConsumer(of: "payments") {
+            // All are longer than the test's patience. The library allows a socket no more than five minutes.
+            $0.connection.extraProperties = [
+                "socket.timeout.ms": "300000", "session.timeout.ms": "3600000", "max.poll.interval.ms": "3600000",
+            ]
+        }
         #expect(try await reader.take(10).count == 10)
         try brokers.goDown()
         try await eventually { reader.consumer.lastError?.kind == .unreachable }
@@ -99,9 +104,7 @@ import Testing
         try await brokers.fill("payments", numbers: 10..<20)
         #expect(try await reader.take(10).map(\.number) == Array(10..<20))
         try brokers.goDown()
-        let began = ContinuousClock.now
-        await reader.close()
-        #expect(ContinuousClock.now - began < .seconds(5))
+        try await finishes("the consumer") { await reader.close() }
         #expect(try await reader.take(1).isEmpty)
         await reader.close()
     }

@@ -1,8 +1,24 @@
+import Basics
 import CRdkafka
 import Kafka
+import Logging
 import SocketFixture
 import TestSupport
 import Testing
+
+/// Keeps every message.
+private struct RecordingLog: LogHandler {
+    let lines: Monitor<[String]>
+    var metadata: Logger.Metadata = [:]
+    var logLevel = Logger.Level.trace
+
+    subscript(metadataKey key: String) -> Logger.Metadata.Value? {
+        get { metadata[key] }
+        set { metadata[key] = newValue }
+    }
+
+    func log(event: LogEvent) { lines.withLock { $0.append("\(event.message)") } }
+}
 
 @Suite(.timeLimit(.minutes(5))) struct `A Kafka producer` {
     @Test func `tells where each record stands`() async throws {
@@ -19,13 +35,19 @@ import Testing
 
     @Test func `sends the first record of a topic without waiting for the library's timer`() async throws {
         let brokers = try MockBrokers()
-        let producer = try brokers.makeProducer()
-        let topics = (1...20).map { "topic-\($0)" }
-        for topic in topics { try brokers.createTopic(topic) }
-        let began = ContinuousClock.now
-        for topic in topics { _ = try await producer.send(numbered(topic, 1)) }
-        // The timer would take a second for each.
-        #expect(ContinuousClock.now - began < .seconds(15))
+        var configuration = KafkaProducerConfiguration(connection: brokers.connection)
+        configuration.connection.extraProperties["debug"] = "metadata"
+        let lines = Monitor([String]())
+        let producer = try KafkaProducer(
+            configuration, logger: Logger(label: "tests") { _ in RecordingLog(lines: lines) })
+        for topic in ["first", "second", "third"] {
+            try brokers.createTopic(topic)
+            lines.withLock { $0.removeAll() }
+            _ = try await producer.send(numbered(topic, 1))
+            // The library calls the sender's thread "app". Its timer would ask from "main".
+            let questions = lines.withLock { $0 }.filter { $0.contains("[thrd:app]") && $0.contains("leader query") }
+            #expect(!questions.isEmpty, "the sender has not asked the brokers about \(topic)")
+        }
         await producer.close(flushMilliseconds: 1_000)
     }
 

@@ -44,7 +44,7 @@ final class GatedDisk: @unchecked Sendable {
 
     /// Waits until a sync waits for the test.
     func waitForSync() {
-        let deadline = Date(timeIntervalSinceNow: 20)
+        let deadline = Date(timeIntervalSinceNow: patience / .seconds(1))
         condition.withLock {
             while waiting == 0, condition.wait(until: deadline) {}
             #expect(waiting > 0, "no sync came")
@@ -143,7 +143,7 @@ final class ForgetfulDisk: Sendable {
 
     /// Waits until there is an unsynced write.
     func waitForUnsynced() {
-        let deadline = Date(timeIntervalSinceNow: 20)
+        let deadline = Date(timeIntervalSinceNow: patience / .seconds(1))
         gate.withLock { while unsynced.withLock({ $0.isEmpty }), gate.wait(until: deadline) {} }
         #expect(unsynced.withLock { !$0.isEmpty }, "no write came")
     }

@@ -257,7 +257,7 @@ struct ModelTests {
         }
         bench.wait()
         isDone.store(true, ordering: .releasing)
-        #expect(group.wait(timeout: .now() + 20) == .success)
+        #expect(group.wait(timeout: .now() + patience / .seconds(1)) == .success)
         #expect(torn.load(ordering: .relaxed) == 0)
         #expect(reads.load(ordering: .relaxed) > 0)
         #expect(log.firstIndex > LogIndex(1))

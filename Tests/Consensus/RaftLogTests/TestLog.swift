@@ -59,11 +59,11 @@ final class Reports: @unchecked Sendable {
     func waitForFailure() { wait { self.errors.isEmpty } }
 
     private func wait(while isUnready: () -> Bool) {
-        let deadline = Date(timeIntervalSinceNow: 20)
+        let deadline = Date(timeIntervalSinceNow: patience / .seconds(1))
         condition.withLock {
             while isUnready() {
                 guard condition.wait(until: deadline) else {
-                    Issue.record("the log said nothing for 20 s")
+                    Issue.record("the log said nothing for \(patience)")
                     return
                 }
             }

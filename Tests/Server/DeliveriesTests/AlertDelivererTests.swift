@@ -232,7 +232,8 @@ struct AlertDelivererTests {
         source.raise(100, users: 50)
         try await leading([channel]) { _ in
             try await eventually("some attempts were made") { channel.attempts >= 6 }
-            let (before, began) = (channel.attempts, ContinuousClock.now)
+            let began = ContinuousClock.now
+            let before = channel.attempts
             try await eventually("more probes") { channel.attempts >= before + 20 }
             // Without the circuit eight lanes with pauses of 4 ms would need 10 ms; probes are 40 ms apart by now.
             #expect(ContinuousClock.now - began > .milliseconds(200))

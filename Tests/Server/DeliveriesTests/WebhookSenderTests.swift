@@ -16,11 +16,11 @@ struct WebhookSenderTests {
         document: Array("{\"decision\":\"block\",\"reason\":\"größer\"}".utf8))
 
     private func options(
-        _ ranges: [String] = ["127.0.0.0/8"], timeout: Duration = .seconds(5), roots: [NIOSSLCertificate] = []
+        _ ranges: [String] = ["127.0.0.0/8"], timeout: Duration = patience, roots: [NIOSSLCertificate] = []
     ) -> WebhookOptions {
         WebhookOptions(
             policy: TargetPolicy(allowsPlainHTTP: true, allowedRanges: ranges.map { NetworkRange($0)! }),
-            connectTimeout: .seconds(2), timeout: timeout, additionalTrustRoots: [.certificates(roots)])
+            connectTimeout: patience, timeout: timeout, additionalTrustRoots: [.certificates(roots)])
     }
 
     private func endpoint(_ url: String) throws -> WebhookEndpoint {
@@ -38,6 +38,7 @@ struct WebhookSenderTests {
 
     @Test("A delivery has its alert, its number, and a signature that openssl agrees with")
     func signature() async throws {
+        let before = Date().timeIntervalSince1970.rounded(.down)
         try await TestReceiver.run { receiver in
             try await sending(options()) { sender in
                 let url = "http://hooks.example:\(receiver.port)/alerts?desk=1"
@@ -59,7 +60,8 @@ struct WebhookSenderTests {
             let parts = try #require(request.headers["Redoubt-Signature"].first).split(separator: ",")
             let time = try #require(parts.first { $0.hasPrefix("t=") }).dropFirst(2)
             let code = try #require(parts.first { $0.hasPrefix("v1=") }).dropFirst(3)
-            #expect(abs(Date().timeIntervalSince1970 - Double(time)!) < 10)
+            let signed = try #require(Double(time))
+            #expect(before <= signed && signed <= Date().timeIntervalSince1970)
             let key = Self.secret.map { String(format: "%02x", $0) }.joined()
             let said = try run(
                 ["openssl", "dgst", "-sha256", "-mac", "HMAC", "-macopt", "hexkey:\(key)"],

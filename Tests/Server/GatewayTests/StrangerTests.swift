@@ -212,13 +212,15 @@ struct StrangerTests {
     @Test("Every reply has its date")
     func date() async throws {
         try await TestGateway.run { gateway in
+            let before = Date.now
             let text = try #require(await gateway.request("GET", "/nowhere").headers["date"])
             let format = DateFormatter()
             format.locale = Locale(identifier: "en_US_POSIX")
             format.timeZone = TimeZone(identifier: "GMT")
             format.dateFormat = "EEE, dd MMM yyyy HH:mm:ss 'GMT'"
             let date = try #require(format.date(from: text))
-            #expect(abs(date.timeIntervalSinceNow) < 60)
+            // The header has whole seconds.
+            #expect(date > before - 2 && date < Date.now + 1)
         }
     }
 }

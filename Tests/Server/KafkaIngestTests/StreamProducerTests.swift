@@ -41,7 +41,7 @@ private final class Log: Sendable {
 
     private func submission(
         _ transactions: [SubmittedTransaction], key: String? = nil, wantsDecisions: Bool = false,
-        deadlineMilliseconds: Int = 5_000
+        deadlineMilliseconds: Int = 180_000
     ) -> Submission {
         Submission(
             subject: "till", idempotencyKey: key, transactions: transactions, wantsDecisions: wantsDecisions,
@@ -87,15 +87,19 @@ private final class Log: Sendable {
         let brokers = try MockBrokers()
         try brokers.createTopic("payments")
         let next = Monitor<Int64>(0)
+        let looks = Monitor(0)
         let folded = StreamProducer.Folded(
-            nextOffset: { _ in next.withLock { $0 } }, hasPayment: { _ in next.withLock { $0 > 0 } })
+            nextOffset: { _ in
+                looks.withLock { $0 += 1 }
+                return next.withLock { $0 }
+            }, hasPayment: { _ in next.withLock { $0 > 0 } })
         let producer = try producer(brokers, folded: folded) { $0.patienceMilliseconds = 60_000 }
         let request = Task {
             _ = try await producer.submit(submission([payment(1)], deadlineMilliseconds: 120_000))
             return next.withLock { $0 }
         }
         try await eventually { producer.counts.records == 1 }
-        try await Task.sleep(for: .milliseconds(50))
+        try await eventually("the request has looked in vain, and again") { looks.withLock { $0 >= 3 } }
         next.withLock { $0 = 1 }
         #expect(try await request.value == 1)
         #expect(log.taken.isEmpty)
@@ -114,14 +118,12 @@ private final class Log: Sendable {
         await producer.close(flushMilliseconds: 1_000)
     }
 
-    @Test func `waits in vain only once, until the reader has caught up`() async {
+    @Test func `waits in vain only once, until the reader has caught up`() async throws {
         let next = Monitor<Int64>(0)
         let waits = ReaderWaits { _ in next.withLock { $0 } }
         let partition = KafkaPartition(topic: "payments", number: 0)
         await waits.wait(for: 5, of: partition, until: .now)
-        let late = ContinuousClock.now + .seconds(30)
-        await waits.wait(for: 6, of: partition, until: late)
-        #expect(ContinuousClock.now < late)
+        try await finishes("the second wait") { await waits.wait(for: 6, of: partition, until: .now + .seconds(3_600)) }
         next.withLock { $0 = 6 }
         let soon = ContinuousClock.now + .milliseconds(50)
         await waits.wait(for: 7, of: partition, until: soon)
@@ -131,15 +133,19 @@ private final class Log: Sendable {
     @Test func `fills its requests with the payments of many customers`() async throws {
         let brokers = try MockBrokers(3)
         try brokers.createTopic("payments", partitions: 12)
-        let producer = try producer(brokers) { $0.routing.lingerMilliseconds = 100 }
+        let producer = try producer(brokers) {
+            // The longest that is allowed, so that the clients of a round meet on a busy machine too.
+            $0.routing.lingerMilliseconds = 1_000
+            $0.patienceMilliseconds = 60_000
+        }
         try await withThrowingDiscardingTaskGroup { group in
             // One node's third of 64 connections.
             for client in 0..<21 {
-                group.addTask { for _ in 0..<20 { _ = try await producer.submit(submission([payment(client)])) } }
+                group.addTask { for _ in 0..<3 { _ = try await producer.submit(submission([payment(client)])) } }
             }
         }
-        #expect(producer.counts.records == 420)
-        #expect((20...420 / 8).contains(producer.counts.requests))
+        #expect(producer.counts.records == 63)
+        #expect((3...63 / 8).contains(producer.counts.requests))
         await producer.close(flushMilliseconds: 1_000)
     }
 

@@ -126,7 +126,8 @@ import Testing
         try await eventually("it has read what it may") {
             worker.report.heldRecords >= 300 && worker.report.state == .waiting
         }
-        let (calls, began) = (ledger.calls, ContinuousClock.now)
+        let began = ContinuousClock.now
+        let calls = ledger.calls
         try await consistently("it reads no more") {
             worker.report.heldRecords < 300 + 50 && worker.report.queuedRecords <= 300 + 50
         }

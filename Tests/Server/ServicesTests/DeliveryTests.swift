@@ -6,6 +6,7 @@ import NodeFixture
 import PostgresFixture
 import Raft
 import Services
+import TestSupport
 import Testing
 
 /// What leaves the cluster, through a whole coordinator with a real PostgreSQL.
@@ -43,7 +44,7 @@ import Testing
         let coordinator = node.coordinator
         let behind = position
         #expect(await !coordinator.deliveries.alertsArrived(after: behind, deadline: .now + .milliseconds(5)))
-        async let arrived = coordinator.deliveries.alertsArrived(after: behind, deadline: .now + .seconds(20))
+        async let arrived = coordinator.deliveries.alertsArrived(after: behind, deadline: .now + patience)
         try await pay([5], node)
         #expect(await arrived)
         let page = try await coordinator.deliveries.alerts(after: behind, limit: 3, deadlineMilliseconds: 5_000)

@@ -1,3 +1,4 @@
+import Basics
 import Foundation
 import Ledger
 import LedgerStore
@@ -120,7 +121,7 @@ import Testing
     @Test func `closes at once though the server hangs`() async throws {
         let server = try PostgresInstance()
         let log = TestLog()
-        let store = try openStore(server.connectionString(), log)
+        let store = try openStore(server.connectionString(), log) { $0.applyTimeoutMilliseconds = 3_600_000 }
         log.append(TestCommands.command(0..<3))
         try await store.applyAll(log)
         let blocker = try server.connect()
@@ -133,8 +134,7 @@ import Testing
                 "SELECT count(*) FROM pg_stat_activity WHERE wait_event_type = 'Lock'"
             ).int8(0, 0) > 0
         }
-        let start = ContinuousClock.now
-        store.close()
-        #expect(ContinuousClock.now - start < .seconds(10))
+        try await finishes("the store") { try await onOwnThread("close") { store.close() } }
+        withExtendedLifetime((server, blocker)) {}
     }
 }

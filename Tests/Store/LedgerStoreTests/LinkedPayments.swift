@@ -179,7 +179,7 @@ func schemaVersion(_ database: String) throws -> Int32 {
 /// Waits until no background step is left.
 func awaitMigration(_ database: String) async throws {
     let connection = try connect(database)
-    try await eventually("the end of the migration", within: .seconds(180)) {
+    try await eventually("the end of the migration") {
         let left = try connection.query(
             """
             SELECT (SELECT max(version) FROM schema_migrations) >= 4

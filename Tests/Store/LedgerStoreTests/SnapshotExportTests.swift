@@ -80,15 +80,17 @@ import Testing
     }
 
     @Test func `does not hold up the closing of the store`() async throws {
-        let (store, blocker) = try await blockedStore()
+        let (store, blocker) = try await blockedStore {
+            $0.exportLockTimeoutMilliseconds = 3_600_000
+            $0.applyTimeoutMilliseconds = 3_600_000
+        }
         let path = directory.file()
         let export = Task {
             try await store.exportSnapshot(to: path, checkpoint: TestSnapshots.checkpoint(at: LogIndex(3)), id: 1)
         }
         try await waitUntilBlocked(blocker)
-        let start = ContinuousClock.now
-        store.close()
-        #expect(ContinuousClock.now - start < .seconds(10))
+        try await finishes("the store") { try await onOwnThread("close") { store.close() } }
+        withExtendedLifetime(blocker) {}
         await #expect(throws: LedgerStoreError.closed) { try await export.value }
         await #expect(throws: LedgerStoreError.closed) { try await store.installSnapshot(path: path) }
     }

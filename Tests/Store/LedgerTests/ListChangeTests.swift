@@ -1,6 +1,5 @@
 import Basics
 import Detection
-import Glibc
 import Ledger
 import LedgerFixture
 import Raft
@@ -85,34 +84,51 @@ import Testing
     }
 
     @Test(arguments: ["watched", BlockKind.user.list])
-    mutating func `one entry costs about the same in a long list`(name: String) throws {
+    mutating func `a change of one entry neither copies nor walks a long list`(name: String) throws {
         let later = ListEntryDetails(until: 9 * Self.second)
-        change(.addToList(name: name, values: (100..<200).map(value), details: later))
-        var withShortList = self
-        change(.addToList(name: name, values: (200..<30_000).map(value), details: later))
-        var short = Int.max
-        var long = Int.max
-        // In turns, because the speed of a shared processor changes from one second to the next.
-        for key: UInt64 in 1...99 {
-            short = min(short, try withShortList.nanosecondsToAddAndEnd(key, in: name))
-            long = min(long, try nanosecondsToAddAndEnd(key, in: name))
+        change(.addToList(name: name, values: (100..<10_100).map(value), details: later))
+        // A leader keeps such copies for undo.
+        var copies = [registry]
+        let visits = Monitor(0)
+        let countVisit: @Sendable () -> Void = { visits.withLock { $0 += 1 } }
+        try SortedTreeVisits.observer.withValue(countVisit) {
+            change(.addToList(name: name, values: [value(7)], details: ListEntryDetails(until: Self.second)))
+            copies.append(registry)
+            let removal = registry.removalOfEnded(at: Self.second)
+            change(try #require(removal))
+            copies.append(registry)
         }
-        #expect(long < 5 * short)
-        #expect(registry.list(name)?.count == 29_900)
+        #expect(visits.withLock { $0 } < 100)
+        #expect(registry.list(name)?.count == 10_000)
+
+        var storage = StorageCensus()
+        let added = withExtendedLifetime(copies) { copies.map { storage.addElements(of: $0) } }
+        #expect(added[0] > 10_000)
+        // One path in each of the list's trees.
+        #expect(added[1] < 3_000 && added[2] < 3_000)
+    }
+}
+
+/// Counts the elements of arrays, sets and dictionaries, and those that several values share only once.
+private struct StorageCensus {
+    private var addresses: Set<UInt> = []
+
+    /// Returns how many elements the value shares with none before it. Those values must still exist.
+    mutating func addElements(of value: Any) -> Int {
+        let mirror = Mirror(reflecting: value)
+        var count = 0
+        switch mirror.displayStyle {
+        case .collection, .set, .dictionary, .class:
+            if let address = Self.address(of: value), !addresses.insert(address).inserted { return 0 }
+            count = mirror.children.count
+        default: break
+        }
+        for child in mirror.children { count += addElements(of: child.value) }
+        return count
     }
 
-    /// The processor time of one try, while a copy exists as on a leader.
-    private mutating func nanosecondsToAddAndEnd(_ key: UInt64, in name: String) throws -> Int {
-        func now() -> Int {
-            var time = timespec()
-            clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time)
-            return time.tv_sec * 1_000_000_000 + time.tv_nsec
-        }
-        let start = now()
-        var copies = [registry]
-        change(.addToList(name: name, values: [value(key)], details: ListEntryDetails(until: Self.second)))
-        copies.append(registry)
-        change(try #require(registry.removalOfEnded(at: Self.second)))
-        return withExtendedLifetime(copies) { now() - start }
+    /// Each of the standard collections is one pointer to its storage.
+    private static func address<Value>(of value: Value) -> UInt? {
+        MemoryLayout<Value>.size == MemoryLayout<UInt>.size ? unsafeBitCast(value, to: UInt.self) : nil
     }
 }

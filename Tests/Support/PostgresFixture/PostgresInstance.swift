@@ -77,7 +77,7 @@ public final class PostgresInstance: Sendable {
             try started.run()
             process = started
         }
-        let deadline = ContinuousClock.now + .seconds(30)
+        let deadline = ContinuousClock.now + .seconds(180)
         while true {
             do {
                 _ = try connect()

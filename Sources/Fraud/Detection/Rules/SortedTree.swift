@@ -28,7 +28,13 @@ public struct SortedTree<Key: Comparable & Sendable, Value: Sendable>: Sendable 
 
     /// Calls `next` in ascending order, until it returns false.
     @inlinable
-    public func visit(while next: (Key, Value) -> Bool) { _ = root.visit(while: next) }
+    public func visit(while next: (Key, Value) -> Bool) {
+        let observer = SortedTreeVisits.observer.get()
+        _ = root.visit { key, value in
+            observer?()
+            return next(key, value)
+        }
+    }
 
     /// In ascending order.
     @inlinable
@@ -44,6 +50,13 @@ public struct SortedTree<Key: Comparable & Sendable, Value: Sendable>: Sendable 
 
     @inlinable
     public mutating func replaceValues(_ transform: (Value) -> Value) { root.replaceValues(transform) }
+}
+
+/// Lets a test count the entries that an operation walks through. Look-ups by key don't come here.
+@usableFromInline
+package enum SortedTreeVisits {
+    /// Called for each entry that the current task visits, in any tree.
+    @usableFromInline package static let observer = TaskLocal<(@Sendable () -> Void)?>(wrappedValue: nil)
 }
 
 extension SortedTree {
