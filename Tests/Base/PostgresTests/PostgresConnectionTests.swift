@@ -1,6 +1,7 @@
 import Foundation
 import Postgres
 import PostgresFixture
+import TestSupport
 import Testing
 
 @Suite struct `A PostgreSQL connection` {
@@ -145,13 +146,19 @@ import Testing
         #expect(error.kind == .connectionLost && error.isConnectionLost)
     }
 
-    @Test func `waits for a server that is at work, but not for one that never got the statement`() throws {
+    @Test func `waits for a server that is at work, but not for one that never got the statement`() async throws {
         let connection = try connect {
             $0.responseTimeoutMilliseconds = 300
             $0.waitsWhileServerWorks = true
         }
         try connection.execute("SELECT pg_sleep(1.5)")
-        usleep(200_000)
+        let observer = try connect()
+        try await eventually("the server waits for its client") {
+            try observer.query(
+                "SELECT 1 FROM pg_stat_activity WHERE pid = $1 AND wait_event_type = 'Client'",
+                [.int4(connection.backendProcessID)]
+            ).rowCount == 1
+        }
         kill(connection.backendProcessID, SIGSTOP)
         defer { kill(connection.backendProcessID, SIGCONT) }
         let error = try #require(throws: PostgresError.self) { try connection.execute("SELECT 1") }

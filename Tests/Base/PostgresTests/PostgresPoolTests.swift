@@ -58,12 +58,14 @@ import Testing
             name: "pool", size: 1, configuration: configuration(try SharedPostgres.get().connectionString()),
             queueTimeoutMilliseconds: 250, logger: logger)
         defer { pool.close() }
-        // On a busy machine the first connection alone may take longer than a job may wait.
-        try await eventually("a connection") { (try? await pool.run { _ in 0 }) != nil }
         let gate = Gate()
-        async let running: Void = pool.run { _ in
-            gate.wait()
-            usleep(300_000)
+        // On a busy machine this job too may wait longer than it is allowed to.
+        async let running: Void = eventually("the first job") {
+            let ran: Void? = try? await pool.run { _ in
+                gate.wait()
+                usleep(300_000)
+            }
+            return ran != nil
         }
         try await eventually { gate.isWaitedFor }
         let late = Task { try await pool.run { _ in 1 } }

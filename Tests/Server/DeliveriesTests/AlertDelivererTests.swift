@@ -196,23 +196,22 @@ struct AlertDelivererTests {
         }
         let running = nodes.map { node in Task { await node.run() } }
         for node in nodes { node.setChannels([channel]) }
-        let feeding = Task { [source] in
-            for _ in 0..<60 {
-                source.raise(20)
-                try? await Task.sleep(for: .milliseconds(5))
-            }
-        }
         for leader in [0, 1, 2, 1, 0, 2] {
             cursors.state.withLock { $0.leader = leader }
             nodes[leader].setLeading(true)
-            try await Task.sleep(for: .milliseconds(60))
+            source.raise(100)
+            let first = source.raised[source.raised.count - 100].position
+            try await eventually("it has moved the cursor") { (cursor() ?? .start) >= first }
             // The others hear of it before the old leader does.
             cursors.state.withLock { $0.leader = -1 }
-            try await Task.sleep(for: .milliseconds(10))
+            source.raise(100)
+            let late = Set(source.raised.suffix(100).map(\.id))
+            try await eventually("it has delivered beyond the cursor") {
+                channel.delivered.contains { late.contains($0.id) }
+            }
             nodes[leader].setLeading(false)
             try await eventually("it has stopped") { channel.books.withLock { $0.underWay.isEmpty } }
         }
-        await feeding.value
         cursors.state.withLock { $0.leader = 1 }
         nodes[1].setLeading(true)
         try await eventually("the cursor is at the end") { cursor() == source.raised.last?.position }

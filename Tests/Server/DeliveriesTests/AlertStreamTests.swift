@@ -1,3 +1,4 @@
+import Basics
 import Deliveries
 import Ledger
 import Logging
@@ -156,12 +157,14 @@ struct AlertStreamTests {
         try await running { stream in
             var client = Client(try stream.subscribe())
             _ = try await client.read()
+            let hasEnded = Monitor(false)
             let waiting = Task { [client] in
                 var client = client
                 while try await client.read() {}
+                hasEnded.withLock { $0 = true }
                 return client.events
             }
-            try await Task.sleep(for: .milliseconds(20))
+            try await consistently("the stream waits", for: .milliseconds(20)) { !hasEnded.withLock { $0 } }
             stream.close()
             #expect(try await waiting.value == ["end"])
             #expect(throws: AlertStreamError.closed) { try stream.subscribe() }

@@ -65,8 +65,8 @@ import Testing
         #expect(worker.report.backlog?.problem == nil)
         let last = KafkaPartition(topic: "payments", number: 11)
         let group = try KafkaLookUp(brokers.connection, group: "redoubt", logger: quiet)
-        while try await group.committed(last) != ledger.offsets[last]?.next {
-            try await Task.sleep(for: .milliseconds(50))
+        try await eventually("the group has the offset") {
+            try await group.committed(last) == ledger.offsets[last]?.next
         }
         try brokers.goDown()
         try await eventually { worker.report.backlog?.records == nil && worker.report.lag == nil }

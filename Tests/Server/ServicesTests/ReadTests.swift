@@ -1,4 +1,5 @@
 import API
+import Basics
 import Coordinator
 import Detection
 import Ledger
@@ -8,6 +9,7 @@ import PostgresFixture
 import Raft
 import RaftLog
 import Services
+import TestSupport
 import Testing
 
 /// Reads through a whole coordinator with a real PostgreSQL.
@@ -33,10 +35,15 @@ import Testing
         let coordinator = node.coordinator
         #expect(try await coordinator.lists.lists(consistency: .local).isEmpty)
         #expect(try await AlertService(coordinator).alertBudget(consistency: .local).alertsPerDay == nil)
-        async let lists = coordinator.lists.lists()
-        async let list = coordinator.lists.list("watched", offset: 0, limit: 1)
-        async let budget = AlertService(coordinator).alertBudget()
-        try await Task.sleep(for: .milliseconds(20))
+        let answers = Monitor(0)
+        @Sendable func counted<Answer>(_ answer: Answer) -> Answer {
+            answers.withLock { $0 += 1 }
+            return answer
+        }
+        async let lists = counted(coordinator.lists.lists())
+        async let list = counted(coordinator.lists.list("watched", offset: 0, limit: 1))
+        async let budget = counted(AlertService(coordinator).alertBudget())
+        try await consistently("no read is answered", for: .milliseconds(20)) { answers.withLock { $0 == 0 } }
         try await node.commit(through: LogIndex(3))
         #expect(try await lists.map(\.name) == ["watched"])
         #expect(try await list.list.changedBy == "ada")

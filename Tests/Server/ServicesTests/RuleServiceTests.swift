@@ -49,7 +49,7 @@ import Testing
         let service = BacktestService(node.coordinator)
         defer { service.stop() }
         let id = try await service.startBacktest(BacktestRequest(rules: .text(rules), fromMicroseconds: from)).id
-        while try await service.backtest(id).state == .running { try await Task.sleep(for: .milliseconds(10)) }
+        try await eventually("the end of the backtest") { try await service.backtest(id).state != .running }
         return try #require(try await service.backtest(id).report)
     }
 

@@ -16,10 +16,15 @@ private final class DirectNetwork: RelayNetwork {
     let other: LedgerStore
     let refusal = Mutex<String?>(nil)
     let dropsMessages = Mutex(false)
+    /// How often the store has checked whether it may serve the other one, which it does for each read.
+    let checks = Mutex(0)
 
     init(to other: LedgerStore) { self.other = other }
 
-    func reasonToRefuse(_ peer: NodeID) -> String? { refusal.withLock { $0 } }
+    func reasonToRefuse(_ peer: NodeID) -> String? {
+        checks.withLock { $0 += 1 }
+        return refusal.withLock { $0 }
+    }
 
     func send(_ message: [UInt8], to peer: NodeID, onFailure: @escaping @Sendable () -> Void) {
         if !dropsMessages.withLock({ $0 }) { try! other.receiveRelayed(message, from: peer) }
@@ -66,6 +71,10 @@ private final class DirectNetwork: RelayNetwork {
         }
     }
 
+    private func waitUntilAskedAgain() async throws {
+        try await eventually("the other member is asked again") { networkOfOther.checks.withLock { $0 >= 3 } }
+    }
+
     @Test func `leaves a frozen database, and returns when it answers`() async throws {
         try await eventually { try await !isRelayed() }
         server.freeze()
@@ -98,7 +107,7 @@ private final class DirectNetwork: RelayNetwork {
         let read = Task { [own, first] in
             try await own.relaying { try await own.lookUp(ids: [first], keys: [], deadline: soon) }
         }
-        try await Task.sleep(for: .seconds(1))
+        try await waitUntilAskedAgain()
         otherServer.thaw()
         #expect(try await Array(read.value.ids.keys) == [first])
     }
@@ -113,7 +122,7 @@ private final class DirectNetwork: RelayNetwork {
         let read = Task { [own, index = scene.log.last] in
             try await own.relaying { try await own.lookUp(ids: [id], keys: [], atLeast: index, deadline: soon) }
         }
-        try await Task.sleep(for: .milliseconds(500))
+        try await waitUntilAskedAgain()
         try await other.applyAll(scene.log)
         #expect(try await Array(read.value.ids.keys) == [id])
         try await own.applyAll(scene.log)
