@@ -38,6 +38,7 @@ final class MemoryBackend: GatewayBackend, LedgerBackend, PaymentBackend, Counte
         case replayWebhook(String, EntryPosition?)
         case perform(ClusterOperation)
         case history(limit: Int)
+        case activity(Activity.Step)
         case pause(Bool)
         case reset(StreamPartition, clusterID: String?, nextOffset: Int64)
         case replayLetters(after: EntryPosition, topic: String?, isDryRun: Bool)
@@ -58,6 +59,7 @@ final class MemoryBackend: GatewayBackend, LedgerBackend, PaymentBackend, Counte
         var lastQuery: TransactionQuery?
         var lastAlertQuery: AlertQuery?
         var lastConsistency: ReadConsistency?
+        var activity = ActivityAnswer(stepSeconds: 0, from: "", approve: [], review: [], block: [])
         var page = Page<TransactionView, TransactionCursor>([], next: nil)
         /// Submissions wait here while it is set.
         var isHeld = false
@@ -426,10 +428,11 @@ final class MemoryBackend: GatewayBackend, LedgerBackend, PaymentBackend, Counte
     }
 
     func activity(per step: Activity.Step, consistency: ReadConsistency) async throws(BackendError) -> ActivityAnswer {
-        state.withLock { $0.lastConsistency = consistency }
-        return ActivityAnswer(
-            stepSeconds: step.microseconds / 1_000_000, from: "2025-11-22T13:00:00Z", approve: [7, 9], review: [1, 0],
-            block: [0, 2])
+        state.withLock { state in
+            state.calls.append(.activity(step))
+            state.lastConsistency = consistency
+            return state.activity
+        }
     }
 
     // MARK: Rules, lists and models
