@@ -2,18 +2,24 @@
 """How long the console's requests take while payments come in. Fills the cluster of REDOUBT_URLS first.
 
 One payment in 50 becomes an alert, and a card test of 3,000 payments follows them.
-The reference is the read of one alert by its id.
+The reference is the read of one alert by its id. Then single alerts are timed from their payment to the live stream,
+beside the answer to that payment.
 """
 
 import argparse
+import http.client
 import json
+import os
 import random
+import ssl
 import time
 from collections.abc import Callable
+from contextlib import closing
 
 from load import CUSTOMERS, MERCHANTS, Connection, fill, quantile, steady_load
 
 WATCHED = MERCHANTS // 50
+NEW_ALERT_LIMIT_MILLISECONDS = 1_000
 
 
 def card_test() -> None:
@@ -32,6 +38,35 @@ def theft() -> str:
             "POST", "/transactions", json.dumps(thief | {"merchant": f"shop {shop}"})
         )
     return str(Connection().ask("GET", f"/alerts?user_id={name}&consistency=linearizable")["alerts"][0]["id"])
+
+
+def new_alerts(rounds: int) -> tuple[list[float], list[float]]:
+    """The milliseconds from each payment until its answer, and until its alert is in the stream."""
+    address = os.environ["REDOUBT_URLS"].split()[0].removeprefix("https://")
+    trust = ssl.create_default_context(cafile=os.environ["REDOUBT_CACERT"])
+    till = Connection(0, "REDOUBT_INGEST_TOKEN")
+    answered, streamed = [], []
+    with closing(http.client.HTTPSConnection(address, context=trust, timeout=60)) as connection:
+        connection.request("GET", "/alerts/stream", headers={"Authorization": f"Bearer {os.environ['REDOUBT_TOKEN']}"})
+        stream = connection.getresponse()
+        # The stream starts at the position of its first id.
+        read_until(stream, "id:")
+        for _ in range(rounds):
+            name = f"live-{time.time_ns()}"
+            body = json.dumps({"user_id": name, "amount": 20, "currency": "EUR", "merchant": "shop 0"})
+            sent = time.monotonic()
+            till.ask("POST", "/transactions", body)
+            answered.append((time.monotonic() - sent) * 1_000)
+            read_until(stream, name)
+            streamed.append((time.monotonic() - sent) * 1_000)
+    return answered, streamed
+
+
+def read_until(stream: http.client.HTTPResponse, text: str) -> None:
+    deadline = time.monotonic() + 60
+    while text.encode() not in (line := stream.readline()):
+        if not line or time.monotonic() > deadline:
+            raise SystemExit(f"the stream of alerts, with status {stream.status}, has not brought {text}")
 
 
 def requests(alert: str, attack: str, stolen: str, rule: str) -> dict[str, Callable[[], str]]:
@@ -91,6 +126,7 @@ def main() -> None:
                 sent = time.time()
                 node.ask("GET", path())
                 times[name].append((time.time() - sent) * 1_000)
+        answered, streamed = new_alerts(options.rounds)
     print(f"{len(payments) / (time.time() - began):.0f} payments a second came in")
     times["all lists of alerts"] = [ms for name in paths if "/alerts?" in paths[name]() for ms in times[name]]
     times["all lists of cases"] = [ms for name in paths if "/cases?" in paths[name]() for ms in times[name]]
@@ -98,6 +134,10 @@ def main() -> None:
         print(
             f"{name:24} p50 {quantile(values, 0.5):6.1f}  p95 {quantile(values, 0.95):6.1f}  max {max(values):6.1f} ms"
         )
+    print(
+        f"a new alert is in the stream after p95 {quantile(streamed, 0.95):.1f} ms; its payment has an answer after "
+        f"{quantile(answered, 0.95):.1f} ms; the limit is {NEW_ALERT_LIMIT_MILLISECONDS} ms"
+    )
 
 
 if __name__ == "__main__":

@@ -24,6 +24,7 @@ WARM_UP_SECONDS = 2
 RECOVERY_SECONDS = 20
 # Below the usual limit of 1,024 open files.
 OVERLOAD_CONNECTIONS = 960
+LABEL_LIMIT_MILLISECONDS = 1_000
 
 
 def not_taken(report: Any) -> int:
@@ -80,17 +81,28 @@ def etcd_latency(members: list[Server], rate: int, seconds: int) -> Figures:
     return {"p50 ms": quantile(times, 0.5), "p99 ms": quantile(times, 0.99)}
 
 
+def _label_and_read(shop: ShopCluster, node: int, transaction: str) -> float:
+    """Milliseconds. Both need a database."""
+    began = time.monotonic()
+    shop.ask("POST", f"/transactions/{transaction}/label", '{"label": "legitimate"}', node=node)
+    shop.ask("GET", f"/transactions/{transaction}", node=node)
+    return (time.monotonic() - began) * 1_000
+
+
 def database_away(
     shop: ShopCluster, fault: Callable[[int], AbstractContextManager[None]], is_leader: bool, seconds: int
 ) -> Figures:
     """The load begins before the fault, and goes on while the database catches up."""
     leader = shop.leader()
     node = leader if is_leader else random.choice([node for node in NODES if node != leader])
+    first, second = (one["transaction_id"] for one in shop.ask("GET", "/transactions?limit=2")["transactions"])
     with ThreadPoolExecutor(1) as pool:
         load = pool.submit(shop.checkouts, Phase(USUAL_RATE, WARM_UP_SECONDS), Phase(USUAL_RATE, seconds + 10))
         time.sleep(WARM_UP_SECONDS + 4)
+        with_database = _label_and_read(shop, node, first)
         with fault(node):
-            time.sleep(seconds)
+            without_database = _label_and_read(shop, node, second)
+            time.sleep(max(0, seconds - without_database / 1_000))
         _, phase = load.result()
     shop.settle()
     return {
@@ -98,6 +110,8 @@ def database_away(
         "p99 ms": phase["payments"]["taken"]["p99_ms"],
         "slowest payment ms": phase["payments"]["taken"]["max_ms"],
         "slowest outcome ms": phase["outcomes"]["taken"]["max_ms"],
+        f"label and read ms (limit {LABEL_LIMIT_MILLISECONDS})": without_database,
+        "label and read ms before the fault": with_database,
     }
 
 

@@ -4,15 +4,24 @@
 The nodes need `client_limits: { subjects: { local-operator: RATE } }`. That subject, of REDOUBT_TOKEN, posts batches to
 all nodes and ignores Retry-After. It takes turns at its rate, which is the reference, and at ten times that. The
 first second of a turn does not count: in it the client may spend the allowance that it has saved.
+
+Then it times health checks beside 1,024 idle connections without a token, in turns with none.
 """
 
 import argparse
 import multiprocessing
+import os
+import resource
+import socket
 import statistics
 import time
 from concurrent.futures import ProcessPoolExecutor
+from contextlib import ExitStack
 
 from load import Connection, median_ratio, payment, quantile, steady_load
+
+IDLE_CONNECTIONS = 1_024
+HEALTH_LIMIT_MILLISECONDS = 100
 
 
 def post(node: int, lines: int, rate: int, start: float, end: float) -> tuple[int, int]:
@@ -28,6 +37,19 @@ def post(node: int, lines: int, rate: int, start: float, end: float) -> tuple[in
         sent += lines
         taken += lines * (status == 202)
     return sent, taken
+
+
+def health_check(idle_connections: int) -> float:
+    """Milliseconds at the first node, with a new connection."""
+    host, _, port = os.environ["REDOUBT_URLS"].split()[0].removeprefix("https://").rpartition(":")
+    with ExitStack() as stack:
+        for _ in range(idle_connections):
+            stack.enter_context(socket.create_connection((host, int(port))))
+        # The node accepts or closes the connections meanwhile.
+        time.sleep(0.5)
+        began = time.monotonic()
+        Connection().ask("GET", "/health/live")
+        return (time.monotonic() - began) * 1_000
 
 
 def main() -> None:
@@ -62,6 +84,15 @@ def main() -> None:
             f"{statistics.median(tails[factor]):.2f} ms ({min(tails[factor]):.2f} to {max(tails[factor]):.2f})"
         )
     print(median_ratio(tails[10], tails[1]))
+
+    most_files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    resource.setrlimit(resource.RLIMIT_NOFILE, (most_files, most_files))
+    pairs = [(health_check(IDLE_CONNECTIONS), health_check(0)) for _ in range(5)]
+    crowded, alone = map(statistics.median, zip(*pairs, strict=True))
+    print(
+        f"a health check takes {crowded:.1f} ms beside {IDLE_CONNECTIONS} idle connections, and {alone:.1f} ms "
+        f"without them; the limit is {HEALTH_LIMIT_MILLISECONDS} ms"
+    )
 
 
 if __name__ == "__main__":

@@ -6,7 +6,8 @@ no Kafka, and gets the same payments in batches, in turns. A turn ends when all 
 the topic has their decisions. Prints each round, then medians with the lowest and the highest value.
 
 backlog and mapped are written while the nodes pause, so their rates leave the producer out. live is written at --rate
-while they read. Needs PyYAML and confluent-kafka.
+while they read. outage freezes the mock brokers, and times the nodes' return beside that of a plain producer.
+Needs PyYAML and confluent-kafka.
 """
 
 from __future__ import annotations
@@ -33,7 +34,11 @@ from shop import BATCH, payment
 from shop_cluster import ShopCluster
 from turns import PROGRAM, comparison, order, positive, spread
 
-PARTS = ("backlog", "live", "mapped", "posts")
+PARTS = ("backlog", "live", "mapped", "posts", "outage")
+OUTAGE_SECONDS = 10
+# After the brokers acknowledge records again.
+POST_LIMIT_SECONDS = 1.5
+READING_LIMIT_SECONDS = 15
 PARTITIONS = 12
 CONNECTIONS = 64
 # Brokers that outlive a run have topics of their own for each.
@@ -141,6 +146,10 @@ class Stream:
             raise SystemExit("the leader has changed, or decisions came twice: this turn measures nothing")
         return figures
 
+    def send(self, line: str) -> None:
+        """Returns when the brokers have the payment."""
+        self._produce(TOPICS["payments"], [(json.loads(line)["user_id"], line)], rate=float("inf"))
+
     def _produce(self, topic: str, records: list[tuple[str, str]], rate: float) -> None:
         began = time.monotonic()
         for first in range(0, len(records), 100):
@@ -206,12 +215,53 @@ def single_posts(customers: int, seconds: float) -> Figures:
     return {"in a produce request": records / requests, "a second": records / elapsed, "not read in time": unread}
 
 
-def start_mock_brokers(stack: ExitStack) -> str:
+def outage(stream: Stream, mock: subprocess.Popen[str], customers: int) -> Figures:
+    """All times count from the end of the outage."""
+    connection = Connection(0, "REDOUBT_INGEST_TOKEN")
+    reader = Connection()
+    line = payment(random.randrange(customers))
+
+    def is_posted() -> bool:
+        body = payment(random.randrange(customers), is_bare=True)
+        return connection.ask_once("POST", "/transactions", body)[0] < 300
+
+    def is_read() -> bool:
+        return reader.ask_once("GET", f"/transactions/{json.loads(line)['reference']}")[0] == 200
+
+    def seconds_until(holds: Callable[[], bool]) -> float:
+        while not holds():
+            if time.monotonic() > ended + 300:
+                raise SystemExit("the nodes have not returned to the brokers in five minutes")
+            time.sleep(0.05)
+        return time.monotonic() - ended
+
+    mock.send_signal(signal.SIGSTOP)
+    try:
+        end = time.monotonic() + OUTAGE_SECONDS
+        while time.monotonic() < end:
+            is_posted()
+            time.sleep(0.1)
+    finally:
+        mock.send_signal(signal.SIGCONT)
+    ended = time.monotonic()
+    with ThreadPoolExecutor(1) as pool:
+        posted = pool.submit(seconds_until, is_posted)
+        stream.send(line)
+        acknowledged = time.monotonic() - ended
+        read = seconds_until(is_read)
+    return {
+        "a plain producer's record is acknowledged": acknowledged,
+        f"a POST is taken (limit {POST_LIMIT_SECONDS} more)": posted.result(),
+        f"the record is read (limit {READING_LIMIT_SECONDS} more)": read,
+    }
+
+
+def start_mock_brokers(stack: ExitStack) -> tuple[subprocess.Popen[str], str]:
     command = [str(PROGRAM), "kafka", "mock", *(f"--topic={topic}:{PARTITIONS}" for topic in TOPICS.values())]
     mock = stack.enter_context(subprocess.Popen(command, stdout=subprocess.PIPE, text=True))
     stack.callback(mock.terminate)
     assert mock.stdout
-    return str(mock.stdout.readline().strip())
+    return mock, str(mock.stdout.readline().strip())
 
 
 def main() -> None:
@@ -229,11 +279,11 @@ def main() -> None:
     with ExitStack() as stack:
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="redoubt-kafka.")))
         folder.chmod(0o711)
-        brokers = options.brokers or start_mock_brokers(stack)
+        mock, brokers = (None, options.brokers) if options.brokers else start_mock_brokers(stack)
         shop = ShopCluster(folder / "kafka", PROGRAM, 0, False, options.customers)
         reference = ShopCluster(folder / "batches", PROGRAM, 10, False, options.customers)
         use_kafka(shop, brokers)
-        compared = [part for part in options.only if part != "posts"]
+        compared = [part for part in options.only if part not in ("posts", "outage")]
         for cluster in [shop, reference] if compared else [shop]:
             cluster.has_cookbook = False
             stack.callback(cluster.stop, wipes=True)
@@ -243,11 +293,17 @@ def main() -> None:
         stack.callback(stream.close)
         for part in compared:
             compare(part, stream, reference, options)
+        os.environ.update(shop.environment)
         if "posts" in options.only:
-            os.environ.update(shop.environment)
             rounds = [single_posts(options.customers, seconds=5) for _ in range(options.rounds)]
             for figure in rounds[0]:
                 print(f"posts, payments {figure}: {spread([figures[figure] for figures in rounds])}")
+        if "outage" in options.only and not mock:
+            print("outage is left out: it needs mock brokers")
+        elif "outage" in options.only and mock:
+            rounds = [outage(stream, mock, options.customers) for _ in range(options.rounds)]
+            for figure in rounds[0]:
+                print(f"outage, seconds until {figure}: {spread([figures[figure] for figures in rounds])}")
 
 
 if __name__ == "__main__":
