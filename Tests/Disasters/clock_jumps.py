@@ -68,6 +68,11 @@ def _move_all(world: World, seconds: int) -> None:
     # The nodes compare their clocks every second, and keep the time that they last agreed on until then.
     sleep(3)
     world.cluster.wait_healthy()
-    (key,) = world.work.pay(1)
-    accepted = datetime.fromisoformat(world.cluster.call("GET", f"/transactions/{key}")["accepted_at"])
-    assert (accepted - datetime.now(UTC)).total_seconds() > seconds - 90, f"the cluster's time is still {accepted}"
+
+    def has_moved() -> bool:
+        before = datetime.now(UTC)
+        (key,) = world.work.pay(1)
+        accepted = datetime.fromisoformat(world.cluster.call("GET", f"/transactions/{key}")["accepted_at"])
+        return (accepted - before).total_seconds() > seconds - 90
+
+    world.cluster.wait("the cluster's time has moved", has_moved)

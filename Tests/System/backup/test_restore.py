@@ -5,22 +5,32 @@ import shutil
 import subprocess
 import time
 
-from clusters import Cluster, ClusterTest
+from clusters import NODES, Cluster, ClusterTest
 from programs import IS_SHORT, PROGRAM, only_full
-from waiting import eventually, in_time
+from waiting import eventually
 
 
 class Restores(ClusterTest):
-    def test_the_loss_of_all_nodes_costs_ten_seconds_at_most(self) -> None:
-        cluster, losses = self.start(), []
+    def wait_for_shipment(self, cluster: Cluster) -> None:
+        """Of what is committed now. Payments go on, but too few to fill a file, so only their age can cause it."""
+        index = max(cluster.ask("GET", "/cluster", node=node)["commit_index"] for node in NODES)
+        eventually(
+            "a shipment", lambda: cluster.pay(1) and (cluster.redoubt("backup", "status")["log"]["index"] or 0) >= index
+        )
+
+    def test_the_loss_of_all_nodes_costs_only_what_was_not_shipped_yet(self) -> None:
+        cluster = self.start(backup={"log_seconds": 2})
         for _ in range(1 if IS_SHORT else 5):
             cluster.wait_for("full")
+            cluster.pay(20)
+            self.wait_for_shipment(cluster)
             with cluster.load() as acknowledged:
-                time.sleep(random.uniform(10.5, 15))
+                eventually("payments", lambda: len(acknowledged) >= 200)
+                shipped = set(acknowledged.copy())
+                self.wait_for_shipment(cluster)
                 cluster.ask("POST", "/cluster/backup")
                 time.sleep(random.uniform(0, 1.5))
                 cluster.kill_all()
-                end = time.time()
             # The old cluster can't add to its backup from here on.
             self.target = self.target.rename(self.folder / f"after-{cluster.name}")
             source = ["--from", self.target, "--cluster", cluster.name]
@@ -34,11 +44,8 @@ class Restores(ClusterTest):
             cluster = self.cluster()
             self.assertIn(f"Digest: {expected}-", cluster.script("restore", *source, "--keys", keys))
             self.assertGreater(cluster.digest()[0], index + 1_000_000)
-            newest = f"SELECT txn(id) FROM transactions ORDER BY log_index DESC LIMIT {len(acknowledged) + 100}"
-            kept = set(cluster.query(newest).decode().split())
-            losses.append(end - min([end] + [at for payment, at in acknowledged.items() if payment not in kept]))
-            in_time("shipping a payment", losses[-1], 10)
-        print("seconds lost:", " ".join(f"{loss:.1f}" for loss in sorted(losses)))
+            kept = set(cluster.query("SELECT txn(id) FROM transactions").decode().split())
+            self.assertEqual(shipped - kept, set())
         cluster.pay(5)
         # The history is read across the entries that the restore has skipped.
         stored = cluster.redoubt("verify")["transactions"]

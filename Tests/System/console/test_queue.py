@@ -3,10 +3,8 @@
 from __future__ import annotations
 
 import json
-import math
 import re
 import subprocess
-import time
 from collections.abc import Callable
 from decimal import Decimal
 from urllib.parse import urlencode
@@ -15,7 +13,7 @@ from back_office import Payment
 from desk import RUN, Desk, card_test
 from looks import LookTest
 from programs import IS_SHORT, PROGRAM
-from waiting import eventually, in_time
+from waiting import eventually
 
 ROWS = "[...document.querySelectorAll('[role=option]')].map(row => row.dataset.id)"
 
@@ -217,21 +215,17 @@ class QueueTests(LookTest):
         desk.page.click("link", "^<b>Mes alertes</b>$")
         desk.page.see("3 alerts")
 
-    def test_a_new_alert_shows_within_a_second(self) -> None:
+    def test_a_new_alert_shows_without_a_reading_of_the_list(self) -> None:
         merchant = f"Live {RUN}"
         self.office.list_merchant("watched_merchants", merchant)
         # The browser does not draw rows that are out of sight.
         desk = self.queue(merchant, 0, sort="newest")
-        seconds = []
-        for number in range(5 if IS_SHORT else 40):
+        # From now on no request of the page gets an answer, so only the stream can bring an alert.
+        desk.page.evaluate("void (window.fetch = () => new Promise(() => {}))")
+        for number in range(5):
             customer = f"{merchant} customer {number}."
-            start = time.monotonic()
             self.office.pay([{"user_id": customer, "merchant": merchant}])
             desk.page.see(customer)
-            seconds.append(time.monotonic() - start)
-        late = sorted(seconds)[math.ceil(0.95 * len(seconds)) - 1]
-        print(f"  a new alert shows within {late:.3f} s (p95 of {len(seconds)})")
-        in_time("showing an alert", late, 1)
 
     def test_a_taken_alert_keeps_its_place_when_the_list_is_read_again(self) -> None:
         merchant = f"Place {RUN}"

@@ -189,7 +189,7 @@ class Damage(ClusterTest):
         self.assertIn("no majority shows which is right", dispute[0])
         self.assertIn("--from", cluster.refusal("cluster", "repair", bad))
         cluster.redoubt("cluster", "repair", bad, "--from", good)
-        eventually("the replacement", lambda: replacement.poll() is not None, 45)
+        eventually("the replacement", lambda: replacement.poll() is not None)
         self.assertEqual((replacement.returncode, problems(cluster, good)), (0, []))
         changed = [cluster.query("SELECT count(*) FROM transactions WHERE score = 0.125", node) for node in NODES]
         self.assertEqual(changed, [b"0\n"] * 3)

@@ -6,7 +6,7 @@ import subprocess
 
 from clusters import NODES, Cluster, ClusterTest
 from programs import REPOSITORY, only_full
-from waiting import eventually
+from waiting import after_long_work, eventually
 
 # The transaction that wrote the oldest payment.
 OLDEST = "SELECT xmin FROM transactions ORDER BY id LIMIT 1"
@@ -87,6 +87,6 @@ class Pieces(ClusterTest):
             crash(cluster, away)
             self.assertTrue(half_installed(cluster, away))
             cluster.shell(f"start_node {away}")
-            eventually("no pieces", lambda: not pieces.exists(), 180)
+            after_long_work("no pieces", lambda: not pieces.exists())
         self.assertEqual(cluster.query(OLDEST, away).strip(), writer)
         self.assertTrue(cluster.redoubt("verify", "--full")["equal"])

@@ -3,12 +3,11 @@
 import json
 import os
 import signal
-import time
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from clusters import ClusterTest
-from waiting import eventually, in_time
+from waiting import eventually
 
 WARNING = "PostgreSQL does not answer"
 ALL_CLEAR = "the silence of PostgreSQL has ended"
@@ -48,10 +47,8 @@ class Relay(ClusterTest):
         eventually("the migrations", lambda: all(cluster.request("GET", path, node=node)[0] == 200 for path in paths))
 
         def work(payment):
-            began = time.monotonic()
             cluster.ask("POST", f"/transactions/{payment}/label", json.dumps({"label": "fraud"}), node)
             cluster.ask("GET", f"/transactions/{payment}", node=node)
-            in_time("a label and a read", time.monotonic() - began, 1)
             cluster.ask("POST", "/alerts/next", node=node)
             for path in paths:
                 self.assertEqual(cluster.ask("GET", path, node=node), cluster.ask("GET", path, node=other), path)

@@ -12,10 +12,9 @@ from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
 
-from guest import PATIENCE_SECONDS
 from machines import Client, Machine, ThisMachine, boot, has_engine, need_debian_and_micromamba, need_guest
 from programs import REPOSITORY, free_port, run
-from waiting import eventually
+from waiting import after_long_work, eventually
 
 PAGE = (REPOSITORY / "docs/operate/containers.md").read_text()
 MIB = 2**20
@@ -125,9 +124,7 @@ class TestContainers(unittest.TestCase):
             "/labels", lines=[{"transaction_id": one["transaction_id"], "label": "fraud"} for one in frauds]
         )
         reason = "raise the memory limit"
-        eventually(
-            "the end of the training", lambda: reason in json.dumps(self.client.ask("/models")), PATIENCE_SECONDS
-        )
+        after_long_work("the end of the training", lambda: reason in json.dumps(self.client.ask("/models")))
         for number, node in enumerate(nodes, 1):
             self.assertIn("decision", self.client.pay(number))
             state = self.inspect(node)["State"]

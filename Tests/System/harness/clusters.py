@@ -174,12 +174,15 @@ class Cluster:
                     with suppress(FileNotFoundError):
                         yield file, file.read_bytes()
 
+    def all_run(self) -> bool:
+        return all(runs(self.pid(node)) for node in NODES)
+
     def terminate(self) -> float:
         """Sends SIGTERM to all nodes. Returns the seconds until the last has ended."""
         began, pids = time.monotonic(), [self.pid(node) for node in NODES]
         for pid in pids:
             os.kill(pid, signal.SIGTERM)
-        eventually("the end of all nodes", lambda: not any(map(runs, pids)), 20)
+        eventually("the end of all nodes", lambda: not any(map(runs, pids)))
         return time.monotonic() - began
 
     def kill_all(self) -> None:
@@ -303,5 +306,5 @@ class SharedClusterTest(ClusterTest):
         super().setUp()
         self.nodes = shared_cluster(*self.OPTIONS)
         self._clusters.append(self.nodes)
-        if not all(runs(self.nodes.pid(node)) for node in NODES):
+        if not self.nodes.all_run():
             self.nodes.script("up", "--no-sample")

@@ -16,7 +16,7 @@ from typing import Any
 from clusters import Cluster
 from histories import ImportTest, read_lines, write_lines
 from programs import PROGRAM, only_full
-from waiting import eventually
+from waiting import after_long_work, eventually
 
 DAYS, USERS = 60, 1_000
 # So little memory that repetitions are found in PostgreSQL.
@@ -166,7 +166,7 @@ class Lived(ImportTest):
                 process.send_signal(signal.SIGSTOP)
                 return count >= payments * stored
 
-            eventually("a part of the payments", has_stored, 300)
+            after_long_work("a part of the payments", has_stored)
             return process
 
         start(0.2).kill()

@@ -22,7 +22,7 @@ from urllib.parse import quote
 from clusters import NODES, Cluster
 from histories import ImportTest, read_lines, write_lines
 from programs import PROGRAM, only_full
-from waiting import eventually
+from waiting import after_long_work, eventually
 
 Payment = dict[str, Any]
 
@@ -237,8 +237,8 @@ class Undo(ImportTest):
             self.assertEqual(cluster.redoubt("imports", "list")["undo"], {"deleting": ["wrong"], "paused": False})
             cluster.script("start", leader)
 
-            eventually("the end of the deletions", lambda: self.rebuilds(cluster), 600)
-            eventually("the first new profiles", lambda: None in profiles(cluster, watched).values(), 600)
+            after_long_work("the end of the deletions", lambda: self.rebuilds(cluster))
+            after_long_work("the first new profiles", lambda: None in profiles(cluster, watched).values())
             rebuilds, paid = self.rebuilds(cluster), len(live)
             leader = self.kill_leader(cluster)
             eventually("the next leader's rebuild", lambda: self.rebuilds(cluster) > rebuilds)

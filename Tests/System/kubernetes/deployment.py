@@ -19,7 +19,7 @@ from typing import Any, ClassVar
 from kubelet import Kubelet
 from pod import Pod
 from programs import REPOSITORY, run
-from waiting import eventually
+from waiting import after_long_work, eventually
 
 MANIFESTS = REPOSITORY / "packaging/kubernetes"
 
@@ -100,7 +100,7 @@ class DeploymentTest(unittest.TestCase):
         while not self.stop.wait(0.03):
             key = f"order-{len(self.acknowledged)}"
             body = json.dumps(usual | {"user_id": key})
-            answer = eventually("a payment", partial(self.ask, "/transactions", body, key), 400)
+            answer = after_long_work("a payment", partial(self.ask, "/transactions", body, key))
             self.acknowledged.add(answer["transaction_id"])
 
     def see_payments(self) -> None:

@@ -7,7 +7,6 @@ import json
 import shutil
 import socket
 import threading
-import time
 import unittest
 from contextlib import closing, suppress
 from typing import ClassVar
@@ -16,7 +15,7 @@ from urllib.parse import quote
 from control_plane import APPS, ControlledKubelet
 from deployment import MANIFESTS, DeploymentTest
 from programs import REPOSITORY, only_full, run
-from waiting import eventually
+from waiting import consistently, eventually
 
 # Each pod takes a step of a rollout within this time.
 STEP_SECONDS = 15
@@ -106,7 +105,7 @@ class Controllers(DeploymentTest):
         pods = list(self.kubelet.pods.values())
         self.apply("log_level: loud")
         eventually("a pod that does not start", lambda: any(pod.restarts for pod in self.kubelet.pods.values()))
-        time.sleep(STEP_SECONDS)
+        consistently("no other pod is taken", lambda: sum(pod.is_deleted for pod in pods) <= 1, STEP_SECONDS)
         self.kubelet.api.kubectl("rollout", "undo", "statefulset/redoubt")
         self.rollout_status()
         self.assertEqual(sum(pod.is_deleted for pod in pods), 1)

@@ -73,10 +73,18 @@ class AccessTest(ClusterTest):
         self.nodes.redoubt("token", "lift", "--subject", "eve")
         self.everywhere(other, 200)
 
-        until = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + 4))
-        self.assertEqual(self.send(self.ada, "POST", "/revocations", {"token_id": "short", "until": until})[0], 200)
+        self.assertEqual(self.post_with_near_end("/revocations", {"token_id": "short"})[0], 200)
         eventually("the end of an entry", lambda: len(self.nodes.ask("GET", "/revocations")["revocations"]) == 1)
         return leaked
+
+    def post_with_near_end(self, path: str, body: dict[str, Any]) -> tuple[int, Any]:
+        """As Ada. On a busy machine the end may have passed when the request arrives, so a later one is tried then."""
+        for seconds in (5, 60):
+            until = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + seconds))
+            status, answer = self.send(self.ada, "POST", path, body | {"until": until})
+            if status != 422:
+                break
+        return status, answer
 
     def refuse_bad_input(self) -> None:
         bodies: list[dict[str, str]] = [
@@ -149,8 +157,7 @@ class AccessTest(ClusterTest):
 
     def override(self) -> None:
         nodes, ada = self.nodes, self.ada
-        until = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + 5))
-        _, answer = self.send(ada, "POST", "/lists/blocked/entries", {"entries": ["short"], "until": until})
+        _, answer = self.post_with_near_end("/lists/blocked/entries", {"entries": ["short"]})
         request = answer["approval"]
         self.assertEqual(self.send(ada, "POST", f"/approvals/{request}/emergency", {"reason": " "})[0], 422)
         self.assertEqual(self.send(self.bob, "POST", f"/approvals/{request}/emergency", {"reason": "night"})[0], 403)

@@ -109,6 +109,8 @@ class Tokens(ClusterTest):
         settings = {
             "issuer": provider.issuer,
             "audience": "redoubt",
+            # So only a token with an unknown key makes a node read the keys again.
+            "refresh_seconds": 3_600,
             "roles_claim": "bank.groups",
             "roles": {"viewer": ["staff"], "supervisor": ["fraud-leads"]},
             "console": {"client_id": "redoubt", "client_secret": str(secret)},
@@ -132,7 +134,7 @@ class Tokens(ClusterTest):
             self.assertEqual(statuses(cluster, unseen), {200})
         with self.subTest("the provider has a new key"), provider.running(log := self.folder / "second.log"):
             new = provider.token("ada")
-            eventually("the new key", lambda: statuses(cluster, new) == {200}, 30)
+            eventually("the new key", lambda: statuses(cluster, new) == {200})
             self.assertEqual(statuses(cluster, old), {401})
             for _ in range(30):
                 self.assertEqual(send(cluster, old, "/cluster")[0], 401)
@@ -186,9 +188,9 @@ class Tokens(ClusterTest):
         cluster.run("openssl", "pkey", "-in", private, "-pubout", "-out", public)
         words = ["--subject", "till-7", "--role", "ingest", "--algorithm", "eddsa", "--kid", "2027", "--key", private]
         token = cluster.run(PROGRAM, "token", "mint", *words).strip()
-        eventually("the new key", lambda: statuses(cluster, token) == {200}, 30)
+        eventually("the new key", lambda: statuses(cluster, token) == {200})
         public.unlink()
-        eventually("the end of the key", lambda: statuses(cluster, token) == {401}, 30)
+        eventually("the end of the key", lambda: statuses(cluster, token) == {401})
 
     def other_sources(self, cluster: Cluster, key_set: bytes, token: str) -> None:
         file = self.folder / "public/keys.json"
@@ -218,10 +220,10 @@ class Tokens(ClusterTest):
         # Node 3 does not trust the certificate.
         self.assertEqual((answers(), stale()), ([200, 200, 401], [0, 0, 1]))
         file.write_bytes(key_set[:50])
-        eventually("the fault", lambda: stale() == [1, 1, 1], 30)
+        eventually("the fault", lambda: stale() == [1, 1, 1])
         self.assertEqual(answers(), [200, 200, 401])
         file.write_text('{"keys": []}')
-        eventually("the end of the key", lambda: answers() == [401, 401, 401], 30)
+        eventually("the end of the key", lambda: answers() == [401, 401, 401])
 
     def sign_on(self, cluster: Cluster, provider: Provider) -> None:
         # No node has the provider's key yet, or has got it just now. The first request waits for it, with its body.

@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from programs import free_port
-from waiting import eventually
+from waiting import after_long_work, eventually
 
 if "KAFKA_HOME" not in os.environ:
     raise unittest.SkipTest("needs Apache Kafka in KAFKA_HOME")
@@ -65,7 +65,7 @@ class Brokers:
             with (self._folder / f"{number}.log").open("a") as log:
                 command = [*JAVA, "kafka.Kafka", self._folder / f"{number}.properties"]
                 self._processes[number] = subprocess.Popen(command, stdout=log, stderr=log)
-        eventually("brokers in sync", lambda: all(self._are_in_sync() for _ in range(5)), 180)
+        after_long_work("brokers in sync", lambda: all(self._are_in_sync() for _ in range(5)))
 
     def _are_in_sync(self) -> bool:
         try:

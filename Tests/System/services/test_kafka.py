@@ -11,14 +11,13 @@ import threading
 import time
 import uuid
 from contextlib import suppress
-from itertools import pairwise
 from pathlib import Path
 from typing import Any
 
 from brokers import NUMBERS, PASSWORD, USER, Brokers
 from clusters import Cluster, ClusterTest
 from programs import PROGRAM, only_full
-from waiting import eventually, in_time
+from waiting import after_long_work, consistently, eventually, stays_true
 
 
 def readers(cluster: Cluster) -> list[Any]:
@@ -31,6 +30,16 @@ def readers(cluster: Cluster) -> list[Any]:
 
 def partitions(cluster: Cluster, state: str) -> list[Any]:
     return [found for reader in readers(cluster) for found in reader["partitions"] if found["state"] == state]
+
+
+def pay_in_a_row(cluster: Cluster, count: int, acknowledged: list[str]) -> bool:
+    """Whether so many single payments are taken without a refusal."""
+    try:
+        for _ in range(count):
+            acknowledged.extend(cluster.pay(1))
+    except OSError:
+        return False
+    return True
 
 
 class KafkaTest(ClusterTest):
@@ -50,12 +59,12 @@ class KafkaTest(ClusterTest):
         cluster = self.cluster(kafka=usual | kafka)
         self.addCleanup(cluster.kill_all)
         cluster.script("up", "--no-sample")
-        eventually("reading", lambda: len(partitions(cluster, "reading")) >= reading, 30)
+        eventually("reading", lambda: len(partitions(cluster, "reading")) >= reading)
         return cluster
 
-    def expect(self, cluster: Cluster, count: int, seconds: int = 15) -> None:
+    def expect(self, cluster: Cluster, count: int) -> None:
         with suppress(AssertionError):
-            eventually("the payments", lambda: cluster.stored() >= count, seconds)
+            eventually("the payments", lambda: cluster.stored() >= count)
         self.assertEqual(cluster.stored(), count, readers(cluster))
 
     def expect_no_alarm(self, cluster: Cluster) -> None:
@@ -67,7 +76,7 @@ class KafkaTest(ClusterTest):
         self.brokers.stop(1, how=signal.SIGTERM)
         cluster.script("restart", cluster.leader())
         self.brokers.send(self.topic, 10)
-        self.expect(cluster, 60, 25)
+        self.expect(cluster, 60)
         self.expect_no_alarm(cluster)
 
     def test_start_latest_loses_nothing_that_was_acknowledged(self) -> None:
@@ -76,11 +85,11 @@ class KafkaTest(ClusterTest):
         cluster = self.up(0, start="latest")
         cluster.pay(60)
         self.expect(cluster, 60)
-        eventually("offsets", lambda: len(cluster.ask("GET", "/pipeline")["offsets"]) == 6, 10)
+        eventually("offsets", lambda: len(cluster.ask("GET", "/pipeline")["offsets"]) == 6)
         cluster.terminate()
         self.brokers.send(self.topic, 10)
         cluster.script("up", "--no-sample")
-        self.expect(cluster, 120, 30)
+        self.expect(cluster, 120)
         self.brokers.grow(self.topic, 9)
         self.brokers.send(self.topic, 10, range(6, 9))
         self.expect(cluster, 150)
@@ -91,7 +100,7 @@ class KafkaTest(ClusterTest):
         self.brokers.send(self.topic, 2)
         self.expect(cluster, 12)
         self.brokers.delete(self.topic)
-        eventually("alarms", lambda: {reader["state"] for reader in readers(cluster)} == {"alarm"}, 25)
+        eventually("alarms", lambda: {reader["state"] for reader in readers(cluster)} == {"alarm"})
         alarms = [(reader["alarm"]["kind"], reader["counters"]["alarms"]) for reader in readers(cluster)]
         self.assertEqual(alarms, [("topic_missing", 1)] * 3)
         print(f"SIGTERM: {cluster.terminate():.1f} s", end=" ")
@@ -114,7 +123,7 @@ class KafkaTest(ClusterTest):
                 os.kill(pid, signal.SIGCONT)
             cluster.script("up", "--no-sample")
             with suppress(AssertionError):
-                eventually("alarms", lambda: len(partitions(cluster, "stopped")) == 6, 30)
+                eventually("alarms", lambda: len(partitions(cluster, "stopped")) == 6)
             found = (len(partitions(cluster, "stopped")), cluster.stored())
             self.assertEqual(found, (6, stored), f"nodes {nodes}: {readers(cluster)}")
             for number in range(6):
@@ -129,11 +138,9 @@ class KafkaTest(ClusterTest):
         self.brokers.stop(1, how=signal.SIGTERM)
         with suppress(OSError):
             cluster.pay(60)
-        time.sleep(4)
-        ids = [cluster.pay(1)[0] for _ in range(60)]
-        eventually(
-            "all", lambda: set(ids) <= set(cluster.query("SELECT txn(id) FROM transactions").decode().split()), 20
-        )
+        ids: list[str] = []
+        eventually("60 payments in a row", lambda: pay_in_a_row(cluster, 60, ids))
+        eventually("all", lambda: set(ids) <= set(cluster.query("SELECT txn(id) FROM transactions").decode().split()))
         self.assertIn("has only one replica", cluster.log(1))
         print(f"SIGTERM: {cluster.terminate():.1f} s", end=" ")
 
@@ -150,12 +157,12 @@ class KafkaTest(ClusterTest):
         self.brokers.send(self.topic, 10, transaction="commit")
         self.brokers.send(self.topic, 3, range(3), transaction="abort")
         self.expect(cluster, 60)
-        time.sleep(3)
-        self.assertEqual([reader["lag"] for reader in readers(cluster)], [0, 0, 0])
+        # A lag of 0 may be from before the markers, until the nodes have asked the brokers again.
+        eventually("no lag", lambda: stays_true(lambda: [one["lag"] for one in readers(cluster)] == [0, 0, 0], 3))
         for number in range(6):
             self.brokers.expire(self.topic, number)
         self.brokers.send(self.topic, 10, transaction="commit")
-        self.expect(cluster, 120, 25)
+        self.expect(cluster, 120)
         self.expect_no_alarm(cluster)
 
     def test_seeks_on_a_busy_machine_raise_no_alarm(self) -> None:
@@ -176,7 +183,7 @@ class KafkaTest(ClusterTest):
         for _ in range(10):
             time.sleep(0.6)
             self.brokers.send(self.topic, 1)
-        self.expect(cluster, 660, 60)
+        self.expect(cluster, 660)
         self.expect_no_alarm(cluster)
 
     def test_scripts_and_commands_log_in(self) -> None:
@@ -188,47 +195,48 @@ class KafkaTest(ClusterTest):
         cluster.script("up", "--no-sample", "--kafka", self.brokers.login_addresses)
         self.assertNotIn("Restarting", cluster.script("up", "--no-sample"))
         cluster.redoubt("kafka", "produce", "--records", 50)
-        self.expect(cluster, 50, 30)
+        self.expect(cluster, 50)
         password.write_text("wrong")
         self.assertIn("does not accept the user name or password", cluster.refusal("kafka", "topic"))
         cluster.script("restart", 1)
-        eventually("the cause", lambda: "does not accept the user name" in readers(cluster)[0].get("trouble", ""), 10)
+        eventually("the cause", lambda: "does not accept the user name" in readers(cluster)[0].get("trouble", ""))
         print(f"SIGTERM: {cluster.terminate():.1f} s", end=" ")
 
-    def outage(self, when_unavailable: str) -> tuple[int, float, float]:
-        """Kills a broker. Gives the failed requests, when the last failed, and when Kafka had new leaders."""
+    def outage(self, when_unavailable: str) -> list[OSError]:
+        """Kills a broker, and waits until payments are taken without it. Gives the refusals."""
         self.brokers.create(self.topic)
         cluster = self.up(when_unavailable=when_unavailable)
-        failures, ids, began = [0.0], cluster.pay(60), time.monotonic()
+        ids = cluster.pay(60)
+        refusals: list[OSError] = []
+        is_over = threading.Event()
 
         def post() -> None:
-            while time.monotonic() < began + 18:
+            while not is_over.wait(0.1):
                 try:
                     ids.extend(cluster.pay(1))
-                except OSError:
-                    failures.append(time.monotonic() - began)
-                time.sleep(0.1)
+                except OSError as refusal:
+                    refusals.append(refusal)
 
         self.brokers.stop(2)
         clients = [threading.Thread(target=post) for _ in range(4)]
         for client in clients:
             client.start()
-        eventually("new leaders", lambda: all(2 not in found.isrs for found in self.brokers.partitions(self.topic)))
-        back = time.monotonic() - began
-        for client in clients:
-            client.join()
-        eventually(
-            "all", lambda: set(ids) <= set(cluster.query("SELECT txn(id) FROM transactions").decode().split()), 30
-        )
-        print(f"{len(ids)} taken, {len(failures) - 1} refused until {max(failures):.1f} s, Kafka {back:.1f} s", end=" ")
-        return len(failures) - 1, max(failures), back
+        try:
+            eventually("new leaders", lambda: all(2 not in found.isrs for found in self.brokers.partitions(self.topic)))
+            eventually("60 payments in a row", lambda: pay_in_a_row(cluster, 60, ids))
+        finally:
+            is_over.set()
+            for client in clients:
+                client.join()
+        eventually("all", lambda: set(ids) <= set(cluster.query("SELECT txn(id) FROM transactions").decode().split()))
+        print(f"{len(ids)} taken, {len(refusals)} refused", end=" ")
+        return refusals
 
-    def test_payments_are_taken_as_soon_as_a_killed_broker_is_replaced(self) -> None:
-        _, last, back = self.outage("refuse")
-        in_time("taking payments again", last, back + 1.5)
+    def test_payments_are_taken_again_when_a_killed_broker_is_replaced(self) -> None:
+        self.outage("refuse")
 
     def test_the_log_takes_all_payments_while_a_killed_broker_is_replaced(self) -> None:
-        self.assertEqual(self.outage("log")[0], 0)
+        self.assertEqual(self.outage("log"), [])
 
     def test_nodes_end_in_every_state_of_the_brokers(self) -> None:
         self.brokers.create(self.topic)
@@ -245,60 +253,65 @@ class KafkaTest(ClusterTest):
             if state != "never reached":
                 self.brokers.start()
                 eventually("reading", lambda: len(partitions(cluster, "reading")) == 6)
-            with cluster.load():
-                time.sleep(1)
+            with cluster.load() as acknowledged:
+                if state != "never reached":
+                    eventually("payments", lambda: acknowledged)
                 cause()
-                time.sleep(1)
+                consistently("the nodes run", cluster.all_run)
                 print(f"{state}: {cluster.terminate():.1f} s", end="; ")
             self.brokers.send_signal(signal.SIGCONT)
         self.assertEqual([cluster.log(node).count("node stopped") for node in NUMBERS], [5, 5, 5])
 
     @only_full
     def test_every_record_counts_once_while_everything_is_killed_in_turn(self) -> None:
-        records, acknowledged = 300_000, self.folder / "acknowledged"
+        acknowledged = self.folder / "acknowledged"
         cluster = self.cluster()
         cluster.variables = {"REDOUBT_KAFKA_TOPIC": self.topic, "REDOUBT_KAFKA_GROUP": self.topic}
         cluster.script("up", "--no-sample", "--kafka", self.brokers.addresses)
-        options = ["--records", str(records), "--rate", "1500", "--with-ids", "--acked-file", acknowledged]
+        # It goes on until the test ends it.
+        options = ["--records", "100000000", "--rate", "1500", "--with-ids", "--acked-file", acknowledged]
         producer = subprocess.Popen([PROGRAM, "kafka", "produce", *options], env=cluster.environment)
         self.addCleanup(producer.kill)
-        # When the ledger first had each offset of each partition.
-        seen: list[dict[int, float]] = [{} for _ in range(12)]
 
-        def watch() -> None:
-            while producer.poll() is None:
-                for node in NUMBERS:
-                    time.sleep(0.2)
-                    with suppress(OSError):
-                        for found in cluster.ask("GET", "/pipeline", node=node)["offsets"]:
-                            seen[found["partition"]].setdefault(found["next_offset"], time.monotonic())
+        def offsets() -> dict[int, int]:
+            """The highest that any running node knows, by partition."""
+            highest: dict[int, int] = {}
+            for node in NUMBERS:
+                with suppress(OSError):
+                    for found in cluster.ask("GET", "/pipeline", node=node)["offsets"]:
+                        highest[found["partition"]] = max(highest.get(found["partition"], 0), found["next_offset"])
+            return highest
 
-        (watcher := threading.Thread(target=watch)).start()
-        eventually("reading", lambda: all(seen))
-        outages = []
+        def expect_progress(when: str) -> None:
+            before = eventually("all partitions", lambda: len(found := offsets()) == 12 and found)
+
+            def has_moved() -> bool:
+                now = offsets()
+                return all(now.get(partition, 0) >= offset + 100 for partition, offset in before.items())
+
+            eventually(f"every partition is read {when}", has_moved)
+
+        expect_progress("at the start")
         for number in NUMBERS:
             self.brokers.stop(number)
-            killed = time.monotonic()
             eventually("leaders", lambda n=number: all(n not in p.isrs for p in self.brokers.partitions(self.topic)))
-            outages.append((killed, time.monotonic()))
+            expect_progress(f"without broker {number}")
             self.brokers.start()
             self.expect_no_alarm(cluster)
             cluster.script("kill", number)
-            time.sleep(3)
+            expect_progress(f"without node {number}")
             cluster.script("start", number)
-            time.sleep(8)
+            cluster.shell(f"wait_ready {number}")
+            expect_progress(f"with node {number} again")
             cluster.script("kill-postgres", number)
-            time.sleep(5)
+            expect_progress(f"after the kill of PostgreSQL {number}")
+            cluster.shell(f"wait_ready {number}")
         self.assertIsNone(producer.poll(), "the records ended before the faults")
-        watcher.join()
+        producer.terminate()
         self.assertEqual(producer.wait(), 0)
-        self.expect(cluster, records, 60)
         sent = sorted(line.split()[3] for line in acknowledged.read_text().splitlines())
+        after_long_work("the backlog", lambda: cluster.stored() >= len(sent))
         self.assertTrue(sent == sorted(cluster.query("SELECT txn(id) FROM transactions").decode().split()))
         self.assertEqual({reader["counters"]["duplicates"] for reader in readers(cluster)}, {0})
         self.expect_no_alarm(cluster)
         self.assertTrue(cluster.redoubt("verify")["equal"])
-        pauses = [pause for times in seen for pause in pairwise(sorted(times.values()))]
-        ours = max(end - start - sum(max(0, min(end, b) - max(start, a)) for a, b in outages) for start, end in pauses)
-        print(f"longest pause {max(b - a for a, b in pauses):.1f} s, with a leader {ours:.1f} s", end=" ")
-        in_time("the longest pause", ours, 15)

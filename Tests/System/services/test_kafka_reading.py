@@ -29,7 +29,7 @@ class ReadingTest(ClusterTest):
         return int(self.nodes.query(f"SELECT count(*) FROM {table}"))
 
     def test_reports_wait_through_an_election_and_lost_brokers_show(self):
-        nodes = self.nodes = self.cluster(kafka={"topics": TOPICS, "payment_wait_seconds": 25})
+        nodes = self.nodes = self.cluster(kafka={"topics": TOPICS, "payment_wait_seconds": 3_600})
         nodes.script("up", "--no-sample", "--kafka", "mock")
         self.send("outcomes", *({"reference": name, "outcome": "declined"} for name in ("late", "never")))
         self.send("labels", {"reference": "late", "label": "fraud", "source": "bank"})
@@ -38,11 +38,17 @@ class ReadingTest(ClusterTest):
 
         nodes.script("restart", nodes.leader())
         self.send("payments", PAYMENT | {"reference": "late"})
-        eventually("the end of the waits", lambda: self.count("dead_letters") > 0, 90)
+        eventually("the reports of the late payment", lambda: self.count("outcomes") and self.count("labels"))
+        self.assertEqual(self.count("dead_letters"), 0)
+
+        settings = nodes.home / "extra.yaml"
+        settings.write_text(settings.read_text().replace('"payment_wait_seconds": 3600', '"payment_wait_seconds": 1'))
+        nodes.script("up", "--no-sample")
+        eventually("the end of the waits", lambda: self.count("dead_letters") > 0)
         letters = nodes.ask("GET", "/pipeline/dead-letters")["letters"]
         self.assertEqual([(letter["offset"], letter["reason"]) for letter in letters], [(1, "unknown_transaction")])
         self.assertEqual([self.count("outcomes"), self.count("labels")], [1, 1])
-        self.assertEqual(self.backlog()["records"], 0)
+        eventually("no backlog", lambda: self.backlog().get("records") == 0)
         self.assertTrue(nodes.redoubt("verify")["equal"])
 
         os.kill(int((nodes.home / "kafka-mock/pid").read_text()), signal.SIGKILL)

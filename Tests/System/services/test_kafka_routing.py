@@ -40,7 +40,7 @@ class RoutingTest(ClusterTest):
                     found.setdefault(decision["transaction_id"], decision)
                 return set(ids) <= set(found)
 
-            eventually("all decisions", read, 60)
+            eventually("all decisions", read)
         return found
 
     def test_what_got_a_202_is_found_and_not_overtaken(self) -> None:
@@ -55,7 +55,7 @@ class RoutingTest(ClusterTest):
             cluster.ask("POST", f"/transactions/{first}/outcome", '{"outcome": "declined"}', node=3)
             self.assertLess(*(cluster.ask("GET", f"/transactions/{one}", node=2)["log_index"] for one in (first, user)))
 
-        eventually("a payment that is read", lambda: cluster.pay(1) and total("records") > total("unread"), 60)
+        eventually("a payment that is read", lambda: cluster.pay(1) and total("records") > total("unread"))
         for number in range(10):
             check(f"live-{number}")
         for node in NODES:
@@ -83,7 +83,7 @@ class RoutingTest(ClusterTest):
         ids = pay()
         cluster.ask("POST", "/transactions", payment("eve"))
         erasure = cluster.ask("POST", "/users/eve/erasure")["number"]
-        eventually("the purge", lambda: not cluster.ask("GET", f"/erasures/{erasure}")["waiting_for_nodes"], 120)
+        eventually("the purge", lambda: not cluster.ask("GET", f"/erasures/{erasure}")["waiting_for_nodes"])
         with (cluster.home / "extra.yaml").open("a") as file:
             file.write("kafka: {decisions_topic: decisions}\n")
         cluster.script("up", "--no-sample")
@@ -142,7 +142,7 @@ class RoutingTest(ClusterTest):
             )
         self.assertEqual(producer.flush(30), 0)
         own = {user for user, shard in shards.items() if shard == 1}
-        eventually("the records", lambda: cluster.stored() >= len(own), 60)
+        eventually("the records", lambda: cluster.stored() >= len(own))
         self.assertEqual({one["user_id"] for one in cluster.ask("GET", "/transactions")["transactions"]}, own)
         for user in shards:
             code, text = cluster.request("POST", "/transactions", payment(user), node=3)

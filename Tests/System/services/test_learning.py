@@ -6,7 +6,7 @@ from datetime import UTC, datetime
 
 from clusters import ClusterTest
 from programs import PROGRAM, only_full
-from waiting import eventually
+from waiting import after_long_work
 
 RULES = "fields: {shipping: text}\nrules: []\n"
 
@@ -42,7 +42,7 @@ class Learning(ClusterTest):
     @only_full
     def test_the_thirtieth_fraud_brings_a_model_that_reads_own_fields(self):
         cluster = self.taught(enabled=True)
-        eventually("an active model", lambda: cluster.ask("GET", "/models").get("active"), seconds=400)
+        after_long_work("an active model", lambda: cluster.ask("GET", "/models").get("active"))
         self.assertEqual(self.decide(cluster, 1000, "home")["decision"], "approve")
         answer = self.decide(cluster, 1001, "locker")
         self.assertNotEqual(answer["decision"], "approve")
@@ -53,7 +53,7 @@ class Learning(ClusterTest):
     def test_a_rejected_request_waits_no_more(self):
         cluster = self.taught(enabled=True)
         cluster.redoubt("approvals", "on")
-        eventually("a request", lambda: cluster.ask("GET", "/models").get("waiting"), seconds=400)
+        after_long_work("a request", lambda: cluster.ask("GET", "/models").get("waiting"))
         cluster.redoubt("approvals", "reject", 1)
         models = cluster.ask("GET", "/models")
         self.assertEqual((models.get("active"), models.get("waiting")), (None, None))
@@ -73,7 +73,7 @@ class Learning(ClusterTest):
         for number in range(300):
             label = {"label": "legitimate" if number % 15 else "fraud"}
             cluster.ask("POST", f"/transactions/order-{number}/label", json.dumps(label))
-        eventually("a rollback", lambda: cluster.ask("GET", "/models").get("taken_back"), seconds=400)
+        after_long_work("a rollback", lambda: cluster.ask("GET", "/models").get("taken_back"))
         self.assertEqual(cluster.ask("GET", "/models")["active"], good)
 
     def push(self, cluster, suspect):
@@ -102,6 +102,6 @@ class Learning(ClusterTest):
     @only_full
     def test_a_better_model_waits_for_a_person(self):
         cluster = self.taught(enabled=True, ask_first=True)
-        eventually("a question", lambda: "model activate" in json.dumps(cluster.ask("GET", "/models")), seconds=400)
+        after_long_work("a question", lambda: "model activate" in json.dumps(cluster.ask("GET", "/models")))
         models = cluster.ask("GET", "/models")
         self.assertEqual((models.get("active"), models["shadow"]), (None, models["models"][0]["id"]))

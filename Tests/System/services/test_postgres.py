@@ -14,7 +14,7 @@ from contextlib import ExitStack, suppress
 
 from clusters import ClusterTest
 from programs import PROGRAM, free_port, only_full, runs
-from waiting import PATIENCE_SECONDS, eventually
+from waiting import consistently, eventually
 
 AS_POSTGRES = ["setpriv", "--reuid=postgres", "--regid=postgres", "--init-groups"] if os.geteuid() == 0 else []
 
@@ -66,19 +66,19 @@ class PostgresTest(ClusterTest):
         with suppress(AssertionError):
             self.nodes.script("start", 1)
 
-    def expect(self, count: int, seconds: int = PATIENCE_SECONDS) -> None:
+    def expect(self, count: int) -> None:
         def has_them() -> bool:
             return bool(self.sql("SELECT to_regclass('ledger')")) and self.sql(
                 "SELECT transactions FROM ledger"
             ) == str(count)
 
         try:
-            eventually(f"{count} payments", has_them, seconds)
+            eventually(f"{count} payments", has_them)
         except AssertionError as error:
             self.fail(f"{error}\n{self.nodes.log(1)[-600:]}")
 
     def expect_refusal(self, cause: str) -> None:
-        eventually("the node's end", lambda: not runs(self.nodes.pid(1)), 10)
+        eventually("the node's end", lambda: not runs(self.nodes.pid(1)))
         self.assertIn(cause, self.nodes.log(1))
         self.assertEqual(self.sql("SELECT to_regclass('ledger')"), "")
 
@@ -141,7 +141,7 @@ class PostgresTest(ClusterTest):
         self.start_node()
         self.expect(10)
         applied = int(self.sql("SELECT applied_index FROM ledger"))
-        eventually("durable entries", lambda: self.nodes.metric("redoubt_flushed_index") >= applied, 10)
+        eventually("durable entries", lambda: self.nodes.metric("redoubt_flushed_index") >= applied)
         self.assertNotIn("database not available", self.nodes.log(1))
 
     @only_full
@@ -154,7 +154,7 @@ class PostgresTest(ClusterTest):
         self.sql("UPDATE ledger SET last_entry_at = last_entry_at - interval '2 hours'")
         self.start_node()
         self.nodes.pay(10, node=2)
-        self.expect(20, 180)
+        self.expect(20)
 
     @only_full
     @unittest.skipIf(
@@ -176,7 +176,7 @@ class PostgresTest(ClusterTest):
         self.nodes.run(*inside, "ip", "link", "set", "cable", "down")
         self.nodes.script("kill", 1)
         began = time.monotonic()
-        eventually("a free lock", lambda: not self.sql("SELECT 1 FROM pg_locks WHERE locktype = 'advisory'"), 30)
+        eventually("a free lock", lambda: not self.sql("SELECT 1 FROM pg_locks WHERE locktype = 'advisory'"))
         print(f"after {time.monotonic() - began:.0f} s", end=" ")
 
     @only_full
@@ -188,8 +188,8 @@ class PostgresTest(ClusterTest):
         for state in states:
             for node in (1, 2, 3):
                 self.nodes.script("start", node)
-            with ExitStack() as stack, self.nodes.load():
-                time.sleep(1)
+            with ExitStack() as stack, self.nodes.load() as acknowledged:
+                eventually("payments", lambda: acknowledged)
                 if state == "locked":
                     locker = stack.enter_context(subprocess.Popen(self.psql(), stdin=subprocess.PIPE, bufsize=0))
                     locker.stdin.write(b"BEGIN; LOCK transactions;\n")
@@ -210,5 +210,5 @@ class PostgresTest(ClusterTest):
                         "stderr": subprocess.DEVNULL,
                     }
                     stack.callback(stack.enter_context(subprocess.Popen([PROGRAM, *command], **options)).kill)
-                time.sleep(1)
+                consistently("the nodes run", self.nodes.all_run)
                 print(f"{state}: {self.nodes.terminate():.1f} s", end="; ")
