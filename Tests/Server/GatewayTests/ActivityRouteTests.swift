@@ -10,7 +10,8 @@ struct ActivityRouteTests {
         arguments: [("", Activity.Step.minute), ("?step=minute", .minute), ("?step=hour", .hour)])
     func ask(query: String, step: Activity.Step) async throws {
         try await TestGateway.run { gateway in
-            #expect(try await gateway.request("GET", "/activity" + query).status == 200)
+            let answer = try await gateway.request("GET", "/activity" + query)
+            #expect(answer.status == 200)
             #expect(gateway.backend.calls == [.activity(step)])
         }
     }
