@@ -41,7 +41,7 @@ def describe(name: str, thing: Any) -> Iterator[str]:
 def offered() -> set[str]:
     things = {name: getattr(redoubt, name) for name in redoubt.__all__}
     client = redoubt.Client("https://127.0.0.1", token="t")
-    for name in ("payments", "labels", "outcomes", "alerts", "cases", "counters"):
+    for name in ("payments", "labels", "outcomes", "alerts", "cases", "counters", "placeholders"):
         things[name] = type(getattr(client, name))
     return {line for name, thing in things.items() for line in describe(name, thing) if "cluster" not in line}
 
