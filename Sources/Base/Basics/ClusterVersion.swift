@@ -8,6 +8,7 @@ public enum ClusterVersion: UInt8, ByteCodable, CaseIterable, Comparable, Sendab
     case v0_2
     case v0_3
     case v0_4
+    case v0_5
 
     /// That of this program.
     public static let latest = allCases[allCases.count - 1]
@@ -31,6 +32,8 @@ public enum ClusterVersion: UInt8, ByteCodable, CaseIterable, Comparable, Sendab
         // The state and the files of backups name their timeline. The log differs in its number alone.
         // The tables have amendments and imports.
         case .v0_4: [.log: 5, .state: 5, .snapshot: 6, .schema: 6, .backup: 2, .model: 3]
+        // The log differs in its number alone, so that 0.4 refuses it.
+        case .v0_5: [.log: 6]
         }
     }
 
@@ -48,6 +51,7 @@ public enum ClusterVersion: UInt8, ByteCodable, CaseIterable, Comparable, Sendab
         case .v0_2: "0.2"
         case .v0_3: "0.3"
         case .v0_4: "0.4"
+        case .v0_5: "0.5"
         }
     }
 

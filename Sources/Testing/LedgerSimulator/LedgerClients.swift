@@ -73,8 +73,11 @@ final class LedgerClients: @unchecked Sendable {
         mix = chosen.flatMap { repeatElement($1, count: $1.weight) }
         let last = random.pick([0, 0, 0, 30, 60])
         // Only earlier versions forget, so some runs stay with version 0.3 for long.
-        let newest = max(last + last / 3, random.pick([0, 0, 0, 50, 80]))
-        upgrades = [(.v0_2, random.within(0...last)), (.v0_3, last), (.v0_4, newest)]
+        let withRecords = max(last + last / 3, random.pick([0, 0, 0, 50, 80]))
+        upgrades = [
+            (.v0_2, random.within(0...last)), (.v0_3, last), (.v0_4, withRecords),
+            (.v0_5, max(withRecords, random.pick([0, 0, 40, 90]))),
+        ]
         wantsRules = random.chance(percent: 50)
         self.random = random
     }

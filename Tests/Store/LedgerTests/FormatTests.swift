@@ -91,6 +91,7 @@ import Testing
     func replicatedState(version: ClusterVersion) throws {
         let known: [ClusterVersion: String] = [
             .v0_1: "c0274ccf53376e2e", .v0_2: "f84dbaa86ee7cbca", .v0_3: "7b97b44989719a14", .v0_4: "8dded7728a94b7b7",
+            .v0_5: "7a4bd2c8b62b95fa",
         ]
         let bytes = try state(version).encode()
         #expect(Int(bytes[0]) == version.version(of: .state))
@@ -102,6 +103,7 @@ import Testing
         var state = try state(version)
         let known: [ClusterVersion: String] = [
             .v0_1: "085a660e94c0ee23", .v0_2: "0947f9cb90cadb87", .v0_3: "51ebd78075b55e70", .v0_4: "2ba93ca11bbe3288",
+            .v0_5: "2ba93ca11bbe3288",
         ]
         var said: [UInt8] = []
         for (place, amount) in ["3.00", "700.00", "12000.00"].enumerated() {
@@ -188,6 +190,7 @@ import Testing
     func governed(version: ClusterVersion) throws {
         let known: [ClusterVersion: String] = [
             .v0_2: "a024cda1cd96d3a1", .v0_3: "bdf3b07b3b82f4b9", .v0_4: "20d805793f44a39c",
+            .v0_5: "f2cb4bf726986d48",
         ]
         let (entries, state) = try governance(version)
         #expect(text(entries) == "15f65dbc3fcbc147")
@@ -228,7 +231,9 @@ import Testing
 
     @Test(
         "Own data, counters and origins, in a body, in entries and in the state",
-        arguments: [(ClusterVersion.v0_3, "6f1c8ede06378a1a"), (.v0_4, "5dd97a3f9a031e9e")])
+        arguments: [
+            (ClusterVersion.v0_3, "6f1c8ede06378a1a"), (.v0_4, "5dd97a3f9a031e9e"), (.v0_5, "5dd97a3f9a031e9e"),
+        ])
     func ownData(version: ClusterVersion, knownProfiles: String) throws {
         let business = try Business(
             "fields: {card: id}\ncounters: {c: {by: ip, distinct: fields.card, within: 1h}}\nrules: []",

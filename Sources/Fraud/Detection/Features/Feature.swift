@@ -167,7 +167,8 @@ public enum Feature: UInt8, CaseIterable, Sendable {
         case .v0_1: Int(amountRank.rawValue)
         case .v0_2: Int(newUserRank.rawValue)
         case .v0_3: Int(retries.rawValue)
-        case .v0_4: count
+        case .v0_4: Int(payeeFrauds.rawValue) + 1
+        case .v0_5: count
         }
     }
 }

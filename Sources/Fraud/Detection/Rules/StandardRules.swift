@@ -8,7 +8,7 @@ extension RuleProgram {
         switch version {
         case .v0_1, .v0_2: standardOf0_1
         case .v0_3: standardOf0_3
-        case .v0_4: standard
+        case .v0_4, .v0_5: standard
         }
     }
 
