@@ -1,4 +1,5 @@
 import Basics
+import Detection
 import Foundation
 import Ledger
 import LedgerStore
@@ -57,6 +58,23 @@ import Testing
         #expect(reports.fatal == nil)
         let row = try connect(database).query("SELECT node_id, cluster_id FROM ledger")
         #expect(try row.int8(0, 0) == 2)
+    }
+
+    @Test func `with a declined alert fills an empty database`() async throws {
+        let scene = CaseScene()
+        scene.review(scene.pay("ada", .review), .declined, by: "bo", revision: 1)
+        let giver = try scene.open()
+        defer { giver.close() }
+        try await giver.applyAll(scene.log)
+        let checkpoint = TestSnapshots.checkpoint(at: LogIndex(1))
+        _ = try await giver.exportSnapshot(to: directory.file(), checkpoint: checkpoint, id: 7)
+
+        let database = try SharedPostgres.get().makeDatabase()
+        let taker = try openStore(database, scene.log, nodeID: 2)
+        defer { taker.close() }
+        try await taker.installSnapshot(path: directory.file())
+        #expect(
+            try connect(database).query("SELECT count(*) FROM alert_reviews WHERE state = 'declined'").int8(0, 0) == 1)
     }
 
     @Test func `that is made while entries are applied is of one index`() async throws {

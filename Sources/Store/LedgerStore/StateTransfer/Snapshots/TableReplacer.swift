@@ -139,6 +139,7 @@ final class TableReplacer {
         }
         let hadBadPage = status.current.hasBadPage
         do {
+            try LedgerSchema.addValues(of: snapshot.header.schemaVersion, connection)
             let schema: Int =
                 if let pieces = snapshot.pieces {
                     try replacePieces(pieces, of: snapshot, from: request.rows.source ?? folder, connection)
@@ -237,7 +238,6 @@ final class TableReplacer {
         _ pieces: [PieceSummary], of snapshot: LedgerSnapshot, from source: any PieceSource,
         _ connection: PostgresConnection
     ) throws -> Int {
-        try LedgerSchema.addValues(of: snapshot.header.schemaVersion, connection)
         status.withLock { $0.isPartial = true }
         var estimate = Estimate(totalBytes: pieces.totalBytes)
         let installation = PieceReplacement(
