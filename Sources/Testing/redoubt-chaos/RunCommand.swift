@@ -32,6 +32,9 @@ struct RunCommand: AsyncParsableCommand {
     @Option(name: .long, help: "How long faults go on in each run. Default: as the scenario says.")
     var minutes: Double?
 
+    @Flag(name: .long, help: "Hold the nodes to no time limits. For a busy machine or an unoptimised program.")
+    var untimed = false
+
     @Option(name: .long, help: "The directory for a subdirectory of each run.")
     var output = "chaos-runs"
 
@@ -88,7 +91,7 @@ struct RunCommand: AsyncParsableCommand {
         ) { line in if !isQuiet { say(line) } }
         if !json { say("\(scenario.name), seed \(seed)") }
         do {
-            let (verdict, history) = try await run.perform()
+            let (verdict, history) = try await run.perform(isTimed: !untimed)
             try RunChart.write(verdict, history, to: directory)
             if json {
                 say(String(decoding: try JSONEncoder().encode(verdict), as: UTF8.self))

@@ -12,7 +12,7 @@ struct CheckerTests {
     @Test("Find nothing where all is well")
     func good() {
         for history in [HistoryFixture.good(), HistoryFixture.withStreams()] {
-            for checker in RunVerdict.checkers where !(checker is ExerciseChecker) {
+            for checker in RunVerdict.checkers() where !(checker is ExerciseChecker) {
                 let result = checker.check(history)
                 #expect(result.verdict == .passed, "\(result)")
             }
@@ -195,6 +195,24 @@ struct CheckerTests {
     func recovery() {
         #expect(verdict(RecoveryChecker()) { history in history.views.removeAll { $0.node == 3 } } == .failed)
         #expect(verdict(RecoveryChecker()) { $0.healed = 2_000_000 } == .failed)
+    }
+
+    @Test("Without time limits a slow cluster passes, but not one that fails or never comes back")
+    func untimed() {
+        func availability(status: Int) -> CheckResult.Verdict {
+            verdict(AvailabilityChecker(isTimed: false)) {
+                $0.calls.append(
+                    HistoryFixture.call(900, .pay, .unknown, ["txn_x"], at: 150_000, node: 2, status: status))
+            }
+        }
+        #expect([429, 503, 504, 500].map(availability) == [.passed, .passed, .passed, .failed])
+        func delay(_ history: inout RunHistory) { history.healed = -100_000_000 }
+        #expect(verdict(RecoveryChecker(), delay) == .failed)
+        #expect(verdict(RecoveryChecker(isTimed: false), delay) == .passed)
+        var lost = HistoryFixture.good()
+        lost.views.removeAll { $0.node == 3 }
+        #expect(RecoveryChecker(isTimed: false).check(lost).verdict == .failed)
+        #expect(!RunVerdict(lost, isTimed: false).isMatterOfTime)
     }
 
     @Test("A node that takes up too much is found")

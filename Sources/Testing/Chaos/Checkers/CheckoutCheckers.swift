@@ -52,10 +52,12 @@ package struct ContinuityChecker: Checker {
 
 /// In a scenario with a limit, no payment or outcome takes longer or gets a 429, from the first fault on.
 package struct LatencyChecker: Checker {
-    package init() {}
+    private let isTimed: Bool
+
+    package init(isTimed: Bool = true) { self.isTimed = isTimed }
 
     package func check(_ history: RunHistory) -> CheckResult {
-        guard let limit = ScenarioCatalogue.named(history.scenario)?.latencyLimitMilliseconds else {
+        guard isTimed, let limit = ScenarioCatalogue.named(history.scenario)?.latencyLimitMilliseconds else {
             return .of("latency", wrong: [], looked: "no limit")
         }
         let start = history.faults.map(\.started).min() ?? 0
@@ -74,6 +76,9 @@ extension CallRecord {
 
     /// A 5xx, silence or a closed connection.
     var isFailed: Bool { status ?? 500 >= 500 }
+
+    /// The node was overloaded or missed a deadline, or the client missed its own. A slow machine is enough for that.
+    var mayBeSlowness: Bool { status.map([429, 503, 504].contains) ?? true }
 
     var summary: String {
         "call \(number): node \(node) at \(sent / 1_000) ms after \((ended - sent) / 1_000) ms: "

@@ -58,8 +58,12 @@ package struct MonotonicChecker: Checker {
 package struct RecoveryChecker: Checker {
     private static let writeSeconds = 10.0
     private static let readySeconds = 90.0
+    private let isTimed: Bool
 
-    package init() {}
+    /// - Parameter isTimed: false: the cluster must recover, but may take any time.
+    package init(isTimed: Bool = true) { self.isTimed = isTimed }
+
+    private func misses(_ limit: Double, _ seconds: Double?) -> Bool { seconds.map { isTimed && $0 > limit } ?? true }
 
     package func check(_ history: RunHistory) -> CheckResult {
         var wrong: [String] = []
@@ -71,7 +75,7 @@ package struct RecoveryChecker: Checker {
             $0.isPayment && $0.acknowledger == nil && $0.outcome == .ok && $0.sent >= history.healed
         }
         let write = seconds(payments.map(\.ended))
-        if write ?? .infinity > Self.writeSeconds {
+        if misses(Self.writeSeconds, write) {
             wrong.append(
                 "the first payment after the last fault was accepted after \(Self.text(write)), allowed \(Self.writeSeconds) s"
             )
@@ -79,7 +83,7 @@ package struct RecoveryChecker: Checker {
         var slowest = 0.0
         for node in history.nodes {
             let ready = seconds(history.views.lazy.filter { $0.node == node && $0.ready }.map(\.at))
-            if ready ?? .infinity > Self.readySeconds {
+            if misses(Self.readySeconds, ready) {
                 wrong.append("node \(node) was ready after \(Self.text(ready)), allowed \(Self.readySeconds) s")
             }
             slowest = max(slowest, ready ?? 0)
@@ -127,8 +131,10 @@ package struct BoundsChecker: Checker {
 /// A 429 is allowed during a burst of overload and shortly after it.
 package struct AvailabilityChecker: Checker {
     private static let overloadGraceMicroseconds: Int64 = 5_000_000
+    private let isTimed: Bool
 
-    package init() {}
+    /// - Parameter isTimed: false: only the failures count that a slow machine can't cause.
+    package init(isTimed: Bool = true) { self.isTimed = isTimed }
 
     package func check(_ history: RunHistory) -> CheckResult {
         let excuses = Excuses(history)
@@ -137,7 +143,8 @@ package struct AvailabilityChecker: Checker {
         func isDuringBurst(_ call: CallRecord) -> Bool {
             bursts.contains { call.ended >= $0.started && call.sent <= $0.ended + Self.overloadGraceMicroseconds }
         }
-        let wrong = judged.filter { $0.isFailed || ($0.status == 429 && !isDuringBurst($0)) }.map(\.summary)
+        let failed = judged.filter { $0.isFailed || ($0.status == 429 && !isDuringBurst($0)) }
+        let wrong = failed.filter { isTimed || !$0.mayBeSlowness }.map(\.summary)
         return .of(
             "availability", wrong: wrong, looked: "\(judged.count) of \(history.calls.count) calls judged",
             isExercised: !judged.isEmpty)

@@ -32,25 +32,31 @@ package struct RunVerdict: Sendable, Codable {
     package var scenario: String
     package var seed: UInt64
     package var results: [CheckResult]
+    /// Whether the nodes were held to time limits. Without them, a slow machine or an unoptimised program fails no check.
+    package var isTimed: Bool
 
-    package static let checkers: [any Checker] = [
-        ExerciseChecker(), TroubleChecker(), ExactlyOnceChecker(), StreamChecker(), DigestChecker(), AlertChecker(),
-        DerivedChecker(), DeliveryChecker(), DecisionChecker(), AnswerChecker(), RegisterChecker(), MonotonicChecker(),
-        OutcomeChecker(), ContinuityChecker(), LatencyChecker(), AvailabilityChecker(),
-        RecoveryChecker(), BoundsChecker(),
-    ]
+    package static func checkers(isTimed: Bool = true) -> [any Checker] {
+        [
+            ExerciseChecker(), TroubleChecker(), ExactlyOnceChecker(), StreamChecker(), DigestChecker(), AlertChecker(),
+            DerivedChecker(), DeliveryChecker(), DecisionChecker(), AnswerChecker(), RegisterChecker(),
+            MonotonicChecker(), OutcomeChecker(), ContinuityChecker(), LatencyChecker(isTimed: isTimed),
+            AvailabilityChecker(isTimed: isTimed), RecoveryChecker(isTimed: isTimed), BoundsChecker(),
+        ]
+    }
 
-    package init(_ history: RunHistory) {
+    package init(_ history: RunHistory, isTimed: Bool = true) {
         scenario = history.scenario
         seed = history.seed
-        results = Self.checkers.map { $0.check(history) } + history.results
+        self.isTimed = isTimed
+        results = Self.checkers(isTimed: isTimed).map { $0.check(history) } + history.results
     }
 
     package var isPass: Bool { results.allSatisfy { $0.verdict == .passed } }
 
     /// Nothing is wrong but what a busy machine can cause: missed deadlines, or too little load.
     package var isMatterOfTime: Bool {
-        results.allSatisfy { $0.verdict != .failed || ["availability", "latency", "recovery"].contains($0.name) }
+        let timed = isTimed ? ["availability", "latency", "recovery"] : []
+        return results.allSatisfy { $0.verdict != .failed || timed.contains($0.name) }
     }
 
     /// What clients did that can show a fault; see `WorkloadStrength`.

@@ -28,7 +28,7 @@ package struct ScenarioRun: Sendable {
     }
 
     /// Throws if the run was not possible. What went wrong in it is in the verdict.
-    package func perform() async throws -> (verdict: RunVerdict, history: RunHistory) {
+    package func perform(isTimed: Bool) async throws -> (verdict: RunVerdict, history: RunHistory) {
         var random = SeededRandom(seed: seed)
         let steps = try scenario.possible(scenario.steps(&random, milliseconds), with: settings.capabilities)
         var settings = settings
@@ -50,7 +50,7 @@ package struct ScenarioRun: Sendable {
             try await run(steps, in: cluster, recorder)
             return recorder.history
         }
-        return (RunVerdict(history), history)
+        return (RunVerdict(history, isTimed: isTimed), history)
     }
 
     private func run(_ steps: [Scenario.Step], in cluster: TestCluster, _ recorder: HistoryRecorder) async throws {

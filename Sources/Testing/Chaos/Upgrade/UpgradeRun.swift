@@ -29,10 +29,11 @@ package final class UpgradeRun: LongRun {
     /// - Parameters:
     ///   - released: the path of the released program.
     ///   - needsSnapshots: store so many payments first that a node which joins needs a snapshot.
+    ///   - isTimed: whether a restart may delay payments only by `limitMilliseconds`.
     ///   - payments: store so many, and measure what migrating them costs, instead of going back and forth.
     package static func perform(
-        from released: String, rounds: Int, needsSnapshots: Bool, payments: Int?, settings: TestCluster.Settings,
-        say: @escaping @Sendable (String) -> Void
+        from released: String, rounds: Int, needsSnapshots: Bool, isTimed: Bool, payments: Int?,
+        settings: TestCluster.Settings, say: @escaping @Sendable (String) -> Void
     ) async throws -> [String] {
         var settings = settings
         settings.firstProgram = released
@@ -44,13 +45,13 @@ package final class UpgradeRun: LongRun {
             if let payments {
                 try await run.migrate(payments)
             } else {
-                try await run.perform(rounds: rounds, needsSnapshots: needsSnapshots)
+                try await run.perform(rounds: rounds, needsSnapshots: needsSnapshots, isTimed: isTimed)
             }
             return run.failures
         }
     }
 
-    private func perform(rounds: Int, needsSnapshots: Bool) async throws {
+    private func perform(rounds: Int, needsSnapshots: Bool, isTimed: Bool) async throws {
         if needsSnapshots { try await ingestUntilLogsBeginLater() }
         for round in 1...rounds {
             say("round \(round) of \(rounds)")
@@ -70,9 +71,11 @@ package final class UpgradeRun: LongRun {
         for node in cluster.nodes { try await restart(node, with: .today) }
         say("  the longest payment while a node was restarted: \(ReplayLoad.spread(waits))")
         say("  the waits for disk and cores meanwhile: \(ReplayLoad.spread(machineWaits))")
-        expect(
-            "no payment took more than \(Int(Self.limitMilliseconds)) ms longer than disk and cores",
-            zip(waits, machineWaits).allSatisfy { $0 - $1 <= Self.limitMilliseconds })
+        if isTimed {
+            expect(
+                "no payment took more than \(Int(Self.limitMilliseconds)) ms longer than disk and cores",
+                zip(waits, machineWaits).allSatisfy { $0 - $1 <= Self.limitMilliseconds })
+        }
         try await finish()
         try await verify("the upgrade is finished")
         try await refuseTheReleased(cluster.nodes[0])
