@@ -87,7 +87,10 @@ package enum RuleNames {
 
     /// FNV-1a over the bytes, 64 bits. Source: Fowler, Noll, Vo, "The FNV non-cryptographic hash algorithm".
     package static func fingerprint(_ bytes: some Sequence<UInt8>) -> UInt64 {
-        bytes.reduce(0xCBF2_9CE4_8422_2325) { ($0 ^ UInt64($1)) &* 0x100_0000_01B3 }
+        let start: UInt64 = 0xCBF2_9CE4_8422_2325
+        func add(_ hash: UInt64, _ byte: UInt8) -> UInt64 { (hash ^ UInt64(byte)) &* 0x100_0000_01B3 }
+        // Where this function is not specialised, a loop over an unknown sequence is far too slow for a whole model.
+        return bytes.withContiguousStorageIfAvailable { $0.reduce(start, add) } ?? bytes.reduce(start, add)
     }
 
     /// The fingerprint as 16 hexadecimal digits.
