@@ -84,9 +84,9 @@ import Testing
         #expect(refused.map { "\($0)" } == "connecting to 127.0.0.1:\(port): connection refused (ECONNREFUSED)")
         let unknown = try await failure(host: "no-such-host.invalid", port: 1)
         #expect(unknown.map { "\($0)".hasPrefix("looking up no-such-host.invalid: ") } == true)
-        // No host answers at an address that is reserved for documentation; without a route the kernel fails at once.
-        let silent = try await failure(host: "192.0.2.1", port: 9, timeoutMilliseconds: 50)
-        #expect(silent != nil)
+        let silentPort = try SilentPort()
+        let silent = try await failure(host: "127.0.0.1", port: silentPort.number, timeoutMilliseconds: 50)
+        #expect(silent.map { "\($0)" } == "connecting to 127.0.0.1:\(silentPort.number): no success within 50 ms")
     }
 
     @Test func `a port in use and an unknown host are errors of listening`() async throws {
@@ -217,12 +217,13 @@ import Testing
     }
 
     @Test func `the loop's end closes listeners and connections in every state`() async throws {
+        let silent = try SilentPort()
         for _ in 0..<10 {
             let loop = try EventLoop(name: "end")
             loop.start()
             try await loop.run {
                 let port = try Self.echo(on: loop, host: "127.0.0.1")
-                for host in ["127.0.0.1", "localhost", "192.0.2.1"] {
+                for (host, port) in [("127.0.0.1", port), ("localhost", port), ("127.0.0.1", silent.number)] {
                     let connection = try TCPConnection(loop: loop)
                     connection.connect(host: host, port: port, timeoutMilliseconds: 60_000) { [unowned connection] in
                         connection.startReading()
