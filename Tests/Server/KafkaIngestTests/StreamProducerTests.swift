@@ -138,14 +138,16 @@ private final class Log: Sendable {
             $0.routing.lingerMilliseconds = 1_000
             $0.patienceMilliseconds = 60_000
         }
-        try await withThrowingDiscardingTaskGroup { group in
-            // One node's third of 64 connections.
-            for client in 0..<21 {
-                group.addTask { for _ in 0..<3 { _ = try await producer.submit(submission([payment(client)])) } }
+        // Until the producer has learnt the partitions, each record goes to that of its key.
+        try await eventually("a round with at most two requests") {
+            let before = producer.counts
+            try await withThrowingDiscardingTaskGroup { group in
+                // One node's third of 64 connections.
+                for client in 0..<21 { group.addTask { _ = try await producer.submit(submission([payment(client)])) } }
             }
+            try #require(producer.counts.records == before.records + 21)
+            return (1...2).contains(producer.counts.requests - before.requests)
         }
-        #expect(producer.counts.records == 63)
-        #expect((3...63 / 8).contains(producer.counts.requests))
         await producer.close(flushMilliseconds: 1_000)
     }
 
