@@ -13,10 +13,22 @@ import Yams
     private static let sources = words(in: "Sources")
 
     private static func words(in place: String) -> Set<String> {
-        // The regular expression is slow, so it sees each distinct piece of text only once.
-        let texts = Repository.files(in: place).compactMap { try? Repository.text($0) }
-        let pieces = Set(texts.flatMap { $0.utf8.split { $0 <= 0x20 }.map { String(decoding: $0, as: UTF8.self) } })
-        return Set(pieces.flatMap { $0.matches(of: /[\w.-]*\w/).map { String($0.output) } })
+        // Without optimisation, Swift's regular expressions and collections take many seconds for all sources.
+        let letters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_.-"
+        var words: Set<String> = []
+        for text in Repository.files(in: place).compactMap({ try? Repository.text($0) }) {
+            text.withCString { start in
+                var next = start + strcspn(start, letters)
+                while next.pointee != 0 {
+                    let length = strspn(next, letters)
+                    var word = String(decoding: UnsafeRawBufferPointer(start: next, count: length), as: UTF8.self)
+                    while word.hasSuffix(".") || word.hasSuffix("-") { word.removeLast() }
+                    words.insert(word)
+                    next += length + strcspn(next + length, letters)
+                }
+            }
+        }
+        return words
     }
 
     @Test(arguments: Release.all) func `occur where they did`(release: Release) throws {

@@ -23,6 +23,11 @@ enum ClusterTemplate {
 enum TemporaryDirectories {
     private static let made = Mutex<[String]>([])
     private static let prefix = "redoubt-pg-"
+    /// In memory if that has room for the databases of a whole run. Tests kill servers, but never the machine.
+    private static let root: String = {
+        let free = (try? FileManager.default.attributesOfFileSystem(forPath: "/dev/shm"))?[.systemFreeSize] as? Int
+        return access("/dev/shm", W_OK) == 0 && free ?? 0 >= 8 << 30 ? "/dev/shm" : "/tmp"
+    }()
 
     static func make() throws -> String {
         let directory = try made.withLock { made in
@@ -31,7 +36,7 @@ enum TemporaryDirectories {
                 atexit { TemporaryDirectories.removeAll() }
             }
             // Short: the path of a Unix socket has 107 bytes at most.
-            let directory = "/tmp/\(prefix)\(getpid())-\(made.count)"
+            let directory = "\(root)/\(prefix)\(getpid())-\(made.count)"
             try FileManager.default.createDirectory(
                 atPath: directory, withIntermediateDirectories: false, attributes: [.posixPermissions: 0o755])
             made.append(directory)
@@ -46,9 +51,9 @@ enum TemporaryDirectories {
     }
 
     private static func removeLeftovers() {
-        for name in (try? FileManager.default.contentsOfDirectory(atPath: "/tmp")) ?? [] where name.hasPrefix(prefix) {
+        for name in (try? FileManager.default.contentsOfDirectory(atPath: root)) ?? [] where name.hasPrefix(prefix) {
             let owner = name.dropFirst(prefix.count).prefix { $0 != "-" }
-            if let owner = Int32(owner), !ProcessTable.isAlive(owner) { remove("/tmp/\(name)") }
+            if let owner = Int32(owner), !ProcessTable.isAlive(owner) { remove("\(root)/\(name)") }
         }
     }
 

@@ -7,7 +7,8 @@ public enum SharedPostgres {
     public static func get() throws -> PostgresInstance {
         try instance.withLock { instance in
             if let instance { return instance }
-            let made = try PostgresInstance()
+            // Autovacuum would visit the databases of all tests that have ended, again and again.
+            let made = try PostgresInstance(settings: ["autovacuum = off"])
             instance = made
             return made
         }

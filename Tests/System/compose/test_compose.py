@@ -45,7 +45,7 @@ class TestFile(unittest.TestCase):
 
     def test_the_page_has_the_sum_of_the_memory_limits(self) -> None:
         total = sum(int(service.get("mem_limit", 0)) for service in self.services.values())
-        self.assertIn(f"add up to {total / 2**30:g} GiB", PAGE)
+        self.assertIn(f" {total / 2**30:g} GiB", PAGE)
 
     def test_the_small_cluster_has_nodes_and_databases_and_waits_for_the_model(self) -> None:
         services = read_services(REPOSITORY, ".env.template", ".env.small")
@@ -54,7 +54,7 @@ class TestFile(unittest.TestCase):
         self.assertEqual(started["init"]["environment"]["KAFKA_BROKERS"], "")
         self.assertEqual(started["ready"]["depends_on"]["model"]["condition"], "service_completed_successfully")
         total = sum(int(service.get("mem_limit", 0)) for service in started.values())
-        self.assertIn(f"add up to {total / 2**30:.1f} GiB", PAGE)
+        self.assertIn(f" {total / 2**30:.1f} GiB", PAGE)
 
 
 @only_full

@@ -48,6 +48,12 @@ TABLES = {
 }
 
 
+@cache
+def _trusting(certificates: str) -> ssl.SSLContext:
+    """Making a context takes longer than most requests."""
+    return ssl.create_default_context(cadata=certificates)
+
+
 class Cluster:
     def __init__(self, home: Path, ports: int, settings: dict[str, Any]) -> None:
         self.home = home
@@ -101,7 +107,7 @@ class Cluster:
         return 8440 + int((self.home / "port-offset").read_text()) + node
 
     def connect(self, node: int, authority: Path | None = None) -> http.client.HTTPSConnection:
-        trust = ssl.create_default_context(cafile=authority or self.keys / "ca.crt")
+        trust = _trusting((authority or self.keys / "ca.crt").read_text())
         return http.client.HTTPSConnection("127.0.0.1", self.port(node), context=trust, timeout=60)
 
     def token(self, subject: str, role: str, lifetime: str = "1h") -> str:

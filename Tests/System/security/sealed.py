@@ -3,6 +3,7 @@
 import hashlib
 import hmac
 import re
+import secrets
 import subprocess
 from collections.abc import Iterator
 from functools import cache
@@ -39,11 +40,12 @@ def _stored(cluster: Cluster) -> Iterator[tuple[str, bytes]]:
     whole = "relkind IN ('r', 'p') AND NOT relispartition AND relnamespace = current_schema()::regnamespace"
     tables = cluster.query(f"SELECT relname FROM pg_class WHERE {whole}").decode().split()
     for database in cluster.environment["REDOUBT_DATABASES"].split():
-        for table in tables:
-            yield (
-                table,
-                subprocess.check_output(["psql", database, "-Xqc", f"COPY (TABLE {table}) TO STDOUT (FORMAT binary)"]),
-            )
+        # One session for all tables, with a mark after each.
+        mark = secrets.token_hex(16)
+        commands = [(f"COPY (TABLE {table}) TO STDOUT (FORMAT binary)", rf"\echo -n {mark}") for table in tables]
+        options = [f"--command={command}" for pair in commands for command in pair]
+        output = subprocess.check_output(["psql", database, "-Xq", "--set=ON_ERROR_STOP=1", *options])
+        yield from zip(tables, output.split(mark.encode())[:-1], strict=True)
 
 
 def places_with(text: str, cluster: Cluster, keys: list[bytes]) -> set[str]:
