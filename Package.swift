@@ -12,13 +12,44 @@ let strict: [SwiftSetting] = [
     .enableUpcomingFeature("NonisolatedNonsendingByDefault"),
 ]
 
-/// The optimiser takes two thirds of a module's build. This spares it for tests, and for modules without a loop over
-/// payments or rows.
-let unoptimised =
-    strict + [
-        .unsafeFlags(["-Onone", "-no-emit-module-separately-wmo"]),
-        .unsafeFlags(["-Xfrontend", "-gline-tables-only"], .when(configuration: .release)),
-    ]
+/// The build of `cluster/test`, which has a folder of its own; see docs/internals/testing.md. It is a release build in
+/// which few of our modules are optimised.
+enum TestBuild: String {
+    /// Compiles file by file, so that a change costs little.
+    case incremental
+    /// Compiles whole modules, which takes a third less time. For a build that is used once.
+    case whole
+
+    static let chosen: TestBuild? = Context.environment["REDOUBT_TEST_BUILD"].flatMap(TestBuild.init)
+
+    var flags: [String] {
+        switch self {
+        case .incremental: ["-no-whole-module-optimization", "-incremental", "-enable-batch-mode"]
+        case .whole: []
+        }
+    }
+}
+
+/// When a module is optimised. The optimiser takes two thirds of a module's build.
+enum Optimised {
+    /// It calculates so much that its tests would take longer than the optimiser.
+    case always
+    /// It has loops over payments or rows, but tests give it few.
+    case exceptForTests
+    /// Tests, and modules without such loops.
+    case never
+
+    var settings: [SwiftSetting] {
+        let isOptimised = self == .always || (self == .exceptForTests && TestBuild.chosen == nil)
+        var settings = strict
+        if !isOptimised { settings.append(.unsafeFlags(["-Onone", "-no-emit-module-separately-wmo"])) }
+        if !isOptimised || TestBuild.chosen != nil {
+            settings.append(.unsafeFlags(["-Xfrontend", "-gline-tables-only"], .when(configuration: .release)))
+        }
+        if let build = TestBuild.chosen { settings.append(.unsafeFlags(build.flags)) }
+        return settings
+    }
+}
 
 /// A module is declared with its folder under Sources, such as "Store/Ledger", and is named like the last part of that.
 extension Target {
@@ -27,11 +58,11 @@ extension Target {
     /// A library of the house: Swift 6 mode and the same strict flags everywhere.
     static func module(
         _ folder: String, _ dependencies: [Target.Dependency] = [], exclude: [String] = [],
-        settings: [SwiftSetting] = strict
+        optimised: Optimised = .exceptForTests
     ) -> Target {
         .target(
             name: name(of: folder), dependencies: dependencies, path: "Sources/\(folder)", exclude: exclude,
-            swiftSettings: settings)
+            swiftSettings: optimised.settings)
     }
 
     /// The tests of a module, in the same folder under Tests.
@@ -39,12 +70,14 @@ extension Target {
         .testTarget(
             name: "\(name(of: folder))Tests",
             dependencies: [.byName(name: name(of: folder)), "TestSupport"] + dependencies,
-            path: "Tests/\(folder)Tests", swiftSettings: unoptimised)
+            path: "Tests/\(folder)Tests", swiftSettings: Optimised.never.settings)
     }
 
     /// What the tests of several modules share.
     static func support(_ name: String, _ dependencies: [Target.Dependency] = []) -> Target {
-        .target(name: name, dependencies: dependencies, path: "Tests/Support/\(name)", swiftSettings: unoptimised)
+        .target(
+            name: name, dependencies: dependencies, path: "Tests/Support/\(name)",
+            swiftSettings: Optimised.never.settings)
     }
 
     /// A C library of the system.
@@ -124,9 +157,9 @@ let package = Package(
         .shim("CRdkafkaShims", ["CRdkafka"]),
 
         // From the bottom of the house to the top: a module imports only modules above its own line.
-        .module("Base/Basics"),
+        .module("Base/Basics", optimised: .always),
         // What clients send and get. The C target embeds openapi.yaml, which the gateway serves, into the program.
-        .module("Base/API", ["Basics"], exclude: ["openapi.yaml"], settings: unoptimised),
+        .module("Base/API", ["Basics"], exclude: ["openapi.yaml"], optimised: .never),
         .shim("CAPIDescription"),
         // The files of the console, in the same way.
         .shim("CConsole"),
@@ -134,25 +167,27 @@ let package = Package(
         .shim("CScripts"),
         // And the file VERSION.
         .shim("CVersion"),
-        .module("Files/Tables", ["Basics", "CArchive", "CCompression", "CExpat", "CZlib"]),
-        .module("Consensus/Raft"),
+        .module("Files/Tables", ["Basics", "CArchive", "CCompression", "CExpat", "CZlib"], optimised: .always),
+        .module("Consensus/Raft", optimised: .always),
         .module("Base/EventLoop", ["CLibuv"]),
-        .module("Base/Security", ["Basics", "COpenSSL"]),
-        .module("Base/DiskStore", ["Basics", "CRocksDB", "CXXHash"]),
+        .module("Base/Security", ["Basics", "COpenSSL"], optimised: .always),
+        .module("Base/DiskStore", ["Basics", "CRocksDB", "CXXHash"], optimised: .always),
         .module("Base/Postgres", ["CLibpq", "Basics", logging]),
         .module("Base/Kafka", ["CRdkafka", "CRdkafkaShims", "Basics", deque, logging]),
         .module(
             "Fraud/Detection",
-            ["Basics", "Security", "CScoring", "CIdn2", "CRegex", "CXXHash", .product(name: "Yams", package: "Yams")]),
+            ["Basics", "Security", "CScoring", "CIdn2", "CRegex", "CXXHash", .product(name: "Yams", package: "Yams")],
+            optimised: .always),
         .module(
             "Files/PaymentTables", ["API", "Tables", "Detection", "Basics", .product(name: "Yams", package: "Yams")]),
         .module(
             "Fraud/Training",
-            ["API", "PaymentTables", "Tables", "Detection", "Security", "DiskStore", "Basics", "COpenBLAS"]),
-        .module("Fraud/Generator", ["Detection", "Basics"]),
-        .module("Consensus/RaftLog", ["Raft", "Basics", "CChecksum", deque, logging]),
+            ["API", "PaymentTables", "Tables", "Detection", "Security", "DiskStore", "Basics", "COpenBLAS"],
+            optimised: .always),
+        .module("Fraud/Generator", ["Detection", "Basics"], optimised: .always),
+        .module("Consensus/RaftLog", ["Raft", "Basics", "CChecksum", deque, logging], optimised: .always),
         .module("Consensus/PeerTransport", ["Raft", "Basics", "EventLoop", "COpenSSL", "COpenSSLShims", logging]),
-        .module("Consensus/Identity", ["Raft", "Basics", "CChecksum"], settings: unoptimised),
+        .module("Consensus/Identity", ["Raft", "Basics", "CChecksum"], optimised: .never),
         .module(
             "Consensus/Replica",
             ["Raft", "RaftLog", "Identity", "PeerTransport", "EventLoop", "Basics", deque, logging]),
@@ -161,7 +196,7 @@ let package = Package(
             [
                 "Raft", "Detection", "Security", "DiskStore", "Basics", "CChecksum", metrics, deque,
                 .product(name: "OrderedCollections", package: "swift-collections"),
-            ]),
+            ], optimised: .always),
         .module(
             "Store/LedgerStore",
             [
@@ -174,14 +209,14 @@ let package = Package(
             [
                 "API", "Raft", "RaftLog", "Replica", "LedgerStore", "Ledger", "Detection", "Postgres", "Security",
                 "PeerTransport", "DiskStore", "Basics", deque, logging,
-            ]),
+            ], optimised: .always),
         // Snapshots, scrubbing and repair.
         .module(
             "Store/StateTransfer",
             [
                 "API", "Coordinator", "LedgerStore", "Ledger", "Replica", "PeerTransport", "RaftLog", "Raft",
                 "Detection", "Postgres", "Basics", logging, metrics,
-            ], settings: unoptimised),
+            ], optimised: .never),
         // One type for each feature, between the routes and the coordinator.
         .module(
             "Server/Services",
@@ -213,7 +248,7 @@ let package = Package(
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),
                 .product(name: "NIOSSL", package: "swift-nio-ssl"),
-            ], settings: unoptimised),
+            ], optimised: .never),
         .module(
             "Server/Deliveries",
             [
@@ -251,7 +286,7 @@ let package = Package(
                 .product(name: "NIOSSL", package: "swift-nio-ssl"),
                 signals,
                 .product(name: "Yams", package: "Yams"),
-            ], settings: unoptimised),
+            ], optimised: .never),
         // The commands are several modules, so that a build can compile some beside the node and beside each other.
         .module(
             "CLI/ClientCommands",
@@ -262,7 +297,7 @@ let package = Package(
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
-            ], settings: unoptimised),
+            ], optimised: .never),
         .module(
             "CLI/DataCommands",
             [
@@ -283,7 +318,7 @@ let package = Package(
             [
                 "ClientCommands", "API", "Node", "Backup", "LedgerStore", "Ledger", "Raft", "Security", "Basics",
                 "CScripts", arguments,
-            ], settings: unoptimised),
+            ], optimised: .never),
         .module(
             "CLI/BenchCommands",
             [
@@ -304,7 +339,7 @@ let package = Package(
             [
                 "NodeCommands", "TrainingCommands", "BenchCommands", "KafkaCommands", "DataCommands", "ClientCommands",
                 "Node", arguments,
-            ], settings: unoptimised),
+            ], optimised: .never),
         .executableTarget(
             name: "redoubt",
             dependencies: [
@@ -314,26 +349,29 @@ let package = Package(
                 .product(name: "Atomics", package: "swift-atomics"),
             ],
             path: "Sources/CLI/redoubt",
-            swiftSettings: strict, linkerSettings: [.unsafeFlags(staticRuntime, .when(platforms: [.linux]))]),
+            swiftSettings: Optimised.exceptForTests.settings,
+            linkerSettings: [.unsafeFlags(staticRuntime, .when(platforms: [.linux]))]),
 
         // Whether what clients saw is consistent: for simulated clusters and real ones.
-        .module("Testing/HistoryChecker"),
+        .module("Testing/HistoryChecker", optimised: .always),
 
         // A deterministic world around Raft and the log's real format, and its executable.
-        .module("Testing/RaftSimulator", ["Raft", "RaftLog", "HistoryChecker", "Basics", "CChecksum", logging]),
+        .module(
+            "Testing/RaftSimulator", ["Raft", "RaftLog", "HistoryChecker", "Basics", "CChecksum", logging],
+            optimised: .always),
         // Stands in for the state's store on disk.
-        .module("Testing/SimulatedStore", ["Basics"]),
+        .module("Testing/SimulatedStore", ["Basics"], optimised: .always),
         // The sequencer and the replicated state in that world, and a model of what they must do.
         .module(
             "Testing/LedgerSimulator",
             [
                 "RaftSimulator", "Coordinator", "LedgerStore", "Ledger", "RaftLog", "Raft", "Detection", "Security",
                 "SimulatedStore", "Basics", logging,
-            ]),
+            ], optimised: .always),
         .executableTarget(
             name: "redoubt-sim",
             dependencies: ["LedgerSimulator", "RaftSimulator", arguments], path: "Sources/Testing/redoubt-sim",
-            swiftSettings: strict),
+            swiftSettings: Optimised.exceptForTests.settings),
 
         // Real processes, real faults, and checkers of what clients saw.
         .shim("CChaosShims"),
@@ -347,16 +385,16 @@ let package = Package(
         .executableTarget(
             name: "redoubt-chaos",
             dependencies: ["Chaos", arguments], path: "Sources/Testing/redoubt-chaos",
-            swiftSettings: strict),
+            swiftSettings: Optimised.exceptForTests.settings),
 
         // These tests hold what released versions offered. They read files and run programs, and import no module of the
         // product, so that a rename there does not touch them.
         .testTarget(
             name: "ReleasedTests", dependencies: ["SocketFixture", .product(name: "Yams", package: "Yams")],
-            exclude: ["0.1.0", "0.2.0", "0.3.0", "Cluster"], swiftSettings: unoptimised),
+            exclude: ["0.1.0", "0.2.0", "0.3.0", "0.4.0", "Cluster"], swiftSettings: Optimised.never.settings),
         .testTarget(
             name: "RaftTests", dependencies: ["Raft"], path: "Tests/Consensus/RaftTests",
-            resources: [.copy("Scenarios")], swiftSettings: unoptimised),
+            resources: [.copy("Scenarios")], swiftSettings: Optimised.never.settings),
         .tests("Base/Basics"),
         .tests("Base/DiskStore", ["Basics"]),
         .tests("Base/API", ["Basics"]),

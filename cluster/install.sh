@@ -24,9 +24,11 @@ ensure_packages() {
         check_programs pkg-config
         return
     fi
-    local package missing=()
+    local package states missing=()
+    # It fails if it does not know one of them, and lists the others all the same.
+    states=$(dpkg-query -W -f=' ${Package}=${db:Status-Status} ' "$@" 2>/dev/null || true)
     for package in "$@"; do
-        [[ $(dpkg-query -W -f='${db:Status-Status}' "$package" 2>/dev/null) == installed ]] || missing+=("$package")
+        [[ $states == *" $package=installed "* ]] || missing+=("$package")
     done
     if [[ " ${missing[*]} " == *" pkg-config "* ]] && command -v pkg-config >/dev/null; then
         # pkgconf provides that command too.
@@ -96,6 +98,9 @@ find_swift() {
 
 # --- Building ---
 
+# Where SwiftPM builds, from the repository's root. The tests' build has another folder.
+BUILD_FOLDER=.build
+
 # The file that names the sources of the chosen build, and the program that they made.
 build_record() { echo "$REPOSITORY/.build/$BUILD.built"; }
 
@@ -151,7 +156,7 @@ is_built() {
 
 # build OPTION...: swift build in the chosen configuration, with its progress in one line. All that it prints goes to a log.
 build() {
-    local log=$REPOSITORY/.build/build.log
+    local log=$REPOSITORY/$BUILD_FOLDER/build.log
     check_libraries
     mkdir -p "${log%/*}"
     (precompile_headers && run_swift_build "$@") 2>&1 | tee "$log" | show_progress && return
@@ -166,19 +171,18 @@ build() {
 run_swift_build() {
     cd "$REPOSITORY" && speed_up_compilers || return
     # An unoptimised build compiles file by file, so that a change costs little. The first one has nothing to keep, and
-    # saves a third by compiling whole modules. A module returns to single files with its first change. A build of the tests
-    # also compiles the dependencies' plugins, which fails with these flags.
-    if [[ $BUILD == debug && ! -e .build/debug.yaml && " $* " != *" --build-tests "* ]]; then
+    # saves a third by compiling whole modules. A module returns to single files with its first change.
+    if [[ $BUILD == debug && ! -e .build/debug.yaml ]]; then
         ADDITIONAL_SWIFT_DRIVER_FLAGS+=" -wmo -num-threads 2 -no-emit-module-separately-wmo"
     fi
-    "$SWIFT" build -c "$BUILD" --scratch-path "$(realpath .build)" "$@"
+    "$SWIFT" build -c "$BUILD" --scratch-path "$(realpath "$BUILD_FOLDER")" "$@"
 }
 
 # The BoringSSL of swift-nio-ssl has some 280 files of C++, and each parses the same standard headers: a tenth of the whole
 # build. This parses them once, with SwiftPM's options, and has clang use the result wherever it is asked for C++17. The
 # machine code is the same. A toolchain with other options refuses the result.
 precompile_headers() {
-    local folder=.build/headers level=-O2
+    local folder=$BUILD_FOLDER/headers level=-O2
     [[ $BUILD == release ]] || level=-O0
     cd "$REPOSITORY" && mkdir -p "$folder" || return
     # A new date on this file would make SwiftPM compile all of BoringSSL again.

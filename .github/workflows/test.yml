@@ -33,6 +33,11 @@ jobs:
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
+      # With the last release's program, which the nightly run has built, the tests include a cluster of mixed versions.
+      - uses: actions/cache/restore@v4
+        with:
+          path: ~/.cache/redoubt/*.*.*
+          key: released-${{ hashFiles('chaos/released') }}
       - run: .ci/run
       - uses: actions/upload-artifact@v4
         if: failure()

@@ -18,8 +18,11 @@ from pathlib import Path
 
 import report
 import skips
+from changes import Changes
 from plan import AREAS, NAMES, PORTS_OF_AN_AREA, Plan
+from progress import Progress
 from schedule import Schedule
+from sources import file_digests, fingerprint
 from steps import REPOSITORY
 
 # The port offset of the clusters that releases stored.
@@ -30,8 +33,8 @@ def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser("cluster/test", description="Builds Redoubt and tests it on clusters of its own.")
     speeds = parser.add_mutually_exclusive_group()
     for speed, text in {
-        "quick": "a debug build, most unit tests and one payment through a cluster",
-        "full": "also packages, Kubernetes, upgrades, all fault scenarios, the long forms and the mutants",
+        "quick": "the unit tests that a change concerns, a few simulator seeds and one payment through a cluster",
+        "full": "everything, with the build of a release; goes on where the last such run was interrupted",
         "drill": "only the drills, the console and stored clusters, with the build that exists",
     }.items():
         speeds.add_argument(f"--{speed}", dest="speed", action="store_const", const=speed, default="usual", help=text)
@@ -85,25 +88,57 @@ def scratch_folder() -> Iterator[Path]:
                 subprocess.run([REPOSITORY / "cluster/down", "--wipe"], env=environment, check=False)
 
 
+def load_progress(options: argparse.Namespace, seed: int, digests: dict[str, str]) -> Progress | None:
+    """Of a whole run with --full. With --only it is the person who says what runs."""
+    if options.speed != "full" or options.only:
+        return None
+    subject = fingerprint([str(seed), *(f"{path} {digest}" for path, digest in digests.items())])
+    return Progress(REPOSITORY / ".build/full-progress.json", subject)
+
+
+def record_units(plan: Plan, schedule: Schedule, changes: Changes) -> None:
+    """A target has passed if all groups with its tests have."""
+    verdicts = {outcome.step.name: outcome.verdict for outcome in schedule.outcomes}
+
+    def targets(verdict: str | None) -> set[str]:
+        groups = [group for group in plan.unit_groups if verdicts.get(f"unit {group.name}") == verdict]
+        return {target for group in groups for target in group.targets}
+
+    changes.record(passed=targets("passed") - targets(None), failed=targets("failed"))
+
+
 def main() -> int:
     options, began = parse_options(), time.monotonic()
     seed = options.seed or seed_of_commit()
     offset = int(os.environ["REDOUBT_TEST_PORT_OFFSET"])
+    print(f"Seed {seed}", flush=True)
+    digests = file_digests(REPOSITORY)
+    changes = Changes(REPOSITORY, digests)
+    targets = changes.changed_targets if options.speed == "quick" and not options.only else changes.all_targets
+    if options.speed == "quick" and not options.only:
+        print(f"Unit tests whose sources have changed since they last passed: {', '.join(sorted(targets)) or 'none'}")
+    progress = load_progress(options, seed, digests)
     logs = REPOSITORY / ".build/test-logs"
-    shutil.rmtree(logs, ignore_errors=True)
-    logs.mkdir(parents=True)
+    if progress is not None and progress.count:
+        print(f"Going on: {progress.count} steps have passed with these sources and this seed", flush=True)
+    else:
+        shutil.rmtree(logs, ignore_errors=True)
+    logs.mkdir(parents=True, exist_ok=True)
     repeating = [f"--{options.speed}"] * (options.speed != "usual") + ["--seed", str(seed)]
-    schedule = Schedule(logs, skips.declared(options.speed == "full"), repeating, options.keep_going)
+    declared = skips.declared(is_full=options.speed == "full", is_quick=options.speed == "quick")
+    schedule = Schedule(logs, declared, repeating, options.keep_going, progress)
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, lambda *_: schedule.interrupted.set())
-    print(f"Seed {seed}", flush=True)
     with scratch_folder() as scratch, reserved_ports(offset):
-        plan = Plan(options.speed, seed, options.lint, options.only, options.word, scratch, offset)
+        plan = Plan(options.speed, seed, options.lint, options.only, options.word, scratch, offset, targets)
         for chains, width in plan.phases():
             schedule.run(chains, width)
             if schedule.has_stopped:
                 break
-        schedule.repeat_late_tests()
+        schedule.repeat_late_steps()
+    record_units(plan, schedule, changes)
+    if progress and not schedule.has_failed:
+        progress.finish()
     print(f"\n{report.table(schedule.outcomes, time.monotonic() - began, schedule.repetitions)}")
     if not schedule.has_failed and set(options.only) - {one.step.name.split()[0] for one in schedule.outcomes}:
         sys.exit("no test is selected")

@@ -1,7 +1,4 @@
-"""area.py FOLDER [-k WORD] [--test NAME] [--files PATTERN]: runs system tests, and prints their results for the runner.
-
-The exit code is LATE if nothing went wrong but deadlines.
-"""
+"""area.py FOLDER [-k WORD] [--files PATTERN]: runs tests in Python, and prints their results for the runner."""
 
 from __future__ import annotations
 
@@ -15,14 +12,10 @@ import unittest
 from collections.abc import Iterator
 from typing import Any
 
-from steps import LATE
-from waiting import Late
-
 
 class Result(unittest.TestResult):
     def __init__(self) -> None:
         super().__init__()
-        self.kinds: set[str] = set()
         self._began = time.monotonic()
 
     def startTest(self, test: unittest.TestCase) -> None:
@@ -32,7 +25,6 @@ class Result(unittest.TestResult):
         self._began = time.monotonic()
 
     def _say(self, kind: str, text: str) -> None:
-        self.kinds.add(kind)
         print(f"\n{kind}: {text}", flush=True)
 
     def stopTest(self, test: unittest.TestCase) -> None:
@@ -47,10 +39,7 @@ class Result(unittest.TestResult):
     def addFailure(self, test: unittest.TestCase, err: Any) -> None:
         self.failures.append((test, ""))
         traceback.print_exception(*err, file=sys.stdout)
-        # A deadline that is missed while a failure is handled, as in a `finally`, does not excuse that failure.
-        causes = list(chain(err[1]))
-        is_late = isinstance(test, unittest.TestCase) and all(isinstance(cause, Late) for cause in causes)
-        self._say("late" if is_late else "failed", test.id())
+        self._say("failed", test.id())
 
     addError = addExpectedFailure = addFailure
 
@@ -58,12 +47,6 @@ class Result(unittest.TestResult):
         if err:
             print(subtest)
             self.addFailure(test, err)
-
-
-def chain(error: BaseException | None) -> Iterator[BaseException]:
-    while error:
-        yield error
-        error = error.__context__
 
 
 def flattened(suite: unittest.TestSuite) -> Iterator[unittest.TestCase]:
@@ -75,20 +58,15 @@ def main() -> int:
     parser = argparse.ArgumentParser()
     parser.add_argument("folder")
     parser.add_argument("-k", default="")
-    parser.add_argument("--test")
     parser.add_argument("--files", default="test_*.py")
     options = parser.parse_args()
     loader, result = unittest.TestLoader(), Result()
-    tests = [
-        test
-        for test in flattened(loader.discover(options.folder, options.files))
-        if options.k in test.id() and options.test in (None, test.id())
-    ]
+    tests = [test for test in flattened(loader.discover(options.folder, options.files)) if options.k in test.id()]
     if loader.errors or not tests:
         print("\n".join(map(str, loader.errors)) or "no test is selected")
         return 1
     unittest.TestSuite(tests).run(result)
-    return 1 if "failed" in result.kinds else LATE if "late" in result.kinds else 0
+    return int(bool(result.failures))
 
 
 if __name__ == "__main__":

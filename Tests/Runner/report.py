@@ -11,7 +11,8 @@ LOG_LINES = 60
 
 
 def progress(outcome: Outcome) -> str:
-    return f"{outcome.verdict:>6}  {outcome.step.name} ({outcome.seconds:.0f} s)"
+    remark = ", in an earlier run" if outcome.is_earlier else ""
+    return f"{outcome.verdict:>6}  {outcome.step.name} ({outcome.seconds:.0f} s{remark})"
 
 
 def details(outcome: Outcome, options: list[str]) -> str:
@@ -22,7 +23,7 @@ def details(outcome: Outcome, options: list[str]) -> str:
     passing = ("passed: ", "  after ", "left out: ")
     lines = [line[:500] for line in lines if not line.startswith(passing)][-LOG_LINES:]
     area, _, part = outcome.step.name.partition(" ")
-    tests = outcome.findings.failed + outcome.findings.late if outcome.step.selector else []
+    tests = outcome.findings.failed if outcome.step.has_tests else []
     words = ["cluster/test", *options, "--only", area]
     repeats = [shlex.join([*words, "-k", test] if test else words) for test in dict.fromkeys(tests or [part])]
     return "\n".join([f"-- {outcome.log}", *lines, "-- To repeat it:", *repeats[:10], ""])
@@ -33,10 +34,11 @@ def table(outcomes: list[Outcome], seconds: float, repetitions: int) -> str:
     lines = [f"{'Step':{width}}  Seconds  Tests  Result  Left out"]
     for outcome in outcomes:
         reasons = Counter(reason for _, reason in outcome.findings.skipped)
-        skipped = "; ".join(f"{count} {reason}" for reason, count in reasons.items())
+        remarks = [f"{count} {reason}" for reason, count in reasons.items()]
+        remarks += ["(passed in an earlier run)"] * outcome.is_earlier
         cells = f"{outcome.seconds:7.0f}  {outcome.findings.passed or '':5}  {outcome.verdict:6}"
-        lines.append(f"{outcome.step.name:{width}}  {cells}  {skipped}".rstrip())
-    lines.append(f"{'All, side by side':{width}}  {seconds:7.0f}  Repeated after a missed deadline: {repetitions}")
+        lines.append(f"{outcome.step.name:{width}}  {cells}  {'; '.join(remarks)}".rstrip())
+    lines.append(f"{'All, side by side':{width}}  {seconds:7.0f}  Late scenarios that were repeated: {repetitions}")
     passed = sum(outcome.findings.passed for outcome in outcomes)
     failed = sum(len(set(outcome.findings.failed)) or 1 for outcome in outcomes if outcome.verdict == "failed")
     left_out = sum(len(outcome.findings.skipped) for outcome in outcomes)

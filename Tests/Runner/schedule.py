@@ -7,10 +7,11 @@ import threading
 import time
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor, wait
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from pathlib import Path
 
 import report
+from progress import Progress
 from steps import Outcome, Step, execute
 
 
@@ -22,6 +23,8 @@ class Schedule:
     # What `cluster/test` takes to repeat this run.
     options: list[str]
     keeps_going: bool = False
+    # For a run that can go on after an interruption.
+    progress: Progress | None = None
     outcomes: list[Outcome] = field(default_factory=list)
     repetitions: int = 0
     interrupted: threading.Event = field(default_factory=threading.Event)
@@ -54,7 +57,8 @@ class Schedule:
 
     def _run_step(self, step: Step, may_be_late: bool) -> Outcome:
         log = self.logs / (re.sub(r"[^\w.]+", "-", step.name)[:200] + ".log")
-        outcome = execute(step, log, self.interrupted.is_set)
+        earlier = self.progress.outcome(step, log) if self.progress else None
+        outcome = earlier or execute(step, log, self.interrupted.is_set)
         undeclared = [(test, reason) for test, reason in outcome.findings.skipped if reason not in self.declared]
         with log.open("a") as output:
             for test, reason in undeclared:
@@ -62,19 +66,15 @@ class Schedule:
         if undeclared or (outcome.verdict == "late" and not may_be_late):
             outcome.verdict = "failed"
         self.outcomes.append(outcome)
+        if self.progress:
+            self.progress.record(outcome)
         text = report.progress(outcome)
         print(text if outcome.verdict == "passed" else f"{text}\n{report.details(outcome, self.options)}", flush=True)
         return outcome
 
-    def repeat_late_tests(self) -> None:
-        """Once, each test alone, and only if nothing else went wrong."""
-        for outcome in [outcome for outcome in self.outcomes if outcome.verdict == "late"]:
-            step = outcome.step
-            again = [
-                replace(step, name=f"{step.name} {test}", command=[*step.command, step.selector, test])
-                for test in dict.fromkeys(outcome.findings.late)
-            ]
-            for single in again or [step]:
-                if not self.has_failed:
-                    self.repetitions += 1
-                    self._run_step(single, may_be_late=False)
+    def repeat_late_steps(self) -> None:
+        """Once, each alone, and only if nothing else went wrong."""
+        for step in [outcome.step for outcome in self.outcomes if outcome.verdict == "late"]:
+            if not self.has_failed:
+                self.repetitions += 1
+                self._run_step(step, may_be_late=False)

@@ -14,8 +14,7 @@ from pathlib import Path
 from typing import Literal
 
 REPOSITORY = Path(__file__).resolve().parents[2]
-# The exit code of a step in which nothing went wrong but a deadline. `redoubt-chaos run` has it too.
-LATE = 3
+# Only a fault scenario can be late: nothing was wrong, but a busy machine missed a time limit or gave too little load.
 Verdict = Literal["passed", "failed", "late"]
 
 
@@ -25,27 +24,22 @@ class Findings:
 
     passed: int = 0
     failed: list[str] = field(default_factory=list)
-    late: list[str] = field(default_factory=list)
     # Each with its reason.
     skipped: list[tuple[str, str]] = field(default_factory=list)
 
 
 def read_lines(log: Path) -> Findings:
-    """For programs that print `passed: TEST`, `failed: TEST`, `late: TEST` and `left out: TEST: REASON`."""
+    """For programs that print `passed: TEST`, `failed: TEST` and `left out: TEST: REASON`."""
     found = Findings()
-    for kind, test in re.findall(r"(?m)^ *(passed|failed|late|left out): (.*)$", log.read_text(errors="replace")):
+    for kind, test in re.findall(r"(?m)^ *(passed|failed|left out): (.*)$", log.read_text(errors="replace")):
         if kind == "passed":
             found.passed += 1
         elif kind == "left out":
             name, _, reason = test.rpartition(": ")
             found.skipped.append((name, reason))
         else:
-            (found.failed if kind == "failed" else found.late).append(test)
+            found.failed.append(test)
     return found
-
-
-def ends_as_late(status: int, _: Path) -> bool:
-    return status == LATE
 
 
 @dataclass(frozen=True)
@@ -55,15 +49,17 @@ class Step:
     command: Sequence[object]
     environment: dict[str, str] = field(default_factory=dict)
     read: Callable[[Path], Findings] = read_lines
-    # The option of its command that selects one test by the name in its findings; None if it has no tests of its own.
-    selector: str | None = None
-    # Whether nothing went wrong but deadlines, by its exit code and its log.
+    # Whether `cluster/test -k` selects one of its tests by the name in its findings.
+    has_tests: bool = False
+    # Whether it was late, by its exit code and its log.
     is_late: Callable[[int, Path], bool] = lambda _, __: False
     # Removes what it leaves when it is stopped.
     clean_up: Sequence[object] = ()
     # Why this machine can't run it.
     lack: str | None = None
     limit_minutes: int = 30
+    # Later steps need what it makes, so a run that goes on repeats it.
+    prepares: bool = False
 
 
 @dataclass
@@ -73,6 +69,8 @@ class Outcome:
     seconds: float
     findings: Findings
     log: Path
+    # It is the result of an interrupted run.
+    is_earlier: bool = False
 
 
 def execute(step: Step, log: Path, is_interrupted: Callable[[], bool]) -> Outcome:
@@ -110,7 +108,7 @@ def execute(step: Step, log: Path, is_interrupted: Callable[[], bool]) -> Outcom
     findings = step.read(log)
     verdict: Verdict = "failed"
     if not findings.failed:
-        if status == 0 and not findings.late:
+        if status == 0:
             verdict = "passed"
         elif step.is_late(status, log):
             verdict = "late"

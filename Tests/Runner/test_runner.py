@@ -12,15 +12,16 @@ from pathlib import Path
 from unittest import mock
 
 import report
+from plan import chaos_is_late
+from progress import Progress
 from schedule import Schedule
-from steps import Findings, Step, ends_as_late, read_lines
+from steps import Findings, Step, read_lines
 from swift_events import read_events
-from waiting import Late, eventually
+from waiting import eventually
 
 AREA = """
 import unittest
 from pathlib import Path
-from waiting import Late
 
 def turn(name):
     with Path(__file__).with_name("turns").open("a+") as file:
@@ -42,19 +43,28 @@ class RunnerTest(unittest.TestCase):
         self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.schedule = Schedule(self.folder, {"needs Debian"}, ["--seed", "7"])
 
-
-class Verdicts(RunnerTest):
     def run_steps(self, *steps):
         with redirect_stdout(StringIO()) as printed:
             self.schedule.run([steps], 1)
-            self.schedule.repeat_late_tests()
+            self.schedule.repeat_late_steps()
         return printed.getvalue()
 
+    def step(self, name, *statuses, **settings):
+        """It ends with these exit codes in turn, and notes each start."""
+        script = 'echo "$1" >>"$0"; shift "$(grep -cx "$1" "$0")"; echo "passed: a test"; exit "$1"'
+        return Step(name, ["sh", "-c", script, self.folder / "starts", name, *statuses], **settings)
+
+    @property
+    def starts(self):
+        return (self.folder / "starts").read_text().split()
+
+
+class Verdicts(RunnerTest):
     def run_area(self, body):
         """Returns what was printed, and the tests in the order in which they ran."""
         (self.folder / "test_sample.py").write_text(AREA + textwrap.indent(textwrap.dedent(body), " " * 8))
         command = [sys.executable, "Tests/Runner/area.py", self.folder]
-        printed = self.run_steps(Step("drills", command, selector="--test", is_late=ends_as_late))
+        printed = self.run_steps(Step("drills", command, has_tests=True))
         return printed, (self.folder / "turns").read_text().split()
 
     def test_a_fault_that_shows_once_fails_the_run_and_says_how_to_repeat_it(self):
@@ -63,24 +73,18 @@ class Verdicts(RunnerTest):
         self.assertIn("the nodes differ", printed)
         self.assertIn("cluster/test --seed 7 --only drills -k test_sample.Sample.test_doubtful\n", printed)
 
-    def test_a_late_test_is_repeated_alone(self):
-        _, turns = self.run_area("if first: raise Late('slow')")
-        self.assertEqual((self.schedule.has_failed, turns), (False, ["doubtful", "sound", "doubtful"]))
-        self.assertIn(
-            "deadline: 1\n2 passed, 0 failed", report.table(self.schedule.outcomes, 1, self.schedule.repetitions)
-        )
+    def test_a_late_scenario_is_repeated_at_the_end(self):
+        self.run_steps(self.step("faults", 3, 0, is_late=chaos_is_late), self.step("unit", 0))
+        self.assertEqual((self.schedule.has_failed, self.starts), (False, ["faults", "unit", "faults"]))
+        self.assertIn("repeated: 1\n", report.table(self.schedule.outcomes, 1, self.schedule.repetitions))
 
-    def test_a_test_that_is_late_twice_has_failed(self):
-        _, turns = self.run_area("raise Late('slow')")
-        self.assertEqual((self.schedule.has_failed, turns.count("doubtful")), (True, 2))
+    def test_a_scenario_that_is_late_twice_has_failed(self):
+        self.run_steps(self.step("faults", 3, 3, 0, is_late=chaos_is_late))
+        self.assertEqual((self.schedule.has_failed, self.starts), (True, ["faults", "faults"]))
 
-    def test_a_late_test_whose_nodes_differ_at_its_end_is_not_repeated(self):
-        _, turns = self.run_area("if first: self.addCleanup(self.fail, 'the nodes differ'); raise Late('slow')")
-        self.assertEqual((self.schedule.has_failed, turns.count("doubtful")), (True, 1))
-
-    def test_a_deadline_does_not_excuse_the_failure_before_it(self):
-        _, turns = self.run_area("try: self.fail('a payment is lost')\nfinally: raise Late('slow')")
-        self.assertEqual((self.schedule.has_failed, turns.count("doubtful")), (True, 1))
+    def test_a_scenario_that_fails_is_not_repeated(self):
+        self.run_steps(self.step("faults", 1, 0, is_late=chaos_is_late))
+        self.assertEqual((self.schedule.has_failed, self.starts), (True, ["faults"]))
 
     def test_a_failure_in_a_subtest_counts(self):
         self.run_area("with self.subTest(): self.fail()")
@@ -100,7 +104,7 @@ class Verdicts(RunnerTest):
         self.run_steps(Step("first", ["false"]), Step("second", ["true"]))
         self.assertEqual([(one.step.name, one.verdict) for one in self.schedule.outcomes], [("first", "failed")])
 
-    def test_only_a_step_with_deadlines_can_be_late(self):
+    def test_only_a_scenario_can_be_late(self):
         self.run_steps(Step("simulator", ["sh", "-c", "exit 3"]))
         self.assertEqual((self.schedule.has_failed, self.schedule.repetitions), (True, 0))
 
@@ -109,19 +113,41 @@ class Verdicts(RunnerTest):
         self.assertTrue(self.schedule.has_failed)
 
 
+class GoingOn(RunnerTest):
+    def run_again(self, subject, *steps):
+        progress = Progress(self.folder / "progress", subject)
+        self.schedule = Schedule(self.folder, set(), [], progress=progress)
+        self.run_steps(*steps)
+        return progress
+
+    def test_only_the_build_and_what_has_not_passed_run_again(self):
+        steps = [self.step("build", 0, 0, prepares=True), self.step("a", 0), self.step("b", 1, 0), self.step("c", 0)]
+        self.run_again("sources", *steps)
+        self.run_again("sources", *steps)
+        self.assertEqual((self.schedule.has_failed, self.starts), (False, ["build", "a", "b", "build", "b", "c"]))
+        table = report.table(self.schedule.outcomes, 1, 0)
+        self.assertRegex(table, r"(?m)^a .*earlier run")
+        self.assertIn("4 passed, 0 failed", table)
+
+    def test_other_sources_and_a_finished_run_begin_again(self):
+        step = self.step("a", 0, 0, 0)
+        self.run_again("sources", step)
+        self.run_again("other sources", step).finish()
+        self.run_again("other sources", step)
+        self.assertEqual(self.starts, ["a", "a", "a"])
+
+
 class Waiting(unittest.TestCase):
-    def wait(self, ready, seconds):
+    def wait(self, ready):
         """For something that happens at that time of a clock that only pauses move."""
         now = [0.0]
         clock = mock.Mock(monotonic=lambda: now[0], sleep=lambda pause: now.__setitem__(0, now[0] + pause))
         with mock.patch("waiting.time", clock):
-            return eventually("it", lambda: now[0] >= ready and "found", seconds)
+            return eventually("it", lambda: now[0] >= ready and "found")
 
-    def test_what_comes_after_its_deadline_is_late_and_what_never_comes_has_failed(self):
-        self.assertEqual(self.wait(9, 10), "found")
-        self.assertRaises(Late, self.wait, 11, 10)
-        self.assertRaises(AssertionError, self.wait, 1e9, 10)
-        self.assertEqual(self.wait(290, 300), "found")
+    def test_what_takes_long_passes_and_what_never_comes_has_failed(self):
+        self.assertEqual(self.wait(170), "found")
+        self.assertRaises(AssertionError, self.wait, 1e9)
 
 
 class Readers(RunnerTest):
@@ -133,15 +159,15 @@ class Readers(RunnerTest):
 
     def test_lines_are_read_as_they_were_printed(self):
         for _ in range(200):
-            fates, lines = self.fates("passed", "failed", "late", "left out"), []
+            fates, lines = self.fates("passed", "failed", "left out"), []
             for name, fate in fates.items():
                 lines += [f"{fate}: {name}" + ": needs Debian" * (fate == "left out"), f"  ok: {fate}: other output"]
             (log := self.folder / "log").write_text("\n".join(lines))
-            passed, failed, late, skipped = (
-                [name for name in fates if fates[name] == fate] for fate in ("passed", "failed", "late", "left out")
+            passed, failed, skipped = (
+                [name for name in fates if fates[name] == fate] for fate in ("passed", "failed", "left out")
             )
             self.assertEqual(
-                read_lines(log), Findings(len(passed), failed, late, [(name, "needs Debian") for name in skipped])
+                read_lines(log), Findings(len(passed), failed, [(name, "needs Debian") for name in skipped])
             )
 
     def test_no_test_of_swift_passes_unless_it_ended_without_an_issue(self):

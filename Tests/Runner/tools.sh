@@ -14,6 +14,8 @@ SYSTEM_TEST_PACKAGES=('moto[s3]==5.2.1' flask flask-cors PyYAML==6.0.3 standardw
     openpyxl==3.1.5 oidc-provider-mock==0.3.4 authlib==1.6.5 confluent-kafka==2.6.1 cryptography==48.0.0
     lightgbm==4.7.0 pandas==3.1.2 mmdb_writer==0.2.7)
 
+MARKDOWN=markdown-it-py==4.4.0
+
 # python_place PACKAGE...: the folder for these packages of PyPI.
 python_place() { echo "$TOOLS/python-$({ python3 --version && echo "$*"; } | sha256sum | cut -c 1-12)"; }
 
@@ -132,6 +134,8 @@ install_system_tools() {
     install_kustomize || true
 }
 
+install_docs_tools() { python_tool "$MARKDOWN"; }
+
 install_kubernetes_tools() {
     command -v micromamba >/dev/null || return 0
     # Debian's has no service discovery for Kubernetes.
@@ -176,16 +180,20 @@ make_postgres_template() {
     init_postgres "$1"
 }
 
-# build_for_tests debug|release [--all]: builds redoubt, or with --all the tests and the other programs too. Keeps the
-# warnings about this repository's files for .ci/lint.
+# build_for_tests tests|release: builds the three programs and the unit tests, as the tests' build or as a release has them.
+# Keeps the warnings about this repository's files for .ci/lint.
 build_for_tests() {
+    # With the plan of a build of redoubt alone it would also build the example programs of the dependencies.
+    local -a options=(--build-tests --disable-build-manifest-caching)
     find_swift
-    use_build "$1"
-    if [[ $1 == debug || ${2:-} == --all ]]; then
-        # With the plan of a build of redoubt alone it would also build the example programs of the dependencies.
-        build_program --build-tests --disable-build-manifest-caching
+    use_build release
+    if [[ $1 == release ]]; then
+        build_program "${options[@]}"
     else
-        build_program
+        BUILD_FOLDER=.build/tests
+        # Package.swift reads it.
+        export REDOUBT_TEST_BUILD=${REDOUBT_TEST_BUILD:-incremental}
+        build "${options[@]}" -debug-info-format none -Xswiftc -use-ld=lld
     fi
-    grep -E "^$REPOSITORY/(Sources|Tests)/.*warning:" "$REPOSITORY/.build/build.log" >"$REPOSITORY/.build/warnings" || true
+    grep -E "^$REPOSITORY/(Sources|Tests)/.*warning:" "$REPOSITORY/$BUILD_FOLDER/build.log" >"$REPOSITORY/.build/warnings" || true
 }

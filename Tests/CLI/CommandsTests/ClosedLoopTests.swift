@@ -1,5 +1,6 @@
 import Detection
 import Generator
+import TestSupport
 import Testing
 import Training
 import TrainingCommands
@@ -15,7 +16,8 @@ import TrainingCommands
             .run(year.payments, patterns: year.patterns)
     }
 
-    @Test func `loses less with learning, stops no more good payments, and still blocks its first attacks`() throws {
+    @Test(.enabled(if: runsEvaluations, "not with --quick"))
+    func `loses less with learning, stops no more good payments, and still blocks its first attacks`() throws {
         let year = BusinessYear(.marketplace, seed: 1, days: 180)
         let learning = try run(year) { $0.learns = true }
         let untrained = try run(year) { $0.learns = false }

@@ -105,7 +105,8 @@ struct ShippedModelTests {
         }
     }
 
-    @Test func `stops attacks and spares their look-alikes, in businesses that it has not seen`() throws {
+    @Test(.enabled(if: runsEvaluations, "not with --quick"))
+    func `stops attacks and spares their look-alikes, in businesses that it has not seen`() throws {
         var results = Results()
         for seed in 900..<916 {
             var business = GeneratedBusiness(GeneratedBusiness.Kind.allCases[seed % 4], seed: UInt64(seed) + seedOffset)
@@ -130,7 +131,8 @@ struct ShippedModelTests {
         #expect(results.stopped("known ring") >= 70)
     }
 
-    @Test func `protects the payouts and logins of wallets that it has not seen`() throws {
+    @Test(.enabled(if: runsEvaluations, "not with --quick"))
+    func `protects the payouts and logins of wallets that it has not seen`() throws {
         var results = Results()
         for seed: UInt64 in 950..<955 {
             let events = GeneratedWallet(seed: seed + seedOffset).events(days: 30)
