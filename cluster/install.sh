@@ -170,6 +170,8 @@ build() {
 
 run_swift_build() {
     cd "$REPOSITORY" && speed_up_compilers || return
+    # With that variable Package.swift would leave most of a release unoptimised.
+    if [[ $BUILD_FOLDER == .build ]]; then unset REDOUBT_TEST_BUILD; fi
     # An unoptimised build compiles file by file, so that a change costs little. The first one has nothing to keep, and
     # saves a third by compiling whole modules. A module returns to single files with its first change.
     if [[ $BUILD == debug && ! -e .build/debug.yaml ]]; then
