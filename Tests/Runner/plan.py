@@ -148,8 +148,8 @@ class Plan:
             # after the fault scenarios, which prove too little if their clients get no processor time.
             chains: list[Chain] = [[step] for step in faults if step.name not in HEAVY_FAULTS]
             chains += upgrades
-            chains += [[step] for step in (*areas[:LONGEST_AREAS], *unit_tests, *areas[LONGEST_AREAS:])]
-            chains += [[step] for step in (*simulators, *last)]
+            chains += [[step] for step in (*areas[:LONGEST_AREAS], *unit_tests, *last, *areas[LONGEST_AREAS:])]
+            chains += [[step] for step in simulators]
             yield chains, width
             yield [[step] for step in faults if step.name in HEAVY_FAULTS], 1
             return

@@ -203,6 +203,8 @@ import Testing
             return Int(UInt16(bigEndian: pointer.pointee.sin_port))
         }
         #expect(PeerProbe.answers(host: "127.0.0.1", port: port))
+        // A process that another test starts has a copy of the socket for a moment, which would go on listening.
+        #expect(shutdown(listener, Int32(SHUT_RDWR)) == 0)
         close(listener)
         #expect(!PeerProbe.answers(host: "127.0.0.1", port: port))
     }
