@@ -19,14 +19,16 @@ from pathlib import Path
 import report
 import skips
 from changes import Changes
-from plan import AREAS, NAMES, PORTS_OF_AN_AREA, Plan
+from plan import NAMES, Plan
 from progress import Progress
+from run import AREAS, PORTS_OF_AN_AREA, Run
 from schedule import Schedule
 from sources import file_digests, fingerprint
 from steps import REPOSITORY
 
 # The port offset of the clusters that releases stored.
 STORED_OFFSET = 4_000
+MEMORY = "/dev/shm"
 
 
 def parse_options() -> argparse.Namespace:
@@ -73,10 +75,18 @@ def reserved_ports(offset: int) -> Iterator[None]:
         yield
 
 
+def memory_is_usable() -> bool:
+    """Whether it has room for all clusters of a run, and lets programs run from it."""
+    if not os.access(MEMORY, os.W_OK):
+        return False
+    return shutil.disk_usage(MEMORY).free >= 8 << 30 and not os.statvfs(MEMORY).f_flag & os.ST_NOEXEC
+
+
 @contextmanager
-def scratch_folder() -> Iterator[Path]:
+def scratch_folder(is_in_memory: bool) -> Iterator[Path]:
     """For the files of all steps. At the end no cluster in it runs, however its test has ended."""
-    with tempfile.TemporaryDirectory(prefix="redoubt-test.", ignore_cleanup_errors=True) as name:
+    parent = MEMORY if is_in_memory else None
+    with tempfile.TemporaryDirectory(prefix="redoubt-test.", dir=parent, ignore_cleanup_errors=True) as name:
         folder = Path(name)
         # PostgreSQL's own user has to pass through.
         folder.chmod(0o711)
@@ -129,8 +139,10 @@ def main() -> int:
     schedule = Schedule(logs, declared, repeating, options.keep_going, progress)
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, lambda *_: schedule.interrupted.set())
-    with scratch_folder() as scratch, reserved_ports(offset):
-        plan = Plan(options.speed, seed, options.lint, options.only, options.word, scratch, offset, targets)
+    # Tests kill processes but never the machine, so a disk only costs them time. The time limits of --full include it.
+    is_in_memory = options.speed != "full" and memory_is_usable()
+    with scratch_folder(is_in_memory) as scratch, reserved_ports(offset):
+        plan = Plan(Run(options.speed, seed, options.word, scratch, offset), options.lint, options.only, targets)
         for chains, width in plan.phases():
             schedule.run(chains, width)
             if schedule.has_stopped:

@@ -62,6 +62,10 @@ class Step:
     prepares: bool = False
 
 
+# Steps that run one after the other.
+Chain = Sequence[Step]
+
+
 @dataclass
 class Outcome:
     step: Step

@@ -12,7 +12,7 @@ from pathlib import Path
 from unittest import mock
 
 import report
-from plan import chaos_is_late
+from faults import chaos_is_late
 from progress import Progress
 from schedule import Schedule
 from steps import Findings, Step, read_lines
