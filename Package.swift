@@ -36,7 +36,7 @@ enum Optimised {
     case always
     /// It has loops over payments or rows, but tests give it few.
     case exceptForTests
-    /// Tests, and modules without such loops.
+    /// It has no such loops.
     case never
 
     var settings: [SwiftSetting] {
@@ -50,6 +50,10 @@ enum Optimised {
         return settings
     }
 }
+
+/// Tests have no line tables, which take a tenth of their build: a failed expectation and a trap name their own lines.
+let settingsOfTests =
+    Optimised.never.settings + [.unsafeFlags(["-Xfrontend", "-gnone"], .when(configuration: .release))]
 
 /// A module is declared with its folder under Sources, such as "Store/Ledger", and is named like the last part of that.
 extension Target {
@@ -70,7 +74,7 @@ extension Target {
         .testTarget(
             name: "\(name(of: folder))Tests",
             dependencies: [.byName(name: name(of: folder)), "TestSupport"] + dependencies,
-            path: "Tests/\(folder)Tests", swiftSettings: Optimised.never.settings)
+            path: "Tests/\(folder)Tests", swiftSettings: settingsOfTests)
     }
 
     /// What the tests of several modules share.
@@ -391,10 +395,10 @@ let package = Package(
         // product, so that a rename there does not touch them.
         .testTarget(
             name: "ReleasedTests", dependencies: ["SocketFixture", .product(name: "Yams", package: "Yams")],
-            exclude: ["0.1.0", "0.2.0", "0.3.0", "0.4.0", "Cluster"], swiftSettings: Optimised.never.settings),
+            exclude: ["0.1.0", "0.2.0", "0.3.0", "0.4.0", "Cluster"], swiftSettings: settingsOfTests),
         .testTarget(
             name: "RaftTests", dependencies: ["Raft"], path: "Tests/Consensus/RaftTests",
-            resources: [.copy("Scenarios")], swiftSettings: Optimised.never.settings),
+            resources: [.copy("Scenarios")], swiftSettings: settingsOfTests),
         .tests("Base/Basics"),
         .tests("Base/DiskStore", ["Basics"]),
         .tests("Base/API", ["Basics"]),

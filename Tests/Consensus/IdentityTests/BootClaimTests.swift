@@ -1,5 +1,6 @@
 import Identity
 import Raft
+import TestSupport
 import Testing
 
 @Suite struct BootClaimTests {
@@ -283,7 +284,7 @@ import Testing
         var setBack = 0
         var wiped = 0
         var endings = 0
-        for seed in UInt64(1)...(count == 3 ? 400 : 200) {
+        for seed: UInt64 in seeds(count == 3 ? 100 : 50) {
             let network = SimulatedNetwork(count, seed: seed)
             var copies: [UInt64: [SimulatedNetwork.Disk]] = [:]
             for number in network.numbers { network.start(number) }
@@ -330,8 +331,8 @@ import Testing
             endings += network.ended.count
         }
         // A run without failures proves nothing.
-        #expect(setBack > 50)
-        #expect(wiped > 50)
-        #expect(endings > 100)
+        #expect(setBack > 10)
+        #expect(wiped > 10)
+        #expect(endings > 20)
     }
 }

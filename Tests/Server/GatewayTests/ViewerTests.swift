@@ -11,12 +11,12 @@ import Testing
 
 @Suite("A viewer reads without personal data", .serialized)
 struct ViewerTests {
-    private static let personal = ["customer-7", "phone-7", "192.0.2.7", "Berlin", "called her"]
+    private static let personal = ["customer-7", "phone-7", "192.0.2.7", "Berlin", "called her", "ada@example.org"]
 
     @Test("Payments and alerts have none of it, and keep the rest")
     func masks() async throws {
         let id = AlertRouteTests.id
-        let payment = TransactionView(
+        var payment = TransactionView(
             id: id,
             transaction: Transaction(
                 userID: "customer-7", amount: try AlertRouteTests.alert().transaction.transaction.amount,
@@ -25,13 +25,14 @@ struct ViewerTests {
             decision: ScoredDecision(
                 decision: .review, score: 0.5,
                 reasons: Array(#"[{"code":"far_away","text":"\"Berlin\" is new","points":0.125}]"#.utf8)))
+        payment.transaction.fields = OwnFields([OwnFields.Field("email", "ada@example.org")])
         let alert = AlertView(
             position: AlertRouteTests.position, createdAtMicroseconds: 1, userKey: 7, standing: .new,
             transaction: payment)
         let review = AlertReview(
             revision: 1, reviewedAt: "2025-11-22T13:45:00Z", author: "ada", action: "note", state: "open",
             assignee: nil, note: "called her", logIndex: 2)
-        try await TestGateway.run { (gateway: TestGateway) async throws -> Void in
+        try await TestGateway.run { [payment] (gateway: TestGateway) async throws -> Void in
             gateway.backend.state.withLock {
                 $0.transactions[id] = payment
                 $0.page = Page([payment], next: nil)
@@ -41,7 +42,7 @@ struct ViewerTests {
             for path in ["/transactions", "/transactions/\(id)", "/alerts", "/alerts/\(id)"] {
                 let text = try await gateway.request("GET", path, token: .roles([.viewer, .ingest])).text
                 #expect(Self.personal.filter { text.contains($0) } == [], "\(path)")
-                for kept in ["Bakery", "42.50", #"[{"code":"far_away","points":0.125,"text":"***"}]"#] {
+                for kept in ["Bakery", "42.50", "email", #"[{"code":"far_away","points":0.125,"text":"***"}]"#] {
                     #expect(text.contains(kept), "\(path)")
                 }
             }
