@@ -76,7 +76,7 @@ extension KeyChange: SimulatedChange {
 extension PrivacyChange: SimulatedChange {
     static var operations: [LedgerClients.Operation] {
         [
-            operation { clients, _ in clients.erasure() }, operation { $0.hold($1) },
+            LedgerClients.Operation { $0.erase(at: $1, $2) }, operation { $0.hold($1) },
             operation(weight: 3) { $0.retention($1.sequencer.state) },
         ]
     }
@@ -235,18 +235,6 @@ extension LedgerClients {
         }
         let action = random.pick([ApprovalAction.approve, .approve, .approve, .emergency, .reject, .withdraw])
         return .close(request: random.pick(state.approvals.pending).id, action, note: "")
-    }
-
-    fileprivate func erasure() -> PrivacyChange {
-        let ends = zip(Self.partitions, memory.topic).map {
-            StreamEnd($0, StreamPosition(clusterID: Self.clusterID, nextOffset: Int64($1.count)))
-        }
-        var user = random.pick(Self.userKeys)
-        if version >= .v0_4, random.chance(percent: 40) {
-            user = Keys.blindIndex.index(memory.visitor, in: .user)
-            memory.visitor = "visitor-\(calls)"
-        }
-        return .erase(request: nextNumber(), userKeys: [user], payments: 0, unread: version < .v0_3 ? nil : ends)
     }
 
     fileprivate func hold(_ node: LedgerMachine.Process) -> PrivacyChange {

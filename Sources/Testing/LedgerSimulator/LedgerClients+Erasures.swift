@@ -1,0 +1,41 @@
+internal import Basics
+internal import Coordinator
+internal import Detection
+internal import Ledger
+internal import RaftSimulator
+internal import Security
+
+/// Erasures, and the requests that test what a leader still remembers of the customer's last payment.
+extension LedgerClients {
+    func erase(at machine: LedgerMachine, _ node: LedgerMachine.Process) {
+        guard version >= PrivacyChange.kind.since else { return }
+        var user = random.pick(Self.userKeys)
+        if version >= .v0_4, random.chance(percent: 40) {
+            user = Keys.blindIndex.index(memory.visitor, in: .user)
+            memory.visitor = "visitor-\(calls)"
+        }
+        let ends = zip(Self.partitions, memory.topic).map {
+            StreamEnd($0, StreamPosition(clusterID: Self.clusterID, nextOffset: Int64($1.count)))
+        }
+        let erasure = PrivacyChange.erase(
+            request: nextNumber(), userKeys: [user], payments: 0, unread: version < .v0_3 ? nil : ends)
+        guard version >= .v0_4, let last = memory.payments.suffix(16).last(where: { $0.record(node).userKey == user })
+        else { return send(.change(author: "ada", erasure), to: machine) }
+        // The model knows an import by its first label.
+        let other = ImportedLabel(label(of: anyID(), node, isDated: true), after: 1)
+        sendInTurn(
+            [
+                .labels([label(of: last.id, node)]),
+                .change(author: "ada", erasure),
+                .outcomes([OutcomeReport(id: last.id, outcome: .authorised, code: nil)]),
+                .import(ProposedImport(records: [last.record(node)], labels: [other])),
+                .labels([label(of: last.id, node)]),
+            ], to: machine)
+    }
+
+    /// Each when the one before it has its answer.
+    private func sendInTurn(_ proposals: [Proposal], to machine: LedgerMachine) {
+        guard let first = proposals.first, cluster.isHostile, machine.process != nil else { return }
+        send(first, to: machine) { _ in self.sendInTurn(Array(proposals.dropFirst()), to: machine) }
+    }
+}
