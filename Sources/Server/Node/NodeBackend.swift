@@ -35,6 +35,7 @@ struct NodeBackend: GatewayBackend, NodePart {
     let scheduler: BackupScheduler?
     let space: DiskSpace
     let shardWatch: ShardWatch
+    let leaderJobs: LeaderJobs
 
     /// With `kafka.posts: topic`, sends payments through the topic if possible.
     func submit(_ submission: Submission) async throws(BackendError) -> SubmissionReceipt {

@@ -40,6 +40,7 @@ enum NodeMetrics {
         let training = gauge("redoubt_training_failing", "1 if the last step of the cluster's training failed, else 0.")
         let offset = gauge("redoubt_clock_offset_seconds", "How far this node's clock is off the majority's, or 0.")
         registry.describe("redoubt_problem", "1 while this node has a problem of this kind, else 0.")
+        registry.describe("redoubt_job_failing_seconds", "Time for which a job of the leader has failed, or 0.")
         registry.describe("redoubt_state_records", "Records in the state's store: one for each key and each id.")
         registry.describe("redoubt_state_disk_bytes", "Size of the files of the state's store.")
         registry.describe("redoubt_state_cached_bytes", "Memory that the state's cached records take.")
@@ -82,6 +83,10 @@ enum NodeMetrics {
             for kind in ClusterStatus.Problem.kinds {
                 let isThere = status.problems?.contains { $0.kind == kind } == true
                 registry.gauge("redoubt_problem", [("kind", kind)]).set(Int64(isThere ? 1 : 0))
+            }
+            for job in LeaderJobs.names {
+                let failing = backend.leaderJobs.failure(of: job).map { ContinuousClock.now - $0.since } ?? .zero
+                registry.gauge("redoubt_job_failing_seconds", [("job_name", job)]).set(failing.components.seconds)
             }
             erasing.set(max(0, now - (coordinator.privacy.pendingErasureMicroseconds ?? now)) / 1_000_000)
             resealing.set(Int64(coordinator.known(\.rotation).map { $0.end == nil } == true ? 1 : 0))

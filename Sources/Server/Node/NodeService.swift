@@ -181,7 +181,8 @@ public enum NodeService {
             core: core, recorder: audit, alertService: AlertService(coordinator), access: core.access,
             backtests: core.backtests, identity: identity, administrator: administrator, departure: departure,
             readinessWatch: ReadinessWatch(core, membershipManager: membershipManager), streams: kafka,
-            sending: deliveries, scheduler: backups, space: space, shardWatch: ShardWatch(core))
+            sending: deliveries, scheduler: backups, space: space, shardWatch: ShardWatch(core),
+            leaderJobs: LeaderJobs(JobContext(coordinator, rowsPerSecond: configuration.limits.sweepRowsPerSecond)))
         // Before the first request.
         _ = backend.health
         NodeMetrics.register(in: metrics, backend: backend, coordinator: coordinator)

@@ -17,6 +17,7 @@ public struct LedgerHistoryReplay {
     private var version: ClusterVersion { opener.version }
     package private(set) var hasPayments = false
     private var hasOtherRulings = false
+    private var erasures = PendingErasures()
 
     /// - Parameters:
     ///   - configuration: the cluster's. It says what versions before 0.4 have forgotten.
@@ -35,6 +36,15 @@ public struct LedgerHistoryReplay {
         opener = HistoryOpener(sealer: sealer, merchantNames: merchantNames)
         opener.version = .v0_1
         opener.bodies.readsTexts = (trial ?? .standard).readsTexts
+    }
+
+    /// Has the replay erase these customers when it comes to their erasures. The history must have applied them.
+    public mutating func expect(_ known: [Erasure]) { erasures.add(known) }
+
+    /// Makes the expected erasures that no payment has followed.
+    public mutating func finishErasures() {
+        let erased = erasures.removeUsers { _ in true }
+        if !erased.isEmpty { profiles.removeUsers(erased) }
     }
 
     /// One payment as it was met.
@@ -77,6 +87,8 @@ public struct LedgerHistoryReplay {
         switch item {
         case .transaction(let transaction):
             let event = try opener.event(of: transaction)
+            let erased = erasures.removeUsers(erasedBefore: transaction, isImport: transaction.isImport(of: event))
+            if !erased.isEmpty { profiles.removeUsers(erased) }
             profiles.prefetch(event)
             var observation = profiles.observe(event)
             let earlyCounts = countsBeforeOutcome(of: event, transaction)

@@ -47,6 +47,12 @@ extension ShardVote: SimulatedChange {
     }
 }
 
+extension JobBookmark: SimulatedChange {
+    static var operations: [LedgerClients.Operation] {
+        [operation { clients, node in clients.bookmark(node.sequencer.state.privacy) }]
+    }
+}
+
 extension BlockSetting: SimulatedChange {
     static var operations: [LedgerClients.Operation] {
         [operation { clients, _ in Self(analystsMayBlock: clients.random.chance(percent: 50)) }]
@@ -54,6 +60,16 @@ extension BlockSetting: SimulatedChange {
 }
 
 extension LedgerClients {
+    fileprivate func bookmark(_ privacy: PrivacyState) -> JobBookmark {
+        guard random.chance(percent: 50) else {
+            let shard = UInt32(random.next(below: 3))
+            return .erasureSweep(privacy.unswept.last.map { ErasureSweepPosition(lastErasure: $0.number, shard: shard) })
+        }
+        let holds = UInt32(privacy.holds.count)
+        return .retention(
+            privacy.retention.map { RetentionPosition(policy: $0, holds: holds, occurredAtMicroseconds: world.time.now) })
+    }
+
     fileprivate func placeholders() -> PlaceholderChange {
         let field = random.pick(["user_id", "fields.card"])
         let values = [random.pick(["null", "walk-in"])]

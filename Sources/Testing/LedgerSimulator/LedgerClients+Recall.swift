@@ -11,7 +11,7 @@ extension RecallStep: SimulatedChange {
 }
 
 extension LedgerClients {
-    /// As `Recaller`, but any node may read, several may do so at once, and a step may come late.
+    /// As `RecallJob`, but any node may read, several may do so at once, and a step may come late.
     fileprivate func recall(at machine: LedgerMachine, _ node: LedgerMachine.Process) {
         let state = node.sequencer.committedFold.state
         guard version >= .v0_4, machine.store.applied >= state.applied, var step = RecallStep(after: state) else {

@@ -13,7 +13,7 @@ extension LedgerClients {
     /// So many fit into an entry of the simulated log.
     private static let recordsOfSweep = 60
 
-    /// As `RecordSweeper`, but any node may search, one entry has many shards, and the findings may come late.
+    /// As `ShardSweep`, but any node may search, one entry has many shards, and the findings may come late.
     fileprivate func sweep(at machine: LedgerMachine, _ node: LedgerMachine.Process) {
         let state = node.sequencer.committedFold.state
         guard version >= .v0_4, state.clusterVersion >= .v0_4, machine.store.applied >= state.applied else { return }

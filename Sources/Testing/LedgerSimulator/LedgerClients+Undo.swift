@@ -35,7 +35,7 @@ extension LedgerClients {
         send(.import(batch), to: machine)
     }
 
-    /// As `ImportUndoer`, but any node may read, several may do so at once, a step may come late, and nothing pauses.
+    /// As the leader's jobs, but any node may read, several may do so at once, a step may come late, and nothing pauses.
     fileprivate func continueUndo(at machine: LedgerMachine, _ node: LedgerMachine.Process) {
         let state = node.sequencer.committedFold.state
         guard version >= .v0_4, state.importUndo != nil, machine.store.applied == state.applied else { return }

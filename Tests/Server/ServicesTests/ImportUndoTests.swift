@@ -5,6 +5,7 @@ import Detection
 import Ledger
 import LedgerStore
 import NodeFixture
+import Postgres
 import Security
 import Services
 import Testing
@@ -92,7 +93,7 @@ import Testing
             }
             return count
         }
-        try await shop.undoer.rebuild()
+        try await shop.rebuildProfiles()
         let count = try await checkout.value
         #expect(count > 0)
         try await twin.pay((0..<count).map { try twin.payment(1_000 + $0, amount: 5) })
@@ -110,7 +111,43 @@ import Testing
         let late = RebuildStep(
             [], comparedWith: before, ending: before.profiles, budgets: before.budgets, hasPayments: true)
         #expect(try await shop.coordinator.change(late).outcome == .refused)
-        try await shop.undoer.rebuild()
+        try await shop.rebuildProfiles()
+        try await expectTwins()
+    }
+
+    @Test(arguments: [false, true])
+    func `does not give an erased payee's frauds to the customer who returns`(isImported: Bool) async throws {
+        try await inBoth { one in
+            try await one.pay((0..<3).map { try one.payment($0, amount: 40, #""channel":"transfer","merchant_id":"user-4","#) })
+            for number in 0..<3 { try await one.label(number, .fraud) }
+            _ = try await one.coordinator.privacy.erase("user-4", author: "ada") { [] }
+            // An imported payment is stored with a time before the erasure.
+            let own = [try one.payment(4, amount: 9)]
+            if isImported { try await one.importing(own, as: "right") } else { try await one.pay(own) }
+            try await one.pay([one.payment(5, amount: 9)])
+        }
+        try await importWrongly()
+        try await shop.undo("wrong")
+        try await expectTwins()
+    }
+
+    @Test func `keeps its replay when it loses the connection to PostgreSQL`() async throws {
+        try await inBoth { try await pay(0..<10, in: $0) }
+        try await importWrongly()
+        try await shop.beginUndo("wrong")
+        try await shop.deleteRows()
+        var job = ProfileRebuildJob(shop.jobs)
+        try #require(try await job.step()?.progress == 1)
+        try await inBoth { try await pay(10..<20, in: $0) }
+        let database = try PostgresConnection(PostgresConfiguration(connectionString: shop.node.database, applicationName: "test"))
+        try database.query(
+            """
+            SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity
+            WHERE application_name = 'redoubt history' AND datname = current_database()
+            """)
+        await #expect(throws: PostgresError.self) { try await job.step() }
+        // Only the steps of a replay have a progress.
+        while let step = try await job.step() { #expect(step.progress == nil) }
         try await expectTwins()
     }
 
@@ -191,7 +228,7 @@ import Testing
             try await shop.importing([shop.payment(8, amount: 9)], as: "other")
         }
         try await shop.deleteRows()
-        try await shop.undoer.rebuild()
+        try await shop.rebuildProfiles()
         try await expectTwins()
     }
 }

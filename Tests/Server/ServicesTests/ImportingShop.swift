@@ -28,7 +28,7 @@ final class ImportingShop: Sendable {
     private let start: Int64
 
     var coordinator: Coordinator { node.coordinator }
-    var undoer: ImportUndoer { ImportUndoer(coordinator, rowsPerSecond: 1_000_000) }
+    var jobs: JobContext { JobContext(coordinator, rowsPerSecond: 1_000_000) }
 
     init(start: Int64 = wallClockMicroseconds()) async throws {
         self.start = start
@@ -98,13 +98,18 @@ final class ImportingShop: Sendable {
 
     func deleteRows() async throws {
         _ = try await coordinator.control()
-        while try await undoer.deleteNext() { _ = try await coordinator.control() }
+        while try await ImportDeletionJob(jobs).step() != nil { _ = try await coordinator.control() }
+    }
+
+    func rebuildProfiles() async throws {
+        var job = ProfileRebuildJob(jobs)
+        while try await job.step() != nil {}
     }
 
     func undo(_ name: String) async throws {
         try await beginUndo(name)
         try await deleteRows()
-        try await undoer.rebuild()
+        try await rebuildProfiles()
         try #require(try await coordinator.control().importUndo == nil)
     }
 

@@ -42,7 +42,9 @@ import Testing
         return try await node.coordinator.submit(submission).items[0].decision?.decision
     }
 
-    private func fill() async throws { while try await node.coordinator.counters.fill(rowsPerSecond: 100_000) {} }
+    private func fill() async throws {
+        while try await CounterFillJob(JobContext(node.coordinator, rowsPerSecond: 100_000)).step() != nil {}
+    }
 
     private func backtest(_ rules: String, from: Int64? = nil) async throws -> BacktestStatus.Report {
         try await node.settle()

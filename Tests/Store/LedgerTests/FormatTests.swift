@@ -91,7 +91,7 @@ import Testing
     func replicatedState(version: ClusterVersion) throws {
         let known: [ClusterVersion: String] = [
             .v0_1: "c0274ccf53376e2e", .v0_2: "f84dbaa86ee7cbca", .v0_3: "7b97b44989719a14", .v0_4: "8dded7728a94b7b7",
-            .v0_5: "7a4bd2c8b62b95fa",
+            .v0_5: "fa118946f6cddbc5",
         ]
         let bytes = try state(version).encode()
         #expect(Int(bytes[0]) == version.version(of: .state))
@@ -190,7 +190,7 @@ import Testing
     func governed(version: ClusterVersion) throws {
         let known: [ClusterVersion: String] = [
             .v0_2: "a024cda1cd96d3a1", .v0_3: "bdf3b07b3b82f4b9", .v0_4: "20d805793f44a39c",
-            .v0_5: "f2cb4bf726986d48",
+            .v0_5: "5c79d874ca59c250",
         ]
         let (entries, state) = try governance(version)
         #expect(text(entries) == "15f65dbc3fcbc147")

@@ -3,7 +3,7 @@ import ServiceLifecycle
 import Services
 import StateTransfer
 
-/// The list of a node's background jobs. Each has a file or a folder beside this one.
+/// The list of a node's background jobs. Each has a file or a folder beside this one, except for the `LeaderJobs`.
 ///
 /// A node stops its jobs from the last to the first, each when the one after it has ended. `CertificateWatcher` and
 /// `Reloader` are not in the list, because they already run while the node waits for the other members.
@@ -32,10 +32,7 @@ struct NodeJobs: NodePart {
             Job(loops: [
                 { await SealingKeyWatch(core: core).run() },
                 { await core.ipDatabases.run() },
-                { await CounterFiller(core: core).run() },
-                { await SweepLoop(core: core).run() },
-                { await SweepLoop(core: core).sweepRecords() },
-                { await SweepLoop(core: core).rebuildProfiles() },
+                { await backend.leaderJobs.run() },
                 { await purger.keepPurging() },
                 { await purger.keepReporting() },
             ]),

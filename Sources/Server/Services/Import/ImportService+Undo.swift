@@ -4,7 +4,7 @@ public import Coordinator
 import Ledger
 import LedgerStore
 
-/// The list of imports, and the request to undo one. The `ImportUndoer` does the work.
+/// The list of imports, and the request to undo one. `ImportDeletionJob` and `ProfileRebuildJob` do the work.
 extension ImportService {
     /// The name under which a batch is stored; nil before version 0.4. Throws during an undo, because the batch's
     /// payments might pass for duplicates of some that are about to be deleted.

@@ -10,64 +10,97 @@ import Raft
 ///
 /// It follows the log through PostgreSQL, and finds what a `RebuildStep` must replace. All calls block, and one thread
 /// at a time makes them. It does not give way to decisions, because they use the wrong profiles until it has ended.
+///
+/// An error while it reads costs only the connection: the next call makes another, and goes on after the last entry.
 final class ProfileRebuild: @unchecked Sendable {
-    private let history: LedgerHistory
-    private let isWanted: @Sendable () -> Bool
+    private struct TimeIsUp: Error {}
+
+    let interrupter = PostgresInterrupter()
+    /// Reading throws `CancellationError` once this is false.
+    let isWanted: @Sendable () -> Bool
+    /// False once an error has left an item of the history half applied. The rebuild must then begin again.
+    private(set) var isSound = true
+
+    private let store: LedgerStore
+    private var connection: LedgerHistory?
     private var replay: LedgerHistoryReplay
     private var comparison = ProfileComparison()
     private let judge = Judge()
     private var budgets = AlertBudgets()
+    /// The last entry that the replay has applied.
     private var reached = LogIndex.zero
-    /// The replay may have seen the payments of a customer who is erased while it runs, so it erases too. This is the
-    /// number of the last erasure that it has made, or that came before it.
-    private var erasuresMade: UInt64
+    private var payments = 0
+    /// The state's entry when the rebuild began.
+    private let start: LogIndex
+    /// The customers who were erased since then. The replay may have seen their payments, and kept their marks.
     private var erasedMeanwhile: [UInt64] = []
+    private var lastErasure: UInt64
 
-    /// Replays all that is stored. Throws `CancellationError` once it is not wanted any more.
-    ///
-    /// - Parameter erasures: those that the node's PostgreSQL has applied.
-    init(
-        _ coordinator: Coordinator, erasures: [Erasure], interrupter: PostgresInterrupter,
-        isWanted: @escaping @Sendable () -> Bool
-    ) throws {
-        history = try coordinator.store.openHistory(interrupter: interrupter)
-        history.share = .unlimited
+    /// - Parameter state: the node's PostgreSQL must have its entries.
+    init(_ coordinator: Coordinator, beginningAt state: LedgerState, isWanted: @escaping @Sendable () -> Bool) {
+        store = coordinator.store
         self.isWanted = isWanted
+        start = state.applied
+        lastErasure = state.privacy.erasureCount
         replay = LedgerHistoryReplay(
             configuration: coordinator.capacitiesForReplay, in: coordinator.storageForReplay(givesWay: false),
-            sealer: coordinator.sealer,
-            merchantNames: coordinator.blindIndex)
-        erasuresMade = erasures.last?.number ?? 0
-        try read(through: history.through, [])
-        for erasure in erasures { try removePayee(of: erasure) }
+            sealer: coordinator.sealer, merchantNames: coordinator.blindIndex)
+        replay.expect(state.privacy.erasures)
     }
 
-    /// Transfers to an erased customer stay stored, so the replay has made that account again.
-    private func removePayee(of erasure: Erasure) throws {
-        let keys = erasure.userKeys.filter { key in
-            replay.profiles[user: key] == nil
-                && replay.profiles[account: key]?.lastMicroseconds ?? .max <= erasure.timeMicroseconds
-        }
-        replay.profiles.removeUsers(keys)
-        try replay.profiles.records.flushIfFull()
+    /// Whether it has all that was stored at its beginning.
+    var hasReplayed: Bool { reached >= start }
+    /// How much of that it has, 0...1.
+    var progress: Double? { connection.map { min(1, Double(payments) / Double(max(1, $0.transactions))) } }
+
+    /// Goes on with what was stored at its beginning, and returns after the first entry beyond the deadline.
+    func replay(until deadline: ContinuousClock.Instant) throws {
+        do { try read(through: start, until: deadline) } catch is TimeIsUp {}
     }
 
     /// Takes the entries up to the state's, which PostgreSQL must have.
     func catchUp(with state: LedgerState) throws {
-        try read(through: state.applied, state.privacy.erasures)
-        erase(state.privacy.erasures, before: .max)
+        expectErasures(of: state)
+        try read(through: state.applied)
+        replay.finishErasures()
     }
 
-    private func read(through last: LogIndex, _ erasures: [Erasure]) throws {
+    private func read(through last: LogIndex, until deadline: ContinuousClock.Instant? = nil) throws {
         comparison.prepare(&replay.profiles)
-        history.extend(through: last)
-        var count = 0
-        try history.read(after: reached, through: last) { item in
-            count += 1
-            if count.isMultiple(of: 1_000), !isWanted() { throw CancellationError() }
-            try take(item, erasures)
+        try withHistory { history in
+            history.extend(through: last)
+            var count = 0
+            try history.read(after: reached, through: last) { item in
+                // The history fetches whole entries, so none of its errors comes in the middle of one.
+                if item.logIndex > reached, count >= 1_000 {
+                    count = 0
+                    guard isWanted() else { throw CancellationError() }
+                    if let deadline, deadline <= .now { throw TimeIsUp() }
+                }
+                count += 1
+                try apply(item, of: history)
+                reached = item.logIndex
+            }
         }
         reached = last
+    }
+
+    private func withHistory<Value>(_ work: (LedgerHistory) throws -> Value) throws -> Value {
+        let history = try connection ?? store.openHistory(interrupter: interrupter)
+        history.share = .unlimited
+        connection = history
+        do {
+            return try work(history)
+        } catch let error as PostgresError {
+            connection = nil
+            throw error
+        }
+    }
+
+    private func expectErasures(of state: LedgerState) {
+        replay.expect(state.privacy.erasures)
+        erasedMeanwhile += state.privacy.erasures.drop { $0.number <= lastErasure }.flatMap(\.userKeys)
+        lastErasure = state.privacy.erasureCount
     }
 
     /// The records of one shard that differ from the state's, with which it must have caught up.
@@ -81,10 +114,15 @@ final class ProfileRebuild: @unchecked Sendable {
 
     /// Catches up and compares in one go, because payments wait. Nil if that is too much for one step.
     func lastStep(after state: LedgerState, maximumBytes: Int) throws -> RebuildStep? {
-        guard let items = try history.items(after: reached, through: state.applied) else { return nil }
-        comparison.prepare(&replay.profiles)
-        for item in items { try take(item, state.privacy.erasures) }
-        erase(state.privacy.erasures, before: .max)
+        let isCaughtUp = try withHistory { history in
+            guard let items = try history.items(after: reached, through: state.applied) else { return false }
+            comparison.prepare(&replay.profiles)
+            expectErasures(of: state)
+            for item in items { try apply(item, of: history) }
+            return true
+        }
+        guard isCaughtUp else { return nil }
+        replay.finishErasures()
         reached = state.applied
         var records: [RecordReplacement] = []
         for shard in 0..<Records.shardCount {
@@ -95,8 +133,8 @@ final class ProfileRebuild: @unchecked Sendable {
         return step.byteCount <= maximumBytes ? step : nil
     }
 
-    private func take(_ item: LedgerHistoryItem, _ erasures: [Erasure]) throws {
-        if case .transaction(let payment) = item { erase(erasures, before: payment.acceptedAtMicroseconds) }
+    private func apply(_ item: LedgerHistoryItem, of history: LedgerHistory) throws {
+        isSound = false
         try replay.take(item, of: history) { moment, replay in
             if let terms = replay.registry.alertTerms(at: moment.transaction.acceptedAtMicroseconds) {
                 judge.charge(&budgets, terms, for: moment, replay.registry)
@@ -104,15 +142,7 @@ final class ProfileRebuild: @unchecked Sendable {
             return moment.transaction.ruling
         }
         if case .change = item, replay.registry.alertLimit == nil { budgets = AlertBudgets() }
-    }
-
-    /// - Parameter erasures: their numbers have no gaps.
-    private func erase(_ erasures: [Erasure], before time: Int64) {
-        guard let newest = erasures.last?.number, newest > erasuresMade else { return }
-        for erasure in erasures.suffix(Int(newest - erasuresMade)).prefix(while: { $0.timeMicroseconds < time }) {
-            replay.profiles.removeUsers(erasure.userKeys)
-            erasedMeanwhile += erasure.userKeys
-            erasuresMade = erasure.number
-        }
+        if case .transaction = item { payments += 1 }
+        isSound = true
     }
 }

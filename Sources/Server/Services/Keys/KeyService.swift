@@ -3,7 +3,6 @@ import Basics
 public import Coordinator
 import Ledger
 import LedgerStore
-import Logging
 import Raft
 public import Security
 
@@ -55,25 +54,5 @@ public struct KeyService: LedgerService {
     /// The keys of all sealed values in this node's tables and state.
     package func storedKeys() async throws -> Set<KeyID> {
         try await store.sealingKeys().union(try await coordinator.read { state, _ in state.control.sealingKeys })
-    }
-
-    /// One step of the leader's pass after a change of the key. Returns the number of rows; nil if there is nothing to do.
-    func reseal(rows: Int) async throws -> Int? {
-        guard let known = coordinator.known(\.rotation), known.end == nil else { return nil }
-        let (rotation, index) = try await coordinator.read { state, _ in (state.rotation, state.applied) }
-        guard let rotation, rotation.end == nil else { return nil }
-        guard let first = rotation.next else {
-            if coordinator.backups.progress.log != nil {
-                try await coordinator.backups.note(.wanted(index: index.rawValue))
-            }
-            try await coordinator.change(KeyChange.finishResealing(rotation.key, index: index.rawValue))
-            coordinator.logger.notice(
-                "all rows have the new sealing key", metadata: ["key": "\(rotation.key)", "rows": "\(rotation.rows)"])
-            return 0
-        }
-        let step = try await coordinator.store.resealStep(
-            of: rotation, from: first, rows: rows, atLeast: index, deadline: .now + .seconds(60))
-        try await coordinator.change(KeyChange.reseal(step))
-        return Int(step.rows)
     }
 }

@@ -175,6 +175,7 @@ public final class BacktestService: LedgerService {
         BacktestStatus.Report, BacktestEffects
     ) {
         let interrupter = content.withLock { $0.runs[$0.runs.count - 1].interrupter }
+        let erasures = coordinator.known(\.privacy.erasures)
         let history = try store.openHistory(interrupter: interrupter)
         update { run in
             run.status.total = UInt64(history.transactions)
@@ -185,6 +186,7 @@ public final class BacktestService: LedgerService {
             configuration: coordinator.capacitiesForReplay, in: coordinator.storageForReplay(), sealer: sealer,
             merchantNames: blindIndex, trial: rules,
             today: today.valueLists)
+        replay.expect(erasures)
         // With the model in the shadow, whose scores count when it takes over.
         let judge = Judge(trial: rules)
         let judgeOfTheTime = rules == nil ? judge : Judge()

@@ -80,6 +80,7 @@ public final class SuggestionService: LedgerService {
     }
 
     private func search(_ period: Range<Int64>, _ rules: RuleProgram) throws -> RuleSuggestions {
+        let erasures = coordinator.known(\.privacy.erasures)
         let history = try store.openHistory(interrupter: latest.withLock { $0.interrupter })
         let frauds = try history.approvedFrauds(in: period, limit: RuleSuggestions.maximumFrauds + 1)
         // Each of the two passes is half of the progress.
@@ -100,6 +101,7 @@ public final class SuggestionService: LedgerService {
                 configuration: coordinator.capacitiesForReplay, in: coordinator.storageForReplay(), sealer: sealer,
                 trial: program,
                 today: try history.registry().valueLists)
+            replay.expect(erasures)
             try history.read(through: extent.last) { item in
                 try replay.take(item, of: history) { moment, _ in
                     done += 1

@@ -159,7 +159,7 @@ package final class Sequencer: @unchecked Sendable {
     let published: Mutex<ControlState>
     /// The log's time, with what the leader has proposed.
     let publishedTime = Atomic<Int64>(0)
-    /// A deletion has made a lookup void. The `Sweeper` then pauses, so that the next one counts.
+    /// A deletion has made a lookup void. A job that deletes then pauses, so that the next one counts.
     package let hasVoidLookUp = Atomic(false)
     /// Of the cluster, as committed; zero: not looked at yet.
     let version = Atomic<UInt8>(0)

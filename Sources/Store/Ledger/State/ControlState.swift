@@ -11,7 +11,7 @@ public struct ControlState: Sendable, Equatable {
         RegistryChange.self, AccessChange.self, KeyChange.self, PrivacyChange.self, PurgeChange.self, StreamChange.self,
         ChangeList<DeliveryChange>.self, ChangeList<BackupNote>.self, TrainingNote.self, VersionChange.self,
         CounterFill.self, BlockSetting.self, RecordSweep.self, RecallStep.self, ShardVote.self, ImportDeletion.self,
-        RebuildStep.self,
+        RebuildStep.self, JobBookmark.self,
     ]
 
     /// What all nodes keep to.
@@ -24,6 +24,7 @@ public struct ControlState: Sendable, Equatable {
     public internal(set) var recall: Recall?
     /// Nil unless one is under way.
     public internal(set) var importUndo: ImportUndo?
+    public internal(set) var bookmarks = JobBookmarks()
     /// Payments taken since the log began.
     public internal(set) var transactionCount: UInt64 = 0
     /// Payments over time. Nil before version 0.2.
@@ -85,6 +86,7 @@ public struct ControlState: Sendable, Equatable {
             Part(.v0_4, \.privacy.unsweptCount), Part(.v0_4, \.recall), Part(.v0_4, \.shards),
             Part(.v0_4, { $0.streams.encodeWaiting(into: &$1) }) { try $0.streams.decodeWaiting(from: &$1) },
             Part(.v0_4, \.importUndo), Part(.v0_4, \.remembered), Part(.v0_4, \.privacy.expiredBeforeMicroseconds),
+            Part(.v0_5, \.bookmarks),
         ]
     }
 

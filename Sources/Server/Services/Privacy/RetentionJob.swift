@@ -1,0 +1,116 @@
+import Basics
+import Coordinator
+package import Ledger
+import LedgerStore
+import Logging
+import Raft
+
+/// Deletes the payments that have expired, in one pass an hour.
+///
+/// A pass first drops whole partitions, and then goes through the other payments in the order of their times. The leader
+/// finds the next range in its own PostgreSQL and proposes a small entry. Every node then deletes its own rows at that
+/// entry, so their digests stay equal.
+package struct RetentionJob: LeaderJob {
+    package static let name = "retention"
+    private static let passInterval = Duration.seconds(3_600)
+    private static let dropTimeout = Duration.seconds(60)
+
+    private struct Pass {
+        let policy: RetentionPolicy
+        /// See `RetentionPosition.holds`.
+        var holds: Int
+        let start = ContinuousClock.now
+        /// The last id of the last partition that was dropped.
+        var dropped: TransactionID?
+        var hasPartitionsLeft = true
+        /// Nil after the end.
+        var place: Expiry.Place? = .start
+        var deleted = 0
+    }
+
+    private let context: JobContext
+    private var pass: Pass?
+
+    package init(_ context: JobContext) {
+        self.context = context
+        guard let saved = coordinator.known(\.bookmarks.retention) else { return }
+        let place = Expiry.Place(occurredAtMicroseconds: saved.occurredAtMicroseconds, id: Expiry.Place.start.id)
+        pass = Pass(policy: saved.policy, holds: Int(saved.holds), place: place)
+    }
+
+    private var coordinator: Coordinator { context.coordinator }
+    private var store: LedgerStore { coordinator.store }
+
+    package var bookmark: JobBookmark? {
+        guard let pass, let place = pass.place else { return .retention(nil) }
+        return .retention(
+            RetentionPosition(
+                policy: pass.policy, holds: UInt32(pass.holds), occurredAtMicroseconds: place.occurredAtMicroseconds))
+    }
+
+    package mutating func step() async throws -> JobStep? {
+        let privacy = coordinator.known(\.privacy)
+        pass = currentPass(under: privacy)
+        // A restored cluster may be there to look at the past.
+        guard var pass, let place = pass.place, coordinator.backups.isPaused == false,
+            coordinator.clock.standing == .agreed, coordinator.futureLogTime == nil
+        else { return nil }
+        defer { self.pass = pass }
+        let now = coordinator.clock.now
+        let query = ExpiryQuery(pass.policy, heldUsers: privacy.heldUsers, at: now, after: place)
+        if try await dropPartition(query, in: &pass, sparing: privacy.heldUsers) { return JobStep(rows: 0) }
+
+        let scan = try await store.scanExpiry(query, limit: context.rowsPerStep, atLeast: coordinator.foldedIndex)
+        let rows = scan.expired.count + (try await store.expiredDeadLetters(pass.policy, at: now, limit: 1_000))
+        if rows > 0 {
+            let scope = Expiry.Scope.rows(after: place, through: scan.last ?? place, count: UInt32(rows))
+            let expiry = Expiry(policy: pass.policy, heldUsers: privacy.heldUsers, scope: scope)
+            guard try await commit(expiry) != nil else { return JobStep(rows: 0) }
+        }
+        pass.deleted += rows
+        pass.place = scan.last ?? (rows > 0 ? place : nil)
+        if pass.place == nil, pass.deleted > 0 {
+            coordinator.logger.notice("expired rows are deleted", metadata: ["rows": "\(pass.deleted)"])
+        }
+        return JobStep(rows: rows)
+    }
+
+    /// A new policy begins a new pass at once. A released hold begins one as soon as the last has ended.
+    private func currentPass(under privacy: PrivacyState) -> Pass? {
+        guard let policy = privacy.retention else { return nil }
+        let new = Pass(policy: policy, holds: privacy.holds.count)
+        guard var pass, pass.policy == policy else { return new }
+        if pass.place == nil, .now - pass.start > Self.passInterval || new.holds < pass.holds { return new }
+        pass.holds = max(pass.holds, new.holds)
+        return pass
+    }
+
+    /// False if no expired partition is left for this pass.
+    private func dropPartition(_ query: ExpiryQuery, in pass: inout Pass, sparing heldUsers: [UInt64]) async throws
+        -> Bool
+    {
+        let purges = coordinator.known(\.purges)
+        guard pass.hasPartitionsLeft, !coordinator.members.contains(where: { purges.report(of: $0).lacksPartitions })
+        else { return false }
+        try await store.waitUntilApplied(coordinator.foldedIndex, deadline: .now + Self.dropTimeout)
+        // If the search for a partition fails, rows are deleted until the next pass.
+        pass.hasPartitionsLeft = false
+        guard let ids = try await store.expiredPartition(query, after: pass.dropped) else { return false }
+        pass.hasPartitionsLeft = true
+        let expiry = Expiry(policy: pass.policy, heldUsers: heldUsers, scope: .partition(ids))
+        guard let index = try await commit(expiry) else { return true }
+        pass.dropped = ids.upperBound
+        try await store.waitUntilApplied(index, deadline: .now + Self.dropTimeout)
+        coordinator.logger.notice("an expired partition is dropped", metadata: ["through": "\(ids.upperBound)"])
+        return true
+    }
+
+    /// Nil if the policy or the holds have changed meanwhile, or the log's time is ahead of the clocks.
+    private func commit(_ expiry: Expiry) async throws -> LogIndex? {
+        try await context.letLookUpPass()
+        let made = try await coordinator.change(PrivacyChange.expire(expiry))
+        guard made.outcome != .changed else { return LogIndex(made.index) }
+        try await Task.sleep(for: .milliseconds(100))
+        return nil
+    }
+}

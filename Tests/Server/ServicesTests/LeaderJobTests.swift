@@ -1,0 +1,111 @@
+import Basics
+import Coordinator
+import Detection
+import Ledger
+import NodeFixture
+import Raft
+import Services
+import TestSupport
+import Testing
+
+@Suite(.timeLimit(.minutes(5))) struct LeaderJobTests {
+    /// A job whose second and third steps fail, and whose fourth is the last.
+    private struct Stumbling: LeaderJob {
+        struct Fault: Error { let step: Int }
+
+        static let name = "stumbling"
+        private var steps = 0
+
+        init(_ context: JobContext) {}
+
+        mutating func step() throws -> JobStep? {
+            steps += 1
+            if 2...3 ~= steps { throw Fault(step: steps) }
+            return steps <= 4 ? JobStep(rows: 1) : nil
+        }
+    }
+
+    private let shop: ImportingShop
+
+    init() async throws { shop = try await ImportingShop() }
+
+    /// It saves a bookmark after each step.
+    private func runner(_ job: any LeaderJob.Type, rowsPerSecond: Int = 1_000_000, retry: Duration = .zero) -> JobRunner
+    {
+        var intervals = JobRunner.Intervals()
+        intervals.retry = retry
+        intervals.bookmark = .zero
+        return JobRunner(job, JobContext(shop.coordinator, rowsPerSecond: rowsPerSecond), intervals: intervals)
+    }
+
+    private func lead(term: UInt64?) async throws {
+        if let term { shop.node.lead(term: term) } else { shop.node.follow(term: 2) }
+        try await eventually("the change of the leader") { shop.coordinator.sequencer.notices.term?.rawValue == term }
+    }
+
+    @Test func `a job goes on after errors, and has failed since the first of them`() async throws {
+        var runner = runner(Stumbling.self)
+        #expect(await runner.takeTurn() && runner.failure == nil)
+        var failures: [JobRunner.Failure] = []
+        while await !runner.takeTurn() {
+            if let failure = runner.failure, failure != failures.last { failures.append(failure) }
+        }
+        try #require(failures.map(\.reason) == ["Fault(step: 2)", "Fault(step: 3)"])
+        #expect(failures[0].since == failures[1].since)
+        #expect(runner.failure == nil)
+        #expect(await !runner.takeTurn())
+    }
+
+    @Test func `a job rests after an error, runs only at the leader, and is new in each term`() async throws {
+        var runner = runner(Stumbling.self, retry: .seconds(3_600))
+        for _ in 0..<3 { _ = await runner.takeTurn() }
+        #expect(runner.failure?.reason == "Fault(step: 2)")
+        try await lead(term: nil)
+        #expect(await !runner.takeTurn() && runner.failure == nil)
+        try await lead(term: 3)
+        #expect(await runner.takeTurn())
+        #expect(await !runner.takeTurn() && runner.failure?.reason == "Fault(step: 2)")
+    }
+
+    @Test func `the next leader goes on with an erasure's sweep, and leaves later erasures to the next pass`()
+        async throws
+    {
+        try await shop.pay((0..<10).map { try shop.payment($0, amount: 9) })
+        _ = try await shop.coordinator.privacy.erase("user-1", author: "ada") { [] }
+        try await shop.node.settle()
+        var first = runner(ErasureSweepJob.self)
+        for _ in 0..<100 { try #require(await first.takeTurn()) }
+        _ = try await shop.coordinator.privacy.erase("user-2", author: "ada") { [] }
+        #expect(try await shop.coordinator.control().bookmarks.erasureSweep == .init(lastErasure: 1, shard: 100))
+
+        var next = runner(ErasureSweepJob.self)
+        for _ in 100...Records.shardCount { try #require(await next.takeTurn()) }
+        #expect(try await shop.coordinator.control().privacy.unswept.map(\.number) == [2])
+        while await next.takeTurn() {}
+        let state = try await shop.coordinator.control()
+        #expect(state.privacy.unswept.isEmpty && state.bookmarks.erasureSweep == nil)
+    }
+
+    /// With their labels, the 30 oldest payments stay.
+    @Test func `the next leader does not read again the payments that retention has kept`() async throws {
+        let payments = try (0..<40).map { try shop.payment($0, amount: 9, daysAgo: 100 - $0) }
+        try await shop.importing(payments, frauds: Array(0..<30), as: "old")
+        let policy = RetentionPolicy(days: 30, fraudDays: 400, legitimateDays: 30)
+        _ = try await shop.coordinator.privacy.setRetention(policy, author: "ada")
+        try await shop.node.settle()
+        func position() async throws -> Int64 {
+            try await shop.coordinator.control().bookmarks.retention?.occurredAtMicroseconds ?? .min
+        }
+        let times = payments.map(\.transaction.occurredAtMicroseconds)
+
+        // Ten rows a step. A step that drops a partition does not move the position.
+        var first = runner(RetentionJob.self, rowsPerSecond: 100)
+        while try await position() < times[19] { try #require(await first.takeTurn()) }
+        var next = runner(RetentionJob.self, rowsPerSecond: 100)
+        while try await position() == times[19] { try #require(await next.takeTurn()) }
+        #expect(try await position() == times[28])
+        while await next.takeTurn() {}
+        #expect(try await shop.storedCount() == 30)
+        #expect(try await shop.coordinator.control().bookmarks.retention == nil)
+    }
+}
