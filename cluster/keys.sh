@@ -9,6 +9,9 @@ RENEWAL_DAYS=90
 # The authority that signs: its files in $BASE/keys, without .crt and .key.
 SIGNER=ca
 
+# Otherwise openssl reads all of the system's authorities, which takes seven times as long as its work.
+x509() { SSL_CERT_FILE=/dev/null openssl x509 "$@"; }
+
 # Writes standard input to a file that only its owner can read, all of it or nothing.
 write_private() {
     (
@@ -61,15 +64,15 @@ is_signed() { openssl verify -no_check_time -no-CApath -CAfile "$BASE/keys/$2.cr
 needs_certificate() {
     [[ -s $1 ]] || return 0
     [[ -s $BASE/keys/ca.key ]] && is_signed "$1" ca || return 1
-    ! openssl x509 -in "$1" -noout -checkend $((RENEWAL_DAYS * 86400)) >/dev/null ||
-        openssl x509 -in "$1" -noout -checkend $(((CERTIFICATE_DAYS + 1) * 86400)) >/dev/null
+    ! x509 -in "$1" -noout -checkend $((RENEWAL_DAYS * 86400)) >/dev/null ||
+        x509 -in "$1" -noout -checkend $(((CERTIFICATE_DAYS + 1) * 86400)) >/dev/null
 }
 
 # The first step to another authority: ca.crt becomes a bundle of both. The first one in it is that of ca.key.
 add_authority() {
     local keys=$BASE/keys
     [[ -s $keys/next-ca.crt ]] || make_authority "$keys/next-ca"
-    { openssl x509 -in "$keys/ca.crt" && cat "$keys/next-ca.crt"; } | write_private "$keys/ca.crt"
+    { x509 -in "$keys/ca.crt" && cat "$keys/next-ca.crt"; } | write_private "$keys/ca.crt"
 }
 
 # For the second step, in which all certificates are made again.
@@ -107,7 +110,7 @@ sign_certificate() {
     local new=$2.next
     make_private_key "$new.key"
     openssl req -new -key "$new.key" -sha256 -subj "/CN=$1" -out "$new.csr"
-    openssl x509 -req -in "$new.csr" -CA "$BASE/keys/$SIGNER.crt" -CAkey "$BASE/keys/$SIGNER.key" -sha256 \
+    x509 -req -in "$new.csr" -CA "$BASE/keys/$SIGNER.crt" -CAkey "$BASE/keys/$SIGNER.key" -sha256 \
         -days "$CERTIFICATE_DAYS" -set_serial "0x$(openssl rand -hex 16)" -extfile <(
             echo "basicConstraints = critical, CA:FALSE"
             echo "keyUsage = critical, digitalSignature"

@@ -175,7 +175,11 @@ class Plan:
 
     def _units(self) -> Iterator[Step]:
         for group in self.unit_groups:
-            yield self._unit(f"unit {group.name}", group.options)
+            step = self._unit(f"unit {group.name}", group.options)
+            if group.name == "calculating":
+                # The program's allocator is faster than the system's. The other groups start many short processes.
+                step.environment["LD_PRELOAD"] = os.environ["REDOUBT_TEST_ALLOCATOR"]
+            yield step
         if self.run.word:
             yield self._unit("unit", ["--filter", re.escape(self.run.word).replace(r"\ ", " ")])
         if self._wants_current_librdkafka:

@@ -1,6 +1,7 @@
 # Each alert of rules.yml fires when it should and not before: promtool test rules cluster/prometheus/rules.test.yml
 rule_files: [rules.yml]
-evaluation_interval: 10s
+# Coarser than a server's, because promtool evaluates every rule at every step of every test.
+evaluation_interval: 1m
 
 tests:
   - name: a node that is down, and the leader gone with it

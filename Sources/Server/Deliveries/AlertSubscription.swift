@@ -1,3 +1,4 @@
+import Glibc
 import Ledger
 
 /// One subscriber's stream as pieces of a `text/event-stream`. Ask for the next piece when the previous one is written:
@@ -143,7 +144,9 @@ package struct ServerSentEvent: Sendable, Equatable {
     package func append(to text: inout [UInt8]) {
         if let id { Self.append("id: ", id.utf8, to: &text) }
         if let name { Self.append("event: ", name.utf8, to: &text) }
-        if let data {
+        if let data, !Self.hasLineEnd(data) {
+            Self.append("data: ", data, to: &text)
+        } else if let data {
             // A line end would end the field, so each line has its own field. CR LF is one line end.
             var start = 0
             for (place, byte) in data.enumerated() where byte == 10 || byte == 13 {
@@ -165,6 +168,11 @@ package struct ServerSentEvent: Sendable, Equatable {
     /// How long a client should wait before it reconnects.
     package static func retry(_ pause: Duration) -> [UInt8] {
         Array("retry: \(Int(pause / .milliseconds(1)))\n\n".utf8)
+    }
+
+    /// An alert's JSON has none, and the C library finds that out many times faster than a loop.
+    private static func hasLineEnd(_ data: [UInt8]) -> Bool {
+        memchr(data, 10, data.count) != nil || memchr(data, 13, data.count) != nil
     }
 
     private static func append(_ field: StaticString, _ value: some Sequence<UInt8>, to text: inout [UInt8]) {

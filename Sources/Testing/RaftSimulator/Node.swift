@@ -293,7 +293,6 @@ package final class Node {
 }
 
 /// Keeps the core, a large value, from being copied when it is looked at.
-@dynamicMemberLookup
 final class Core {
     private var raft: Raft
 
@@ -301,5 +300,17 @@ final class Core {
 
     func step(_ event: Event, into effects: inout [Effect]) { raft.step(event, into: &effects) }
 
-    subscript<Value>(dynamicMember member: KeyPath<Raft, Value>) -> Value { raft[keyPath: member] }
+    // A key path would copy the whole value for each of these.
+    var id: NodeID { raft.id }
+    var status: Status { raft.status }
+    var term: Term { raft.term }
+    var lastIndex: LogIndex { raft.lastIndex }
+    var durableIndex: LogIndex { raft.durableIndex }
+    var commitIndex: LogIndex { raft.commitIndex }
+    var membership: Membership { raft.membership }
+    var membershipIndex: LogIndex { raft.membershipIndex }
+    var isMembershipCommitted: Bool { raft.isMembershipCommitted }
+    var progress: [MemberProgress] { raft.progress }
+    var incomingSnapshot: SnapshotOutline? { raft.incomingSnapshot }
+    var snapshotsInUse: [SnapshotOutline] { raft.snapshotsInUse }
 }
