@@ -106,7 +106,7 @@ struct DetectionBench {
             let detector = warmDetector(world, model, labelled)
             var profiles = world.profiles
             var alerts = 0
-            var (lessons, undo) = (Lessons(), Profiles.Undo?.none)
+            var lessons = Lessons()
             func decide() {
                 var rulings: [Ruling] = []
                 detector.assessStaged { rulings.append($0.ruling) }
@@ -118,7 +118,7 @@ struct DetectionBench {
                 profiles.prefetch(events, from: position)
                 if position.isMultiple(of: Self.batchSize) || lessons.areDue(before: event, in: profiles) { decide() }
                 let token = profiles.stage(event) { detector.stage(event, $0, history: $1) }
-                profiles.foldAttempt(event, token, &lessons, &undo)
+                profiles.foldAttempt(event, token, &lessons)
             }
             decide()
             let spent = (BenchClock.processor() - start.0, BenchClock.wall() - start.1)

@@ -48,10 +48,6 @@ public struct GenerationalMap<Key: MapKey, Value: Sendable>: Sendable {
     /// Changes with nearly every rotation, and with little else.
     package var turnMark: UInt128? { old.keys.first?.bits }
 
-    /// Whether so many writes certainly drop nothing.
-    @inlinable
-    public func hasRoom(for writes: Int) -> Bool { young.count + writes <= generationCapacity }
-
     /// Amortised O(1).
     @inlinable
     public mutating func set(_ key: Key, _ value: Value) -> Undo {
@@ -148,21 +144,7 @@ extension GenerationalMap where Key: ByteCodable, Value: ByteCodable {
 }
 
 extension GenerationalMap {
-    /// As `set` or as `update`.
-    @inline(__always)
-    mutating func change(
-        _ key: Key, default initial: @autoclosure () -> Value, undoably: Bool, _ body: (inout Value) -> Void
-    ) -> Undo? {
-        guard undoably else {
-            update(key, default: initial(), body)
-            return nil
-        }
-        var value = self[key] ?? initial()
-        body(&value)
-        return set(key, value)
-    }
-
-    /// Completes the key's latest write, in whichever generation that is by now. The undo of that write covers it.
+    /// Completes the key's latest write, in whichever generation that is by now.
     mutating func amend(_ key: Key, _ body: (inout Value) -> Void) {
         if let position = young.find(key).position {
             body(&young.values[position])

@@ -11,9 +11,6 @@ struct RecentCounts: Sendable, Equatable {
         counts = [UInt32](repeating: 0, count: bins)
     }
 
-    /// The next `add` halves all counts.
-    var isFull: Bool { total >= capacity }
-
     subscript(bin: Int) -> UInt32 { counts[bin] }
 
     func sum(above bin: Int) -> UInt32 {
@@ -21,18 +18,12 @@ struct RecentCounts: Sendable, Equatable {
     }
 
     mutating func add(_ bin: Int) {
-        if isFull {
+        if total >= capacity {
             counts = counts.map { $0 / 2 }
             total = counts.reduce(0, +)
         }
         counts[bin] += 1
         total += 1
-    }
-
-    /// Takes back the latest `add`, which has halved nothing.
-    mutating func remove(_ bin: Int) {
-        counts[bin] -= 1
-        total -= 1
     }
 
     func encode(into writer: inout ByteWriter) {

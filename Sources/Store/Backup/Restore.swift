@@ -162,7 +162,7 @@ package final class Restore {
         pending.replace(by: next)
         store.commitAdvanced(to: state.applied.advanced(by: next.count))
         for entry in next {
-            try state.fold(entry.kind, entry.payload, at: entry.index, sealer: sealer)
+            try state.apply(entry.kind, entry.payload, at: entry.index, sealer: sealer)
             try state.records.flushIfFull()
             term = entry.term
         }

@@ -84,7 +84,7 @@ extension Coordinator {
                 throw LedgerSnapshotError.interrupted(reason: "the log has yet to catch up with PostgreSQL")
             }
             for entry in entries {
-                try fold.state.fold(entry.kind, entry.payload, at: entry.index, sealer: sealer)
+                try fold.state.apply(entry.kind, entry.payload, at: entry.index, sealer: sealer)
                 (fold.term, fold.membership) = (entry.term, entry.outline.membership ?? fold.membership)
             }
         }

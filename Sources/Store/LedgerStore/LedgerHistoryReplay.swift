@@ -143,10 +143,9 @@ public struct LedgerHistoryReplay {
     /// Leaves the counters as they are.
     private mutating func countsBeforeOutcome(of event: PaymentEvent, _ transaction: HistoryTransaction) -> Counts? {
         guard countsImportsWithoutOutcome, event.outcome != nil, transaction.isImport(of: event) else { return nil }
-        var undo = profiles.counters.beginUndo()
+        let savepoint = profiles.makeSavepoint()
         let counts = profiles.counters.take(event.withoutOutcome)
-        profiles.counters.endUndo(&undo)
-        profiles.counters.undo(undo)
+        profiles.rollBack(to: savepoint)
         profiles.records.releaseSavepoints()
         return trialCounters?.ofTheTime(counts) ?? counts
     }

@@ -63,11 +63,14 @@ extension LedgerClients {
     fileprivate func bookmark(_ privacy: PrivacyState) -> JobBookmark {
         guard random.chance(percent: 50) else {
             let shard = UInt32(random.next(below: 3))
-            return .erasureSweep(privacy.unswept.last.map { ErasureSweepPosition(lastErasure: $0.number, shard: shard) })
+            return .erasureSweep(
+                privacy.unswept.last.map { ErasureSweepPosition(lastErasure: $0.number, shard: shard) })
         }
         let holds = UInt32(privacy.holds.count)
         return .retention(
-            privacy.retention.map { RetentionPosition(policy: $0, holds: holds, occurredAtMicroseconds: world.time.now) })
+            privacy.retention.map {
+                RetentionPosition(policy: $0, holds: holds, occurredAtMicroseconds: world.time.now)
+            })
     }
 
     fileprivate func placeholders() -> PlaceholderChange {

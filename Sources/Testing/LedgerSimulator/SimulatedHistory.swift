@@ -68,7 +68,7 @@ final class SimulatedHistory {
                 observed = [own] + own.reads + observed
             }
             let turns = state.memoryTurns
-            try state.fold(entry.kind, entry.payload, at: entry.index, sealer: sealer)
+            try state.apply(entry.kind, entry.payload, at: entry.index, sealer: sealer)
             try store.apply(entry, sealer)
             for (before, after) in zip(turns, state.memoryTurns) where before.mark != after.mark {
                 count(Counted.turn(after.memory))

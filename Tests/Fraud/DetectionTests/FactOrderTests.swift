@@ -117,10 +117,9 @@ struct FactOrderTests {
     func `and neither do the leader's batches, which it can undo`(seed: UInt64, version: ClusterVersion) throws {
         var leader = Profiles(users: 1_000, merchants: 1_000, version: version)
         var follower = leader
-        var records: Counters.Undo?
+        var savepoint: Profiles.Savepoint?
         var lessons = Lessons()
         var rulings = [Ruling]()
-        var undos = [Profiles.Undo]()
         var halfway: [UInt8] = []
         for (number, facts) in Story(seed: seed).facts.enumerated() {
             if lessons.areDue(before: facts.event, in: leader) || number == 150 {
@@ -129,12 +128,10 @@ struct FactOrderTests {
             }
             if number == 150 {
                 halfway = leader.encoded
-                records = leader.counters.beginUndo()
+                savepoint = leader.makeSavepoint()
             }
             #expect(view(leader, of: facts.event) == view(follower, of: facts.event))
-            var undo: Profiles.Undo? = .empty
-            leader.foldAttempt(facts.event, leader.observe(facts.event).token, &lessons, &undo)
-            undos.append(undo!)
+            leader.foldAttempt(facts.event, leader.observe(facts.event).token, &lessons)
             rulings.append(facts.ruling)
             follower.fold(facts.event, nil, facts.ruling)
         }
@@ -142,8 +139,7 @@ struct FactOrderTests {
         let decoded = try Profiles(decoding: leader.encoded, capacity: 1_000, version: version)
         #expect(decoded.encoded == follower.encoded)
         #expect(decoded[user: 1] != nil)
-        for undo in undos[150...].reversed() { leader.undo(undo) }
-        leader.counters.undo(try #require(records))
+        leader.rollBack(to: try #require(savepoint))
         #expect(leader.encoded == halfway)
     }
 }

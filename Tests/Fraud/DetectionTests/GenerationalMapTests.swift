@@ -104,16 +104,17 @@ import Testing
         }
     }
 
-    @Test func foldingProfilesUndoablyOrNotIsTheSame() throws {
+    @Test func aSavepointOfProfilesRestoresTheirGenerations() throws {
         var random = SeededRandom(8)
         var plain = Profiles(users: 8, merchants: 8, version: .v0_3)
         var undoable = plain
         for step in 0..<400 {
             let payment = event(user: UInt64(random.below(12)), amount: Int64(step))
             plain.fold(payment)
-            _ = undoable.foldUndoably(payment)
-            let undos = (0..<random.below(4)).map { _ in undoable.foldUndoably(event(user: UInt64(random.below(12)))) }
-            for undo in undos.reversed() { undoable.undo(undo) }
+            undoable.fold(payment)
+            let savepoint = undoable.makeSavepoint()
+            for _ in 0..<random.below(4) { undoable.fold(event(user: UInt64(random.below(12)))) }
+            undoable.rollBack(to: savepoint)
             #expect(plain.encoded == undoable.encoded)
         }
         let bytes = plain.encoded

@@ -21,20 +21,16 @@ import Testing
         var profiles = Profiles(users: 100, merchants: 100, version: version)
         for step in 0..<500 {
             let before = profiles.encoded
-            let records = profiles.counters.beginUndo()
-            var undos: [Profiles.Undo] = []
+            let savepoint = profiles.makeSavepoint()
             for _ in 0..<3 {
                 var next = payment(step, &random)
                 // For a late one the profiles then forget times.
                 if random.below(4) == 0 { next = next.arrived(at: next.occurredAtMicroseconds) }
                 var lessons = Lessons()
-                var undo: Profiles.Undo? = .empty
-                profiles.foldAttempt(next, profiles.observe(next).token, &lessons, &undo)
+                profiles.foldAttempt(next, profiles.observe(next).token, &lessons)
                 profiles.learn(&lessons, [random.below(3) == 0 ? Ruling.block : .approve])
-                undos.append(undo!)
             }
-            for undo in undos.reversed() { profiles.undo(undo) }
-            profiles.counters.undo(records)
+            profiles.rollBack(to: savepoint)
             let isRestored = profiles.encoded == before
             #expect(isRestored, "step \(step)")
             profiles.fold(payment(step, &random), nil, random.below(5) == 0 ? Ruling.block : .approve)

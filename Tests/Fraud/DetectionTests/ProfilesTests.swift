@@ -33,13 +33,6 @@ import Testing
         }
     }
 
-    private func foldUndoably(_ step: Step, into profiles: inout Profiles) -> Profiles.Undo {
-        switch step {
-        case .payment(let payment): profiles.foldUndoably(payment, profiles.observe(payment).token)
-        case .label(let label): profiles.foldUndoably(label)
-        }
-    }
-
     @Test(arguments: [ClusterVersion.v0_3, .v0_4])
     func undoneIsAsIfNeverFoldedAlsoAcrossEvictions(version: ClusterVersion) {
         var random = SeededRandom(8)
@@ -48,14 +41,11 @@ import Testing
         var undoable = Profiles(users: 8, merchants: 8, version: version)
         for step in history(400, seed: 10) {
             fold(step, into: &plain)
-            _ = foldUndoably(step, into: &undoable)
+            fold(step, into: &undoable)
             let before = undoable.encoded
-            let records = undoable.counters.beginUndo()
-            let undos = (0..<random.below(6)).map { _ in
-                foldUndoably(other.randomElement(using: &random)!, into: &undoable)
-            }
-            for undo in undos.reversed() { undoable.undo(undo) }
-            undoable.counters.undo(records)
+            let savepoint = undoable.makeSavepoint()
+            for _ in 0..<random.below(6) { fold(other.randomElement(using: &random)!, into: &undoable) }
+            undoable.rollBack(to: savepoint)
             #expect(undoable.encoded == before)
         }
         #expect(plain.encoded == undoable.encoded)

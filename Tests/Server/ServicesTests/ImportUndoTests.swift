@@ -118,7 +118,8 @@ import Testing
     @Test(arguments: [false, true])
     func `does not give an erased payee's frauds to the customer who returns`(isImported: Bool) async throws {
         try await inBoth { one in
-            try await one.pay((0..<3).map { try one.payment($0, amount: 40, #""channel":"transfer","merchant_id":"user-4","#) })
+            try await one.pay(
+                (0..<3).map { try one.payment($0, amount: 40, #""channel":"transfer","merchant_id":"user-4","#) })
             for number in 0..<3 { try await one.label(number, .fraud) }
             _ = try await one.coordinator.privacy.erase("user-4", author: "ada") { [] }
             // An imported payment is stored with a time before the erasure.
@@ -139,7 +140,8 @@ import Testing
         var job = ProfileRebuildJob(shop.jobs)
         try #require(try await job.step()?.progress == 1)
         try await inBoth { try await pay(10..<20, in: $0) }
-        let database = try PostgresConnection(PostgresConfiguration(connectionString: shop.node.database, applicationName: "test"))
+        let database = try PostgresConnection(
+            PostgresConfiguration(connectionString: shop.node.database, applicationName: "test"))
         try database.query(
             """
             SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity

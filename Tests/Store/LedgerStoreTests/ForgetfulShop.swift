@@ -42,19 +42,19 @@ final class ForgetfulShop {
         guard let command = taken.command else { return taken.outcome }
         let index = log.append(command)
         state.confirm(at: index)
-        try follower.fold(.command, command.encode(), at: index, sealer: sealer)
+        try follower.apply(.command, command.encode(), at: index, sealer: sealer)
         return taken.outcome
     }
 
     @discardableResult
     func make<Kind: Change>(_ change: Kind) throws -> Kind.Outcome {
-        try commit(state.take(Kind(decoding: change.encoded), author: "ada", nowMicroseconds: now))
+        try commit(state.propose(Kind(decoding: change.encoded), author: "ada", nowMicroseconds: now))
     }
 
     // MARK: Payments
 
     func send(_ group: ProposedGroup) throws -> GroupOutcome {
-        try commit(state.take([group], nowMicroseconds: now, sealer: sealer, judge: judge))[0]
+        try commit(state.propose([group], nowMicroseconds: now, sealer: sealer, judge: judge))[0]
     }
 
     func record(
@@ -102,13 +102,13 @@ final class ForgetfulShop {
     func label(_ id: TransactionID, _ verdict: Verdict) async throws {
         let label = ProposedLabel(id: id, verdict: verdict, source: "test", labelledAtMicroseconds: now)
         let known = try await known(id)
-        _ = try commit(state.takeLabels([label], known: known, nowMicroseconds: now, sealer: sealer))
+        _ = try commit(state.proposeLabels([label], known: known, nowMicroseconds: now, sealer: sealer))
     }
 
     func decline(_ id: TransactionID) async throws {
         let report = OutcomeReport(id: id, outcome: .declined, code: nil)
         let known = try await known(id)
-        _ = try commit(state.takeOutcomes([report], known: known, nowMicroseconds: now, sealer: sealer))
+        _ = try commit(state.proposeOutcomes([report], known: known, nowMicroseconds: now, sealer: sealer))
     }
 
     // MARK: The recall

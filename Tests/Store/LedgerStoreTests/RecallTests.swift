@@ -130,7 +130,7 @@ import Testing
         try await shop.label(shop.pay("bob"), .fraud)
         func check(_ change: some Change) throws {
             let before = shop.state.encode()
-            let taken = shop.state.take(change, author: "ada", nowMicroseconds: 0)
+            let taken = shop.state.propose(change, author: "ada", nowMicroseconds: 0)
             shop.state.undo(try #require(taken.undo))
             #expect(shop.state.encode() == before)
             shop.state = try LedgerState(decoding: before[...], configuration: ForgetfulShop.configuration)

@@ -24,7 +24,7 @@ import class Security.Sealer
         for number in numbers { state.records[bytes: key(number)] = bytes }
         try state.records.flush()
         let later = Command.transactions(timeMicroseconds: state.timeMicroseconds + 1_000_000, groups: [])
-        try state.fold(later, at: state.applied.next, sealer: Sealer(key: testKey))
+        try state.apply(later, at: state.applied.next, sealer: Sealer(key: testKey))
     }
 
     private func stateWith800Records() throws -> LedgerState {

@@ -25,7 +25,7 @@ final class TestHistory {
         blindIndex = BlindIndex(key: testKey)
         state = LedgerState(configuration: configuration)
         let upgrade = VersionChange(to: version, timeline: TimelineID(rawValue: timeline))
-        append(state.take(upgrade, author: "ada", nowMicroseconds: 0).command)
+        append(state.propose(upgrade, author: "ada", nowMicroseconds: 0).command)
         _ = change(.setAlertLimit(.perThousand(200)))
     }
 
@@ -44,7 +44,7 @@ final class TestHistory {
             ProposedGroup(
                 records: (first..<min(first + 3, numbers.upperBound)).map { record($0) }, mayBeKnown: false)
         }
-        let taken = try state.take(
+        let taken = try state.propose(
             groups, nowMicroseconds: TestCommands.start + afterSeconds * 1_000_000, sealer: sealer, judge: judge)
         if case .transactions(_, let news, _) = taken.command {
             judged += news.flatMap(\.records).map { ($0.id, $0.decision, $0.score) }
@@ -59,26 +59,26 @@ final class TestHistory {
             ProposedLabel(
                 id: TestCommands.id($0), verdict: verdict, source: source, labelledAtMicroseconds: TestCommands.start)
         }
-        let taken = try state.takeLabels(labels, known: known, nowMicroseconds: 0, sealer: sealer)
+        let taken = try state.proposeLabels(labels, known: known, nowMicroseconds: 0, sealer: sealer)
         append(taken.command)
         return taken.outcome
     }
 
     func report(_ reports: [OutcomeReport], known: KnownPayments) throws -> [ReportResult] {
-        let taken = try state.takeOutcomes(reports, known: known, nowMicroseconds: 0, sealer: sealer)
+        let taken = try state.proposeOutcomes(reports, known: known, nowMicroseconds: 0, sealer: sealer)
         append(taken.command)
         return taken.outcome
     }
 
     func change(_ change: RegistryChange) -> RegistryOutcome {
-        let taken = state.take(change, author: "ada", nowMicroseconds: 0)
+        let taken = state.propose(change, author: "ada", nowMicroseconds: 0)
         append(taken.command)
         return taken.outcome
     }
 
     func make(_ change: some Change) throws {
         let leader = LeaderView(sealer: sealer, members: [1])
-        append(try state.take(change, by: leader, author: "ada", nowMicroseconds: 0).command)
+        append(try state.propose(change, by: leader, author: "ada", nowMicroseconds: 0).command)
     }
 
     /// Without an entry, so only a full backup has the change.

@@ -19,9 +19,9 @@ private struct Pair {
     private let sealer = TestLedger().sealer
 
     init(fourEyes: Bool) throws {
-        _ = try commit { $0.take(VersionChange(to: .latest), author: "ada", nowMicroseconds: newYear) }
+        _ = try commit { $0.propose(VersionChange(to: .latest), author: "ada", nowMicroseconds: newYear) }
         let list = RegistryChange.putList(name: "a", kind: .user, description: "", values: [])
-        _ = try commit { $0.take(list, author: "ada", nowMicroseconds: newYear) }
+        _ = try commit { $0.propose(list, author: "ada", nowMicroseconds: newYear) }
         if fourEyes { try take(.requireApprovals) }
     }
 
@@ -35,7 +35,7 @@ private struct Pair {
             leader.confirm(at: leader.applied.next)
             last = try Command.decode(command.encode())
             #expect(last == command)
-            try follower.fold(command, at: leader.applied, sealer: sealer)
+            try follower.apply(command, at: leader.applied, sealer: sealer)
         }
         follower = try LedgerState(decoding: follower.encode(), configuration: Self.configuration)
         #expect(follower.encode() == leader.encode())
@@ -44,7 +44,7 @@ private struct Pair {
 
     @discardableResult
     mutating func take(_ change: AccessChange, by author: String = "ada") throws -> AccessOutcome? {
-        try commit { [now] in $0.take(change, author: author, nowMicroseconds: now) }
+        try commit { [now] in $0.propose(change, author: author, nowMicroseconds: now) }
     }
 
     @discardableResult
@@ -54,10 +54,10 @@ private struct Pair {
         let (view, now) = (LeaderView(sealer: sealer, members: [1], if: condition), now)
         var trial = leader
         guard
-            try trial.takeAny(change, by: view, author: author, nowMicroseconds: now).outcome.decoded(
+            try trial.proposeAny(change, by: view, author: author, nowMicroseconds: now).outcome.decoded(
                 as: AccessChange.self) != nil
         else { return nil }
-        return try commit { try? $0.takeAny(change, by: view, author: author, nowMicroseconds: now) }?.decoded(
+        return try commit { try? $0.proposeAny(change, by: view, author: author, nowMicroseconds: now) }?.decoded(
             as: AccessChange.self)
     }
 
@@ -156,7 +156,7 @@ private func addition(_ key: UInt64, sealed: [UInt8] = [1], until: Int64? = nil)
         let id = try #require(ModelID(model.header.id))
         let push = RegistryChange.putModel(id: id, artifact: model.encode())
         #expect(try pair.ask(push) == nil)
-        _ = try pair.commit { $0.take(push, author: "eve", nowMicroseconds: newYear) }
+        _ = try pair.commit { $0.propose(push, author: "eve", nowMicroseconds: newYear) }
         #expect(try pair.ask(.shadowModel(id)) == nil)
         try pair.ask(.activateModel(id), by: "redoubt")
         #expect(try pair.close(1, by: "eve") == "ownRequest")
@@ -180,12 +180,12 @@ private func addition(_ key: UInt64, sealed: [UInt8] = [1], until: Int64? = nil)
         #expect(try pair.close(1, .emergency, by: "ada") == "changed")
         var state = pair.leader
         func take(_ change: RegistryChange) -> AccessOutcome {
-            state.take(AccessChange.request(change, if: nil, summary: ""), author: "ada", nowMicroseconds: newYear)
+            state.propose(AccessChange.request(change, if: nil, summary: ""), author: "ada", nowMicroseconds: newYear)
                 .outcome
         }
         for id in 2...UInt64(Approvals.closedKept + 2) {
             _ = take(addition(2))
-            _ = state.take(
+            _ = state.propose(
                 AccessChange.close(request: id, .withdraw, note: ""), author: "ada", nowMicroseconds: newYear)
         }
         #expect(state.approvals.closed.count == Approvals.closedKept + 1)
@@ -251,7 +251,7 @@ private func addition(_ key: UInt64, sealed: [UInt8] = [1], until: Int64? = nil)
 
     @Test func `waits for the end of an upgrade`() {
         var state = LedgerState()
-        let taken = state.take(AccessChange.revoke(revocation(.token, "t")), author: "ada", nowMicroseconds: newYear)
+        let taken = state.propose(AccessChange.revoke(revocation(.token, "t")), author: "ada", nowMicroseconds: newYear)
         #expect(taken.command == nil && taken.outcome == .refused(.upgradeUnfinished, ""))
     }
 }

@@ -38,12 +38,12 @@ import Testing
         var leader = LedgerState(configuration: configuration)
         var follower = leader
         let first = [
-            leader.take(VersionChange(to: .latest), author: "ada", nowMicroseconds: newYear).command,
-            leader.take(RegistryChange.setAlertLimit(nil), author: "ada", nowMicroseconds: newYear).command,
+            leader.propose(VersionChange(to: .latest), author: "ada", nowMicroseconds: newYear).command,
+            leader.propose(RegistryChange.setAlertLimit(nil), author: "ada", nowMicroseconds: newYear).command,
         ]
         for command in first {
             leader.confirm(at: leader.applied.next)
-            try follower.fold(try #require(command), at: leader.applied, sealer: ledger.sealer)
+            try follower.apply(try #require(command), at: leader.applied, sealer: ledger.sealer)
         }
 
         var now = newYear
@@ -64,7 +64,7 @@ import Testing
             case 4, 5:
                 for (command, _) in pending {
                     leader.confirm(at: leader.applied.next)
-                    try follower.fold(command, at: leader.applied, sealer: ledger.sealer)
+                    try follower.apply(command, at: leader.applied, sealer: ledger.sealer)
                     guard case .transactions(let time, let groups, _) = command else { continue }
                     counted += groups.flatMap(\.records).map { (time, $0.decision) }
                 }
@@ -93,11 +93,11 @@ import Testing
         _ = try ledger.take([ledger.group(ids: [1])], &state)
         state.confirm(at: LogIndex(1))
         #expect(state.activity == nil)
-        let lost = state.take(VersionChange(to: .latest), author: "ada", nowMicroseconds: newYear)
+        let lost = state.propose(VersionChange(to: .latest), author: "ada", nowMicroseconds: newYear)
         #expect(state.activity != nil)
         state.undo(try #require(lost.undo))
         #expect(state.activity == nil)
-        _ = state.take(VersionChange(to: .latest), author: "ada", nowMicroseconds: newYear + Self.hour)
+        _ = state.propose(VersionChange(to: .latest), author: "ada", nowMicroseconds: newYear + Self.hour)
         state.confirm(at: LogIndex(2))
         let hours = state.activity?.payments(per: .hour, through: newYear + 3 * Self.hour)
         #expect(hours?.fromMicroseconds == newYear + Self.hour)

@@ -22,8 +22,8 @@ import Testing
 
     private mutating func review(_ reviews: ProposedReview...) throws -> [ReviewOutcome] {
         let known = database.payments(reviews.map(\.id))
-        #expect(state.isCovered(by: known, reviews))
-        let taken = try state.takeReviews(reviews, known: known, nowMicroseconds: newYear + 1, sealer: ledger.sealer)
+        #expect(state.isCovered(by: known, payments: reviews.map(\.id)))
+        let taken = try state.proposeReviews(reviews, known: known, nowMicroseconds: newYear + 1, sealer: ledger.sealer)
         #expect((taken.command == nil) == (taken.undo == nil))
         if let command = taken.command { #expect(try Command.decode(command.encode()) == command) }
         return taken.outcome
@@ -61,7 +61,7 @@ import Testing
         _ = try review(ledger.review(1, of: 2, .assign(to: "bob"), expecting: 0))
         let known = database.payments([TransactionID(rawValue: 2)])
         let late = ledger.review(2, of: 2, .assign(to: "eve"), expecting: 0)
-        let taken = try state.takeReviews([late], known: known, nowMicroseconds: 0, sealer: ledger.sealer)
+        let taken = try state.proposeReviews([late], known: known, nowMicroseconds: 0, sealer: ledger.sealer)
         #expect(taken.outcome == [.conflict(standing(.assigned, "bob", 1, 1))])
         #expect(taken.command == nil && taken.undo == nil)
         // The same review again, as a node sends it that has not heard the answer.
@@ -80,13 +80,13 @@ import Testing
         let label = ProposedLabel(
             id: TransactionID(rawValue: 2), verdict: .fraud, source: "review:ada",
             labelledAtMicroseconds: newYear + 1)
-        _ = try labelled.takeLabels(
+        _ = try labelled.proposeLabels(
             [label], known: database.payments([label.id]), nowMicroseconds: newYear + 1, sealer: ledger.sealer)
         _ = try review(ledger.review(1, of: 2, .confirm))
         let merchant = try ledger.event(of: ledger.record(2, ledger.transaction())).merchantKey
         #expect(state.profiles[merchant: merchant] == labelled.profiles[merchant: merchant])
         // And to labels that come after it.
-        let taken = try state.takeLabels(
+        let taken = try state.proposeLabels(
             [label], known: database.payments([label.id]), nowMicroseconds: 0, sealer: ledger.sealer)
         #expect(taken.outcome == [.unchanged])
     }
@@ -95,13 +95,15 @@ import Testing
         _ = try review(ledger.review(1, of: 3, .dismiss))
         let labels = [1, 2, 3, 77].map { ledger.label($0) } + [ledger.label(2, .legitimate)]
         let known = database.payments(labels.map(\.id))
-        let outcomes = try state.takeLabels(labels, known: known, nowMicroseconds: newYear + 1, sealer: ledger.sealer)
-            .outcome
+        let outcomes = try state.proposeLabels(
+            labels, known: known, nowMicroseconds: newYear + 1, sealer: ledger.sealer
+        )
+        .outcome
         let closing = state.reviewsThatClose(alertsOf: labels, outcomes, known: known)
         // The newest label counts. Payment 1 has no alert, and that of payment 3 is decided.
         #expect(closing.map(\.id.rawValue) == [2])
         #expect(closing.map(\.action) == [.dismiss] && closing.map(\.author) == ["label:test"])
-        let taken = try state.takeReviews(closing, known: known, nowMicroseconds: newYear + 1, sealer: ledger.sealer)
+        let taken = try state.proposeReviews(closing, known: known, nowMicroseconds: newYear + 1, sealer: ledger.sealer)
         let number = UInt128(labels[1].number)
         #expect(taken.outcome == [.reviewed(standing(.dismissed, nil, 1, number), label: .unchanged)])
         #expect(state.reviewsThatClose(alertsOf: labels, outcomes, known: known).isEmpty)
@@ -115,7 +117,7 @@ import Testing
         let before = state.encode()
         let reviews = [ledger.review(1, of: 2, .confirm), ledger.review(2, of: 3, .assign(to: "bob"))]
         let known = database.payments(reviews.map(\.id))
-        let taken = try state.takeReviews(reviews, known: known, nowMicroseconds: newYear, sealer: ledger.sealer)
+        let taken = try state.proposeReviews(reviews, known: known, nowMicroseconds: newYear, sealer: ledger.sealer)
         state.undo(taken.undo!)
         #expect(state.encode() == before)
         #expect(
@@ -130,9 +132,9 @@ import Testing
             ledger.review(3, of: 2, .assign(to: "bob")),
         ]
         let known = database.payments(reviews.map(\.id))
-        let taken = try state.takeReviews(reviews, known: known, nowMicroseconds: newYear, sealer: ledger.sealer)
+        let taken = try state.proposeReviews(reviews, known: known, nowMicroseconds: newYear, sealer: ledger.sealer)
         state.confirm(at: LogIndex(2))
-        try follower.fold(try Command.decode(taken.command!.encode()), at: LogIndex(2), sealer: ledger.sealer)
+        try follower.apply(try Command.decode(taken.command!.encode()), at: LogIndex(2), sealer: ledger.sealer)
         #expect(follower.encode() == state.encode())
         let restored = try LedgerState(decoding: follower.encode(), configuration: state.configuration)
         #expect(restored.encode() == state.encode())
@@ -148,15 +150,15 @@ import Testing
         for number in 1...3 {
             let review = ledger.review(UInt128(number), of: number, .assign(to: "bob"))
             let known = database.payments([review.id])
-            #expect(small.isCovered(by: known, [review]))
-            let taken = try small.takeReviews([review], known: known, nowMicroseconds: 0, sealer: ledger.sealer)
+            #expect(small.isCovered(by: known, payments: [review.id]))
+            let taken = try small.proposeReviews([review], known: known, nowMicroseconds: 0, sealer: ledger.sealer)
             small.confirm(at: LogIndex(UInt64(number) + 1))
             database.apply(taken.command!, at: LogIndex(UInt64(number) + 1))
         }
         // Where alert 1 stands has been forgotten: only a database that has it can tell.
         let review = ledger.review(9, of: 1, .note, note: "x")
-        #expect(!small.isCovered(by: stale.payments([review.id]), [review]))
-        #expect(small.isCovered(by: database.payments([review.id]), [review]))
+        #expect(!small.isCovered(by: stale.payments([review.id]), payments: [review.id]))
+        #expect(small.isCovered(by: database.payments([review.id]), payments: [review.id]))
     }
 
     @Test func aNoteOpensWithItsReviewAlone() throws {
@@ -173,7 +175,7 @@ import Testing
             var ledgerState = state
             let review = ProposedReview(
                 number: 1, id: TransactionID(rawValue: 2), author: author, action: .confirm, expecting: nil, note: nil)
-            let taken = try ledgerState.takeReviews(
+            let taken = try ledgerState.proposeReviews(
                 [review], known: database.payments([review.id]), nowMicroseconds: newYear, sealer: ledger.sealer)
             guard case .reviews(_, let reviews) = taken.command else { Issue.record("no command"); return }
             #expect(reviews[0].label?.source == source && reviews[0].author == author)

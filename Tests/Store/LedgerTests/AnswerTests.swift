@@ -10,11 +10,11 @@ import Testing
     private var leader = LedgerState()
     private var follower = LedgerState()
 
-    init() throws { try commit(leader.take(VersionChange(to: .latest), author: "", nowMicroseconds: newYear), nil) }
+    init() throws { try commit(leader.propose(VersionChange(to: .latest), author: "", nowMicroseconds: newYear), nil) }
 
     private mutating func commit<Outcome>(_ taken: Taken<Outcome>, _ answer: Answer?) throws {
         leader.confirm(at: leader.applied.next)
-        try follower.fold(
+        try follower.apply(
             .command, try #require(taken.command).encode(with: answer.map { [$0] } ?? []), at: leader.applied,
             sealer: sealer)
     }
@@ -25,14 +25,14 @@ import Testing
     {
         let request = RequestNumber(number, fingerprint: isKey ? 7 : nil)
         let answer = Answer(to: request, outcome: [UInt8](repeating: 1, count: bytes))
-        try commit(leader.take(answer, with: Taken(()), nowMicroseconds: time), answer)
+        try commit(leader.propose(answer, with: Taken(()), nowMicroseconds: time), answer)
         return request
     }
 
     @Test mutating func `come with the change, and name its entry on every node and after a restart`() throws {
         let answer = Answer(to: RequestNumber(1, memo: [2]), outcome: [3])
-        let change = leader.take(AccessChange.requireApprovals, author: "ada", nowMicroseconds: newYear)
-        let taken = leader.take(answer, with: change, nowMicroseconds: newYear)
+        let change = leader.propose(AccessChange.requireApprovals, author: "ada", nowMicroseconds: newYear)
+        let taken = leader.propose(answer, with: change, nowMicroseconds: newYear)
         #expect(taken.command == change.command && leader.pendingCount == 1)
         #expect(leader.firstAnswer(to: answer.request, nowMicroseconds: newYear)?.index == nil)
         try commit(taken, answer)
@@ -58,7 +58,7 @@ import Testing
         let (own, first) = (try keep(1, isKey: false), try keep(2, bytes: 9 << 20))
         let before = leader.encode()
         let large = Answer(to: RequestNumber(3, fingerprint: 7), outcome: [UInt8](repeating: 1, count: 9 << 20))
-        let taken = leader.take(large, with: Taken(()), nowMicroseconds: newYear + 1)
+        let taken = leader.propose(large, with: Taken(()), nowMicroseconds: newYear + 1)
         #expect(leader.firstAnswer(to: first, nowMicroseconds: newYear) == nil && leader.droppedAnswers == 1)
         #expect(leader.firstAnswer(to: own, nowMicroseconds: newYear) != nil)
         leader.undo(try #require(taken.undo))

@@ -62,7 +62,7 @@ private let hour: Int64 = 3_600_000_000
         var state = LedgerState(
             configuration: LedgerConfiguration(transactionIDs: 400, idempotencyKeys: 20, users: 40, merchants: 40))
         if version > .v0_1 {
-            _ = state.take(VersionChange(to: version), author: "ada", nowMicroseconds: newYear - 1)
+            _ = state.propose(VersionChange(to: version), author: "ada", nowMicroseconds: newYear - 1)
             state.confirm(at: state.applied.next)
         }
         return state
@@ -73,7 +73,7 @@ private let hour: Int64 = 3_600_000_000
         var database = TestDatabase()
         try database.commit(try ledger.take([pay(ids, at: time)], &state, now: time).command, &state, &log)
         let labels = ids.map { ledger.label($0, time: time) }
-        let labelled = try state.takeLabels(
+        let labelled = try state.proposeLabels(
             labels, known: database.payments(labels.map(\.id)), nowMicroseconds: time, sealer: ledger.sealer)
         try database.commit(labelled.command, &state, &log)
     }
@@ -104,7 +104,7 @@ private let hour: Int64 = 3_600_000_000
         #expect(merchant.lastOccurredAtMicroseconds <= newYear + 24 * hour)
 
         var follower = self.state(.v0_2)
-        for command in log { try follower.fold(command, at: follower.applied.next, sealer: ledger.sealer) }
+        for command in log { try follower.apply(command, at: follower.applied.next, sealer: ledger.sealer) }
         #expect(follower.encode() == state.encode())
     }
 
@@ -118,14 +118,14 @@ private let hour: Int64 = 3_600_000_000
         try fraud([2, 3, 4, 5], at: newYear + 1, &state, &log)
         #expect(try !reasons(6, at: newYear + 2, state).contains("merchant_watchlist"))
 
-        let upgrade = state.take(VersionChange(to: .v0_2), author: "ada", nowMicroseconds: newYear + 3)
+        let upgrade = state.propose(VersionChange(to: .v0_2), author: "ada", nowMicroseconds: newYear + 3)
         log.append(try #require(upgrade.command))
         state.confirm(at: state.applied.next)
         try fraud([7, 8, 9, 10], at: newYear + 4, &state, &log)
         #expect(try reasons(11, at: newYear + 5, state).contains("merchant_watchlist"))
 
         var follower = self.state(.v0_1)
-        for command in log { try follower.fold(command, at: follower.applied.next, sealer: ledger.sealer) }
+        for command in log { try follower.apply(command, at: follower.applied.next, sealer: ledger.sealer) }
         #expect(follower.encode() == state.encode())
     }
 
@@ -142,7 +142,7 @@ private let hour: Int64 = 3_600_000_000
         var database = TestDatabase()
         let change = RegistryChange.putRules(text: rules, comment: "", restores: nil, expecting: nil)
         try database.commit(
-            state.take(change, author: "ada", nowMicroseconds: newYear).command, &state, &log)
+            state.propose(change, author: "ada", nowMicroseconds: newYear).command, &state, &log)
         func pay(_ id: Int, _ channel: PaymentChannel) throws -> String {
             var transaction = ledger.transaction()
             transaction.channel = channel.name
@@ -155,13 +155,13 @@ private let hour: Int64 = 3_600_000_000
         }
         for id in 1...3 { #expect(try !pay(id, .mobile).contains("channel")) }
         try database.commit(
-            state.take(VersionChange(to: .v0_2), author: "ada", nowMicroseconds: newYear).command, &state, &log)
+            state.propose(VersionChange(to: .v0_2), author: "ada", nowMicroseconds: newYear).command, &state, &log)
         #expect(try pay(4, .mobile).contains("by mobile"))
         #expect(try !pay(5, .mobile).contains("a new channel"))
         #expect(try pay(6, .online).contains("a new channel"))
 
         var follower = self.state(.v0_1)
-        for command in log { try follower.fold(command, at: follower.applied.next, sealer: ledger.sealer) }
+        for command in log { try follower.apply(command, at: follower.applied.next, sealer: ledger.sealer) }
         #expect(follower.encode() == state.encode())
     }
 

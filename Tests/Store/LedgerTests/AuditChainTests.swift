@@ -21,7 +21,7 @@ import Testing
 
     private func upgraded() -> LedgerState {
         var state = LedgerState()
-        _ = state.take(VersionChange(to: .v0_2), author: "ada", nowMicroseconds: newYear)
+        _ = state.propose(VersionChange(to: .v0_2), author: "ada", nowMicroseconds: newYear)
         state.confirm(at: LogIndex(1))
         return state
     }
@@ -29,16 +29,16 @@ import Testing
     @Test func `takes a batch once, also at the next leader and after a checkpoint`() throws {
         var (leader, follower) = (upgraded(), upgraded())
         for batch in [Self.batch(1), Self.batch(1, source: 2), Self.batch(2)] {
-            let command = try #require(leader.takeAudit(batch, nowMicroseconds: newYear).command)
+            let command = try #require(leader.proposeAudit(batch, nowMicroseconds: newYear).command)
             leader.confirm(at: leader.applied.next)
-            try follower.fold(.command, command.encode(), at: leader.applied, sealer: ledger.sealer)
+            try follower.apply(.command, command.encode(), at: leader.applied, sealer: ledger.sealer)
         }
         #expect(follower.encode() == leader.encode() && follower.audit.count == 9)
         var next = try LedgerState(decoding: follower.encode()[...], configuration: follower.configuration)
         for batch in [Self.batch(1), Self.batch(2), Self.batch(1, source: 2)] {
-            #expect(next.takeAudit(batch, nowMicroseconds: newYear + 5).command == nil)
+            #expect(next.proposeAudit(batch, nowMicroseconds: newYear + 5).command == nil)
         }
-        let undo = try #require(next.takeAudit(Self.batch(3), nowMicroseconds: newYear + 5).undo)
+        let undo = try #require(next.proposeAudit(Self.batch(3), nowMicroseconds: newYear + 5).undo)
         #expect(next.audit.count == 12)
         next.undo(undo)
         #expect(next.encode() == leader.encode())

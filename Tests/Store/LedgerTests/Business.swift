@@ -30,7 +30,7 @@ final class Business {
 
     @discardableResult
     func change<Kind: Change>(_ change: Kind) throws -> Kind.Outcome {
-        try commit(leader.take(change, author: "ada", nowMicroseconds: now))
+        try commit(leader.propose(change, author: "ada", nowMicroseconds: now))
     }
 
     func list(_ name: String, _ kind: ListKind, _ entries: [String]) throws {
@@ -49,7 +49,7 @@ final class Business {
     func commit<Outcome>(_ taken: Taken<Outcome>) throws -> Outcome {
         guard let command = taken.command else { return taken.outcome }
         leader.confirm(at: leader.applied.next)
-        try follower.fold(.command, command.encode(), at: leader.applied, sealer: ledger.sealer)
+        try follower.apply(.command, command.encode(), at: leader.applied, sealer: ledger.sealer)
         guard case .transactions(_, let groups, let models) = command else { return taken.outcome }
         for record in groups.flatMap(\.records) {
             known.payments[record.id] = KnownPayment(
@@ -86,14 +86,14 @@ final class Business {
     {
         let report = OutcomeReport(id: id, outcome: outcome, code: code, fields: fields)
         return try commit(
-            leader.takeOutcomes([report], known: stored(id), nowMicroseconds: now, sealer: ledger.sealer))[0]
+            leader.proposeOutcomes([report], known: stored(id), nowMicroseconds: now, sealer: ledger.sealer))[0]
     }
 
     func label(_ verdict: Verdict?, _ id: TransactionID, source: String = "test") throws {
         let label = ProposedLabel(
             number: leader.applied.rawValue, id: id, verdict: verdict, source: source,
             labelledAtMicroseconds: ProposedLabel.undated)
-        _ = try commit(leader.takeLabels([label], known: stored(id), nowMicroseconds: now, sealer: ledger.sealer))
+        _ = try commit(leader.proposeLabels([label], known: stored(id), nowMicroseconds: now, sealer: ledger.sealer))
     }
 
     /// A payment of 20 EUR, but for words such as `amount=5`, `kind=login`, `late=3h`, and `.card=c1` for own fields.

@@ -12,7 +12,7 @@ import Testing
     var state = LedgerState(configuration: LedgerConfiguration(transactionIDs: 100, idempotencyKeys: 20, users: 20))
 
     private mutating func make(_ changes: DeliveryChange...) throws -> [DeliveryChangeOutcome] {
-        let taken = state.take(ChangeList(changes), author: "ada", nowMicroseconds: newYear)
+        let taken = state.propose(ChangeList(changes), author: "ada", nowMicroseconds: newYear)
         #expect((taken.command == nil) == (taken.undo == nil))
         #expect((taken.command == nil) == !taken.outcome.all.contains(.changed))
         if let command = taken.command { #expect(try Command.decode(command.encode()) == command) }
@@ -151,7 +151,8 @@ import Testing
         ] {
             undos.append(
                 try #require(
-                    state.take(ChangeList<DeliveryChange>([change]), author: "bob", nowMicroseconds: newYear + 9).undo))
+                    state.propose(ChangeList<DeliveryChange>([change]), author: "bob", nowMicroseconds: newYear + 9)
+                        .undo))
         }
         for undo in undos.reversed() { state.undo(undo) }
         #expect(state.encode() == before)

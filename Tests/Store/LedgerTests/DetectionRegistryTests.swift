@@ -15,7 +15,7 @@ import Testing
     /// Makes a change and has it committed.
     @discardableResult
     private mutating func change(_ change: RegistryChange) -> RegistryOutcome {
-        let taken = state.take(change, author: "ada", nowMicroseconds: newYear)
+        let taken = state.propose(change, author: "ada", nowMicroseconds: newYear)
         if taken.command != nil { state.confirm(at: state.applied.next) }
         return taken.outcome
     }
@@ -76,7 +76,7 @@ import Testing
         let addition = RegistryChange.addToList(
             name: "watched", values: [value(1), value(3)], details: details(5, until: end))
         #expect(change(addition) == .refused(.upgradeUnfinished(what: "an entry with a reason or an end")))
-        _ = state.take(VersionChange(to: .latest), author: "ada", nowMicroseconds: newYear)
+        _ = state.propose(VersionChange(to: .latest), author: "ada", nowMicroseconds: newYear)
         state.confirm(at: state.applied.next)
         #expect(change(addition) == .changed(version: 3))
         #expect(stored(1, 2, 3) == [details(5, until: end), details(), details(5, until: end)])
@@ -110,7 +110,7 @@ import Testing
         var database = TestDatabase()
         database.apply(taken.command!, at: state.applied)
         let labels = [ledger.label(1), ledger.label(2, .legitimate)]
-        let labelled = try state.takeLabels(
+        let labelled = try state.proposeLabels(
             labels, known: database.payments(labels.map(\.id)), nowMicroseconds: newYear, sealer: ledger.sealer)
         #expect(labelled.outcome == [.accepted, .accepted])
         state.confirm(at: state.applied.next)
@@ -136,7 +136,7 @@ import Testing
         let known = database.payments([TransactionID(rawValue: 1)])
         for verdict in [Verdict.fraud, .legitimate] {
             var other = state
-            _ = try other.takeLabels(
+            _ = try other.proposeLabels(
                 [ledger.label(1, verdict)], known: known, nowMicroseconds: newYear, sealer: ledger.sealer)
             other.confirm(at: other.applied.next)
             digests.insert(other.digest().description)
@@ -155,7 +155,7 @@ import Testing
         database.apply(taken.command!, at: state.applied)
         let known = database.payments([1, 2].map { TransactionID(rawValue: $0) })
         func take(_ labels: [ProposedLabel], _ state: inout LedgerState) throws -> Taken<[LabelOutcome]> {
-            try state.takeLabels(labels, known: known, nowMicroseconds: newYear, sealer: ledger.sealer)
+            try state.proposeLabels(labels, known: known, nowMicroseconds: newYear, sealer: ledger.sealer)
         }
         let (fraud, since) = ([ledger.label(1), ledger.label(2)], [ledger.label(1, .legitimate)])
         let before = state.encode()
@@ -167,7 +167,7 @@ import Testing
         let first = try take(fraud, &state)
         #expect(first.outcome == [.accepted, .accepted])
         state.confirm(at: state.applied.next)
-        try follower.fold(first.command!, at: follower.applied.next, sealer: ledger.sealer)
+        try follower.apply(first.command!, at: follower.applied.next, sealer: ledger.sealer)
         #expect(try take(since, &follower).outcome == [.changed])
         follower.confirm(at: follower.applied.next)
         var restored = try LedgerState(decoding: follower.encode(), configuration: state.configuration)
@@ -186,14 +186,14 @@ import Testing
     {
         let taken = try ledger.take([ledger.group(ids: [1])], &state)
         state.confirm(at: state.applied.next)
-        #expect(!state.isCovered(by: KnownPayments(), [ledger.label(1)]))
-        #expect(state.isCovered(by: KnownPayments(), [ledger.label(2)]))
+        #expect(!state.isCovered(by: KnownPayments(), payments: [ledger.label(1).id]))
+        #expect(state.isCovered(by: KnownPayments(), payments: [ledger.label(2).id]))
         var database = TestDatabase()
         database.apply(taken.command!, at: state.applied)
         let known = database.payments([TransactionID(rawValue: 1)])
-        #expect(state.isCovered(by: known, [ledger.label(1)]))
+        #expect(state.isCovered(by: known, payments: [ledger.label(1).id]))
         let labels = [ledger.label(2), ledger.label(1), ledger.label(1), ledger.label(1, .legitimate)]
-        let labelled = try state.takeLabels(
+        let labelled = try state.proposeLabels(
             labels, known: known, nowMicroseconds: newYear, sealer: ledger.sealer)
         #expect(labelled.outcome == [.unknownTransaction, .accepted, .unchanged, .changed])
         guard case .labels(_, let news) = labelled.command else { Issue.record("no command"); return }

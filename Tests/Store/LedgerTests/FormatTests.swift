@@ -26,16 +26,16 @@ import Testing
             database.apply(command, at: state.applied)
         }
         if version > .v0_1 {
-            try settle(state.take(VersionChange(to: version), author: "ada", nowMicroseconds: newYear))
+            try settle(state.propose(VersionChange(to: version), author: "ada", nowMicroseconds: newYear))
         }
         let list = RegistryChange.putList(
             name: "a", kind: .country, description: "d", values: [ListedValue(key: 1, keys: [1, 2], sealed: [9])])
-        try settle(state.take(list, author: "ada", nowMicroseconds: newYear))
+        try settle(state.propose(list, author: "ada", nowMicroseconds: newYear))
         if version > .v0_1 {
             let details = ListEntryDetails(reason: SealedText(key: 5, sealed: [1, 2]), until: newYear * 2)
             let addition = RegistryChange.addToList(
                 name: "a", values: [ListedValue(key: 7, keys: [7], sealed: [8])], details: details)
-            try settle(state.take(addition, author: "ada", nowMicroseconds: newYear))
+            try settle(state.propose(addition, author: "ada", nowMicroseconds: newYear))
         }
         for entry in 0..<12 {
             let now = newYear + Int64(entry) * 7_000_000_000
@@ -53,15 +53,15 @@ import Testing
                 source: "test", labelledAtMicroseconds: newYear)
         }
         try settle(
-            state.takeLabels(
+            state.proposeLabels(
                 labels, known: database.payments(labels.map(\.id)), nowMicroseconds: newYear, sealer: ledger.sealer))
         try settle(ledger.take([ledger.stretch(ids: [200, 201], at: 0...1)], &state, now: newYear))
         try settle(
-            state.take(
+            state.propose(
                 ChangeList<DeliveryChange>([
                     .putWebhook(name: "a", url: "https://a", secret: [1, 2], isEnabled: true, from: .start)
                 ]), author: "ada", nowMicroseconds: newYear))
-        if version > .v0_1 { try settle(state.take(ChangeList(backupNotes), author: "", nowMicroseconds: newYear)) }
+        if version > .v0_1 { try settle(state.propose(ChangeList(backupNotes), author: "", nowMicroseconds: newYear)) }
         return state
     }
 
@@ -159,18 +159,19 @@ import Testing
             .init(.subject, "eve"), author: "ada", reason: "left", timeMicroseconds: newYear,
             untilMicroseconds: newYear * 2)
         for change in [AccessChange.revoke(revocation), .requireApprovals] {
-            try settle(state.take(change, author: "ada", nowMicroseconds: newYear))
+            try settle(state.propose(change, author: "ada", nowMicroseconds: newYear))
         }
         try settle(
-            state.takeAny(
+            state.proposeAny(
                 RegistryChange.setAlertLimit(.perDay(5)), by: LeaderView(sealer: ledger.sealer, members: [1]),
                 author: "ada", nowMicroseconds: newYear))
         try settle(
-            state.take(AccessChange.close(request: 1, .approve, note: "yes"), author: "bob", nowMicroseconds: newYear))
+            state.propose(
+                AccessChange.close(request: 1, .approve, note: "yes"), author: "bob", nowMicroseconds: newYear))
         var record = AuditRecord(.read, timeMicroseconds: newYear, subject: "ada", action: "GET /alerts", status: 200)
         record.customers = [1, 2]
         let batch = AuditBatch(id: AuditBatchID(source: 1, sequence: 1), records: [record])
-        try settle(state.takeAudit(batch, nowMicroseconds: newYear))
+        try settle(state.proposeAudit(batch, nowMicroseconds: newYear))
         let policy = try #require(RetentionPolicy(days: 30, fraudDays: 60, legitimateDays: 40))
         let months = TransactionID(rawValue: 1)...TransactionID(rawValue: 9)
         let changes: [PrivacyChange] = [
@@ -181,7 +182,7 @@ import Testing
         ]
         for change in changes {
             try settle(
-                state.take(change, members: [1], author: "ada", nowMicroseconds: newYear, sealer: ledger.sealer))
+                state.propose(change, members: [1], author: "ada", nowMicroseconds: newYear, sealer: ledger.sealer))
         }
         return (entries, state.encode())
     }
@@ -261,7 +262,7 @@ import Testing
     func undoOfImport() throws {
         var state = try state(.v0_4)
         let request = RegistryChange.undoImport(name: "orders", through: 9, extent: "1 payment")
-        _ = state.take(request, author: "ada", nowMicroseconds: newYear)
+        _ = state.propose(request, author: "ada", nowMicroseconds: newYear)
         var deletion = try #require(ImportDeletion(after: state.control))
         deletion.entry = 8
         deletion.payments = [.init(id: TransactionID(rawValue: 5), references: [IdempotencyKey(digest: 6)])]

@@ -33,7 +33,7 @@ import Testing
     private func founded() throws -> (state: LedgerState, database: TestDatabase, log: [Command]) {
         var (state, database, log) = (LedgerState(configuration: configuration), TestDatabase(), [Command]())
         try database.commit(
-            state.take(VersionChange(to: .latest), author: "a", nowMicroseconds: newYear).command, &state, &log)
+            state.propose(VersionChange(to: .latest), author: "a", nowMicroseconds: newYear).command, &state, &log)
         var changes = [RegistryChange.setAlertLimit(.perDay(12))]
         for seed in 1...2 {
             let model = ModelFixture.model(seed: UInt64(seed), review: 1.5, block: 1.5)
@@ -41,7 +41,7 @@ import Testing
             changes += [.putModel(id: id, artifact: model.encode()), seed == 1 ? .activateModel(id) : .shadowModel(id)]
         }
         for change in changes {
-            try database.commit(state.take(change, author: "a", nowMicroseconds: newYear).command, &state, &log)
+            try database.commit(state.propose(change, author: "a", nowMicroseconds: newYear).command, &state, &log)
         }
         return (state, database, log)
     }
@@ -49,7 +49,7 @@ import Testing
     private func take(
         _ batch: ProposedImport, _ state: inout LedgerState, _ database: TestDatabase
     ) throws -> Taken<ImportOutcome> {
-        try state.takeImport(
+        try state.proposeImport(
             batch, known: .none, stored: database.payments(batch.labels.map(\.label.id)), nowMicroseconds: today,
             sealer: ledger.sealer, judge: ledger.judge)
     }
@@ -78,7 +78,7 @@ import Testing
             let taken = try ledger.take([ledger.group([record])], &lived, now: now)
             try livedDatabase.commit(taken.command, &lived, &livedLog)
             for label in whole.labels.filter({ $0.after == place + 1 }).map(\.label) {
-                let labelled = try lived.takeLabels(
+                let labelled = try lived.proposeLabels(
                     [label], known: livedDatabase.payments([label.id]), nowMicroseconds: now, sealer: ledger.sealer)
                 try livedDatabase.commit(labelled.command, &lived, &livedLog)
             }
@@ -102,7 +102,7 @@ import Testing
         for command in log {
             let read = try Command.decode(command.encode())
             #expect(read == command)
-            try follower.fold(read, at: follower.applied.next, sealer: ledger.sealer)
+            try follower.apply(read, at: follower.applied.next, sealer: ledger.sealer)
         }
         #expect(follower.encode() == leader.encode())
     }
@@ -126,7 +126,7 @@ import Testing
 
         var follower = LedgerState(configuration: configuration)
         for command in log {
-            try follower.fold(Command.decode(command.encode()), at: follower.applied.next, sealer: ledger.sealer)
+            try follower.apply(Command.decode(command.encode()), at: follower.applied.next, sealer: ledger.sealer)
         }
         #expect(follower.encode() == leader.encode())
         for record in entry.records {
@@ -149,7 +149,7 @@ import Testing
 
         var stored = database.payments(labels.map(\.label.id))
         stored.labelledAtMicroseconds[labels[0].label.id] = newYear + 2
-        let again = try state.takeImport(
+        let again = try state.proposeImport(
             batch, known: .none, stored: stored, nowMicroseconds: today, sealer: ledger.sealer, judge: ledger.judge)
         #expect(again.command == nil)
         let other = try take(

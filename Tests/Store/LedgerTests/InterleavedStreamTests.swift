@@ -11,7 +11,7 @@ import Testing
         configuration: LedgerConfiguration(transactionIDs: 100, idempotencyKeys: 20, users: 20))
 
     init() throws {
-        _ = state.take(VersionChange(to: .v0_4), author: "", nowMicroseconds: 0)
+        _ = state.propose(VersionChange(to: .v0_4), author: "", nowMicroseconds: 0)
         state.confirm(at: state.applied.next)
     }
 

@@ -42,7 +42,7 @@ import Testing
                 leader.confirm(at: index)
                 let command = try Command.decode(taken.encode())
                 #expect(command == taken)
-                try follower.fold(command, at: index, sealer: ledger.sealer)
+                try follower.apply(command, at: index, sealer: ledger.sealer)
                 database.apply(command, at: index)
                 var settled = leader
                 for proposed in pending.reversed() { settled.undo(proposed.undo) }
@@ -52,12 +52,12 @@ import Testing
                     ledger.label(1 + random.below(nextID), random.below(2) == 0 ? .fraud : .legitimate)
                 }
                 let known = database.payments(labels.map(\.id))
-                guard leader.isCovered(by: known, labels) else { continue }
-                let taken = try leader.takeLabels(labels, known: known, nowMicroseconds: now, sealer: ledger.sealer)
+                guard leader.isCovered(by: known, payments: labels.map(\.id)) else { continue }
+                let taken = try leader.proposeLabels(labels, known: known, nowMicroseconds: now, sealer: ledger.sealer)
                 #expect((taken.command == nil) == (taken.undo == nil))
                 if let command = taken.command, let undo = taken.undo { pending.append((command, undo)) }
             case 9, 10:
-                let taken = leader.take(randomChange(&random), author: "ada", nowMicroseconds: now)
+                let taken = leader.propose(randomChange(&random), author: "ada", nowMicroseconds: now)
                 #expect((taken.command == nil) == (taken.undo == nil))
                 if let command = taken.command, let undo = taken.undo { pending.append((command, undo)) }
             case 11:
@@ -65,26 +65,26 @@ import Testing
                 let change = StreamChange(
                     partition: ledger.partition(Int32(random.below(3))),
                     position: random.below(3) == 0 ? nil : position)
-                let taken = leader.take(change, author: "ada", nowMicroseconds: now)
+                let taken = leader.propose(change, author: "ada", nowMicroseconds: now)
                 #expect((taken.command == nil) == (taken.undo == nil))
                 if let command = taken.command, let undo = taken.undo { pending.append((command, undo)) }
             case 12, 13:
                 let reviews = (0..<(1 + random.below(3))).map { _ in randomReview(&random, below: nextID) }
                 let known = database.payments(reviews.map(\.id))
-                guard leader.isCovered(by: known, reviews) else { continue }
-                let taken = try leader.takeReviews(
+                guard leader.isCovered(by: known, payments: reviews.map(\.id)) else { continue }
+                let taken = try leader.proposeReviews(
                     reviews, known: known, nowMicroseconds: now, sealer: ledger.sealer)
                 #expect((taken.command == nil) == (taken.undo == nil))
                 if let command = taken.command, let undo = taken.undo { pending.append((command, undo)) }
             case 14, 15:
                 let changes = (0..<(1 + random.below(3))).map { _ in randomDeliveryChange(&random) }
-                let taken = leader.take(ChangeList(changes), author: "ada", nowMicroseconds: now)
+                let taken = leader.propose(ChangeList(changes), author: "ada", nowMicroseconds: now)
                 #expect((taken.command == nil) == (taken.undo == nil))
                 if let command = taken.command, let undo = taken.undo { pending.append((command, undo)) }
             case 18:
                 guard random.below(20) == 0 else { continue }
                 let version = max(leader.clusterVersion, random.below(2) == 0 ? .v0_2 : .latest)
-                let taken = leader.take(VersionChange(to: version), author: "ada", nowMicroseconds: now)
+                let taken = leader.propose(VersionChange(to: version), author: "ada", nowMicroseconds: now)
                 #expect((taken.command == nil) == (taken.undo == nil))
                 #expect(leader.clusterVersion == version)
                 if let command = taken.command, let undo = taken.undo { pending.append((command, undo)) }
@@ -156,29 +156,29 @@ import Testing
         var leader = LedgerState()
         var follower = LedgerState()
         let taken = try ledger.take([ledger.group(ids: [1, 2], key: 3)], &leader)
-        try follower.fold(taken.command!, at: LogIndex(1), sealer: ledger.sealer)
+        try follower.apply(taken.command!, at: LogIndex(1), sealer: ledger.sealer)
         let before = follower.encode()
         #expect(throws: LedgerError.outOfOrder(index: LogIndex(1), applied: LogIndex(1))) {
-            try follower.fold(taken.command!, at: LogIndex(1), sealer: ledger.sealer)
+            try follower.apply(taken.command!, at: LogIndex(1), sealer: ledger.sealer)
         }
         #expect(throws: LedgerError.outOfOrder(index: LogIndex(3), applied: LogIndex(1))) {
-            try follower.fold(taken.command!, at: LogIndex(3), sealer: ledger.sealer)
+            try follower.apply(taken.command!, at: LogIndex(3), sealer: ledger.sealer)
         }
         #expect(throws: LedgerError.repeatedID(index: LogIndex(2), id: TransactionID(rawValue: 1))) {
-            try follower.fold(taken.command!, at: LogIndex(2), sealer: ledger.sealer)
+            try follower.apply(taken.command!, at: LogIndex(2), sealer: ledger.sealer)
         }
         #expect(throws: LedgerError.timeWentBack(index: LogIndex(2))) {
-            try follower.fold(
+            try follower.apply(
                 .transactions(timeMicroseconds: newYear - 1, groups: []), at: LogIndex(2), sealer: ledger.sealer)
         }
         let stranger = TestLedger(key: 2)
         var other = LedgerState()
         let foreign = try stranger.take([stranger.group(ids: [5])], &other)
         #expect(throws: LedgerError.self) {
-            try follower.fold(foreign.command!, at: LogIndex(2), sealer: ledger.sealer)
+            try follower.apply(foreign.command!, at: LogIndex(2), sealer: ledger.sealer)
         }
         #expect(follower.encode() == before)
-        try follower.fold(.verify(timeMicroseconds: 0, id: 1), at: LogIndex(2), sealer: ledger.sealer)
+        try follower.apply(.verify(timeMicroseconds: 0, id: 1), at: LogIndex(2), sealer: ledger.sealer)
         #expect(follower.applied == LogIndex(2))
     }
 
@@ -201,7 +201,7 @@ import Testing
             #expect(groups.flatMap(\.records).allSatisfy { $0.token != nil })
             let replicated = Command.transactions(
                 timeMicroseconds: time, groups: hasTokens ? groups : groups.map { $0.withTokens { _ in nil } })
-            try follower.fold(try Command.decode(replicated.encode()), at: index, sealer: ledger.sealer)
+            try follower.apply(try Command.decode(replicated.encode()), at: index, sealer: ledger.sealer)
             #expect(follower.encode() == leader.encode())
         }
     }
@@ -213,7 +213,7 @@ import Testing
         let token = Token(repeating: 9)
         let changed = Command.transactions(timeMicroseconds: time, groups: groups.map { $0.withTokens { _ in token } })
         var follower = LedgerState()
-        try follower.fold(try Command.decode(changed.encode()), at: LogIndex(1), sealer: ledger.sealer)
+        try follower.apply(try Command.decode(changed.encode()), at: LogIndex(1), sealer: ledger.sealer)
         let sequence = follower.profiles[user: groups[0].records[0].userKey]?.sequence
         #expect(sequence?.length == 2 && sequence?[0] == token && sequence?[1] == token)
     }

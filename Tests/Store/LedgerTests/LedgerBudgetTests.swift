@@ -24,7 +24,7 @@ import Testing
 
     private func upgraded() throws -> (state: LedgerState, log: [Command]) {
         var state = LedgerState(configuration: configuration)
-        let upgrade = state.take(VersionChange(to: .latest), author: "founding", nowMicroseconds: newYear)
+        let upgrade = state.propose(VersionChange(to: .latest), author: "founding", nowMicroseconds: newYear)
         state.confirm(at: state.applied.next)
         return (state, [try #require(upgrade.command)])
     }
@@ -35,9 +35,9 @@ import Testing
         var state = LedgerState(configuration: configuration)
         _ = try ledger.take([group(0..<1)], &state)
         state.confirm(at: state.applied.next)
-        let early = state.take(RegistryChange.setAlertLimit(.perDay(5)), author: "ada", nowMicroseconds: newYear)
+        let early = state.propose(RegistryChange.setAlertLimit(.perDay(5)), author: "ada", nowMicroseconds: newYear)
         #expect(early.outcome == .refused(.upgradeUnfinished(what: "an alert budget")))
-        _ = state.take(VersionChange(to: .latest), author: "ada", nowMicroseconds: newYear)
+        _ = state.propose(VersionChange(to: .latest), author: "ada", nowMicroseconds: newYear)
         state.confirm(at: state.applied.next)
         #expect(state.registry.alertLimit == nil)
     }
@@ -66,15 +66,16 @@ import Testing
             leader.confirm(at: leader.applied.next)
         }
         try take(
-            leader.take(RegistryChange.setAlertLimit(.perThousand(50)), author: "a", nowMicroseconds: newYear).command)
+            leader.propose(RegistryChange.setAlertLimit(.perThousand(50)), author: "a", nowMicroseconds: newYear)
+                .command)
         if hasModels {
             for seed in 1...2 {
                 let model = ModelFixture.model(seed: UInt64(seed), review: 1.5, block: 1.5)
                 let id = ModelID(model.header.id)!
                 let put = RegistryChange.putModel(id: id, artifact: model.encode())
-                try take(leader.take(put, author: "a", nowMicroseconds: newYear).command)
+                try take(leader.propose(put, author: "a", nowMicroseconds: newYear).command)
                 let use = seed == 1 ? RegistryChange.activateModel(id) : .shadowModel(id)
-                try take(leader.take(use, author: "a", nowMicroseconds: newYear).command)
+                try take(leader.propose(use, author: "a", nowMicroseconds: newYear).command)
             }
         }
         for step in 0..<100 {
@@ -84,11 +85,11 @@ import Testing
             try take(ledger.take([group(step * 20..<step * 20 + 20)], &leader, now: newYear + Int64(step)).command)
             if step == 80 {
                 let change = RegistryChange.setAlertRanking(.probability)
-                try take(leader.take(change, author: "a", nowMicroseconds: newYear).command)
+                try take(leader.propose(change, author: "a", nowMicroseconds: newYear).command)
             }
             if step == 60, hasModels {
                 let change = RegistryChange.activateModel(leader.registry.shadowModel)
-                try take(leader.take(change, author: "a", nowMicroseconds: newYear).command)
+                try take(leader.propose(change, author: "a", nowMicroseconds: newYear).command)
             }
         }
         var follower = LedgerState(configuration: configuration)
@@ -98,7 +99,7 @@ import Testing
             }
             let read = try Command.decode(command.encode())
             #expect(read == command)
-            try follower.fold(read, at: follower.applied.next, sealer: ledger.sealer)
+            try follower.apply(read, at: follower.applied.next, sealer: ledger.sealer)
         }
         #expect(follower.encode() == leader.encode())
         let chosen = leader.budgets.active.volume.total(.chosen)

@@ -20,7 +20,7 @@ import Testing
     private func change(
         _ change: RegistryChange, _ state: inout LedgerState, _ log: inout [Command]
     ) throws {
-        let taken = state.take(change, author: "ada", nowMicroseconds: newYear)
+        let taken = state.propose(change, author: "ada", nowMicroseconds: newYear)
         log.append(try #require(taken.command, "\(taken.outcome)"))
         state.confirm(at: state.applied.next)
     }
@@ -28,7 +28,7 @@ import Testing
     /// A cluster of the present version, whose alerts the models' thresholds choose.
     private func begin(_ log: inout [Command]) throws -> LedgerState {
         var state = LedgerState(configuration: configuration)
-        let upgrade = state.take(VersionChange(to: .latest), author: "ada", nowMicroseconds: newYear)
+        let upgrade = state.propose(VersionChange(to: .latest), author: "ada", nowMicroseconds: newYear)
         log.append(try #require(upgrade.command))
         state.confirm(at: state.applied.next)
         try change(.setAlertLimit(nil), &state, &log)
@@ -67,7 +67,7 @@ import Testing
             default: break
             }
             let labels = [step * 8, step * 8 + 3, step * 4].map { ledger.label($0, $0 % 3 == 0 ? .fraud : .legitimate) }
-            let labelled = try state.takeLabels(
+            let labelled = try state.proposeLabels(
                 labels, known: database.payments(labels.map(\.id)), nowMicroseconds: newYear, sealer: ledger.sealer)
             try database.commit(labelled.command, &state, &log)
         }
@@ -79,15 +79,15 @@ import Testing
         var old = leader
         var follower = LedgerState(configuration: configuration)
         for command in log {
-            try follower.fold(try Command.decode(command.encode()), at: follower.applied.next, sealer: ledger.sealer)
+            try follower.apply(try Command.decode(command.encode()), at: follower.applied.next, sealer: ledger.sealer)
         }
         #expect(follower.encode() == old.encode())
         // The old leader's caches are full, the new one's are empty; a third one starts from a checkpoint.
         var restored = try LedgerState(decoding: follower.encode(), configuration: configuration)
         let groups = [group(300..<340)]
         let taken = try ledger.take(groups, &old)
-        let again = try follower.take(groups, nowMicroseconds: newYear, sealer: ledger.sealer, judge: Judge())
-        let third = try restored.take(groups, nowMicroseconds: newYear, sealer: ledger.sealer, judge: Judge())
+        let again = try follower.propose(groups, nowMicroseconds: newYear, sealer: ledger.sealer, judge: Judge())
+        let third = try restored.propose(groups, nowMicroseconds: newYear, sealer: ledger.sealer, judge: Judge())
         #expect(taken.command == again.command && taken.outcome == again.outcome)
         #expect(taken.command == third.command)
         guard case .transactions(_, let news, let models) = taken.command else { Issue.record("no command"); return }
@@ -129,12 +129,12 @@ import Testing
         let (state, _) = try ledLog()
         var together = state
         var alone = state
-        let taken = try together.take(
+        let taken = try together.propose(
             [group(300..<340)], nowMicroseconds: newYear, sealer: ledger.sealer, judge: Judge())
         let judge = Judge()
         var records: [LedgerRecord] = []
         for number in 300..<340 {
-            let one = try alone.take(
+            let one = try alone.propose(
                 [group(number..<number + 1)], nowMicroseconds: newYear, sealer: ledger.sealer, judge: judge)
             guard case .transactions(_, let groups, _) = one.command else { Issue.record("no command"); return }
             records += groups.flatMap(\.records)
@@ -163,15 +163,15 @@ import Testing
         }
         let before = features(state)
         let untouched = state.encode()
-        let fraud = try state.takeLabels(
+        let fraud = try state.proposeLabels(
             [ledger.label(1, .fraud)], known: known, nowMicroseconds: newYear, sealer: ledger.sealer)
         #expect(features(state) != before)
-        let genuine = try state.takeLabels(
+        let genuine = try state.proposeLabels(
             [ledger.label(1, .legitimate)], known: known, nowMicroseconds: newYear, sealer: ledger.sealer)
         #expect(genuine.outcome == [.changed])
         var direct = LedgerState(configuration: configuration)
-        try direct.fold(taken.command!, at: LogIndex(1), sealer: ledger.sealer)
-        _ = try direct.takeLabels(
+        try direct.apply(taken.command!, at: LogIndex(1), sealer: ledger.sealer)
+        _ = try direct.proposeLabels(
             [ledger.label(1, .legitimate)], known: known, nowMicroseconds: newYear, sealer: ledger.sealer)
         #expect(features(state) == features(direct))
         state.undo(genuine.undo!)
@@ -184,7 +184,7 @@ import Testing
         var state = try begin(&log)
         for model in Self.models { try change(.putModel(id: id(model), artifact: model.encode()), &state, &log) }
         let before = state.encode()
-        let pending = state.take(
+        let pending = state.propose(
             RegistryChange.activateModel(id(Self.models[0])), author: "ada", nowMicroseconds: newYear)
         let judge = Judge()
         judge.adopt(state.registry)
@@ -199,7 +199,8 @@ import Testing
         #expect(state.registry.modelToRollBackTo == .some(nil))
         try change(.rollBackModel(to: nil, from: id(Self.models[0])), &state, &log)
         #expect(state.registry.activeModel == nil && state.registry.modelToRollBackTo == nil)
-        let taken = state.take(RegistryChange.removeModel(id(Self.models[0])), author: "ada", nowMicroseconds: newYear)
+        let taken = state.propose(
+            RegistryChange.removeModel(id(Self.models[0])), author: "ada", nowMicroseconds: newYear)
         guard case .changed = taken.outcome else { Issue.record("\(taken.outcome)"); return }
     }
 
@@ -234,7 +235,7 @@ import Testing
             RegistryChange.putModel(id: ModelID(rawValue: 1), artifact: artifact),
             .putModel(id: id(Self.models[0]), artifact: Array(artifact.dropLast())),
         ] {
-            let taken = state.take(change, author: "ada", nowMicroseconds: newYear)
+            let taken = state.propose(change, author: "ada", nowMicroseconds: newYear)
             guard case .refused(.unusable) = taken.outcome else { Issue.record("\(taken.outcome)"); return }
             #expect(taken.command == nil && state.pendingCount == 0)
         }

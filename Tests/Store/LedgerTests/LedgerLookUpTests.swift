@@ -45,7 +45,7 @@ import Testing
         for number in 0..<Int64(7) {
             let time = start + 60_000 * number
             // The times of the entries lag.
-            let taken = try state.take(
+            let taken = try state.propose(
                 [stretch(madeAt: time, offset: number)], nowMicroseconds: newYear, sealer: ledger.sealer,
                 judge: ledger.judge)
             #expect(taken.command != nil)

@@ -22,9 +22,11 @@ import Testing
         let values = (0...UInt64(50_000)).map { ListedValue(key: 2 * $0, keys: [2 * $0, 2 * $0 + 1], sealed: [1]) }
         let list = RegistryChange.putList(name: "all", kind: .merchant, description: "", values: values)
         var state = LedgerState(configuration: LedgerConfiguration())
-        _ = state.take(VersionChange(to: version), author: "ada", nowMicroseconds: 0)
+        _ = state.propose(VersionChange(to: version), author: "ada", nowMicroseconds: 0)
         state.confirm(at: state.applied.next)
-        if state.take(list, author: "ada", nowMicroseconds: 0).command != nil { state.confirm(at: state.applied.next) }
+        if state.propose(list, author: "ada", nowMicroseconds: 0).command != nil {
+            state.confirm(at: state.applied.next)
+        }
         let restored = try LedgerState(decoding: state.encode(), configuration: state.configuration)
         #expect(restored.registry.list("all")?.count == (version == .v0_4 ? values.count : nil))
     }

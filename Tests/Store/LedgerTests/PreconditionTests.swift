@@ -12,13 +12,13 @@ import Testing
 
     init() {
         // A budget needs the new version, as a condition does.
-        _ = state.take(VersionChange(to: .latest), author: "", nowMicroseconds: newYear)
+        _ = state.propose(VersionChange(to: .latest), author: "", nowMicroseconds: newYear)
         state.confirm(at: state.applied.next)
     }
 
     private mutating func change(_ change: RegistryChange, _ precondition: Precondition?) -> RegistryOutcome {
         let before = state.registry.revision
-        let taken = state.take(change, if: precondition, author: "ada", nowMicroseconds: newYear)
+        let taken = state.propose(change, if: precondition, author: "ada", nowMicroseconds: newYear)
         #expect((taken.command == nil) == (state.registry.revision == before))
         if taken.command != nil { state.confirm(at: state.applied.next) }
         return taken.outcome
@@ -87,7 +87,7 @@ import Testing
     }
 
     private mutating func change(_ change: DeliveryChange, _ precondition: Precondition) -> DeliveryChangeOutcome {
-        let taken = state.take(
+        let taken = state.propose(
             ChangeList<DeliveryChange>([change]), if: precondition, author: "ada", nowMicroseconds: newYear)
         #expect((taken.command == nil) == (taken.outcome.all != [.changed]))
         if taken.command != nil { state.confirm(at: state.applied.next) }

@@ -19,24 +19,24 @@ import Testing
         let added = ring.addKey()
         (oldKey, newKey) = (ledger.sealer.keyID, try #require(added))
         try ledger.sealer.adopt(ring)
-        try commit(leader.take(VersionChange(to: .latest), author: "", nowMicroseconds: newYear))
+        try commit(leader.propose(VersionChange(to: .latest), author: "", nowMicroseconds: newYear))
         try commit(
             ledger.take([ledger.group(ids: [1, 2], user: "ada"), ledger.group(ids: [3], user: "bob")], &leader))
         let sealed = ledger.sealer.seal(Array("ada".utf8), associatedData: withUnsafeBytes(of: ada, Array.init))
         let list = RegistryChange.putList(
             name: "a", kind: .user, description: "", values: [ListedValue(key: ada, keys: [ada], sealed: sealed)])
-        try commit(leader.take(list, author: "", nowMicroseconds: newYear))
+        try commit(leader.propose(list, author: "", nowMicroseconds: newYear))
         let secret = WebhookSecret.seal(Array(0..<32), of: "a", ledger.sealer)
         let webhook = DeliveryChange.putWebhook(
             name: "a", url: "https://a", secret: secret, nextSecret: secret, isEnabled: true, from: .start)
-        try commit(leader.take(ChangeList<DeliveryChange>([webhook]), author: "", nowMicroseconds: newYear))
+        try commit(leader.propose(ChangeList<DeliveryChange>([webhook]), author: "", nowMicroseconds: newYear))
     }
 
     /// A follower that reads the entry, and one that reads a checkpoint, must get the leader's state.
     private mutating func commit<Outcome>(_ taken: Taken<Outcome>) throws {
         guard let command = taken.command else { return }
         leader.confirm(at: leader.applied.next)
-        try follower.fold(.command, command.encode(), at: leader.applied, sealer: ledger.sealer)
+        try follower.apply(.command, command.encode(), at: leader.applied, sealer: ledger.sealer)
         #expect(follower.digest() == leader.digest())
         #expect(
             try LedgerState(decoding: leader.encode(), configuration: leader.configuration).control == leader.control)
@@ -47,7 +47,7 @@ import Testing
     private mutating func make<Kind: Change>(_ change: Kind) throws -> Kind.Outcome {
         let before = leader.digest()
         func take(_ state: inout LedgerState, _ sealer: Sealer) -> Taken<Kind.Outcome> {
-            state.take(change, members: [1, 2], author: "eve", nowMicroseconds: newYear, sealer: sealer)
+            state.propose(change, members: [1, 2], author: "eve", nowMicroseconds: newYear, sealer: sealer)
         }
         if let undo = take(&leader, ledger.sealer).undo { leader.undo(undo) }
         #expect(leader.digest() == before)
@@ -102,7 +102,7 @@ import Testing
             leader.applied.next, Command.change(timeMicroseconds: newYear, author: "", activation)
         )
         #expect(throws: LedgerError.sealingKey(index: index, cause: .missingKey(newKey))) {
-            try follower.fold(command, at: index, sealer: TestLedger().sealer)
+            try follower.apply(command, at: index, sealer: TestLedger().sealer)
         }
     }
 
@@ -125,7 +125,7 @@ import Testing
         #expect(leader.profiles[user: ledger.blindIndex.index("bob", in: .user)]?.count == 1)
         #expect(leader.registry.list("a")?[ada]?.value.sealed == [])
         // Memory still has the id, and a label must not wait for the payment.
-        #expect(leader.isCovered(by: KnownPayments(through: leader.applied), [ledger.label(1)]))
+        #expect(leader.isCovered(by: KnownPayments(through: leader.applied), payments: [ledger.label(1).id]))
     }
 
     @Test func `keep no more keys than version 0_3 reads, when a restore repeats a later erasure`() throws {
@@ -139,7 +139,7 @@ import Testing
             let addition = RegistryChange.addToList(
                 name: "a", values: [ListedValue(key: key, keys: [key], sealed: [9])],
                 details: ListEntryDetails(reason: SealedText(key: 5, sealed: [sealed])))
-            try commit(leader.take(addition, author: "", nowMicroseconds: newYear))
+            try commit(leader.propose(addition, author: "", nowMicroseconds: newYear))
         }
         try make(PrivacyChange.erase(request: 7, userKeys: [ada], payments: 2))
         #expect([ada, 7].map { leader.registry.list("a")?[$0]?.details.reason?.sealed } == [[], [2]])

@@ -74,7 +74,7 @@ import Testing
         #expect(hasMark() && business.leader.possiblePurge < business.leader.purges.due)
 
         let before = business.leader.encode()
-        let lost = business.leader.take(try business.search(), author: "", nowMicroseconds: business.now)
+        let lost = business.leader.propose(try business.search(), author: "", nowMicroseconds: business.now)
         business.leader.undo(try #require(lost.undo))
         #expect(business.leader.encode() == before)
 
@@ -105,7 +105,7 @@ import Testing
         try business.erase("ada")
         let found = try business.search()
         #expect(found.deleted.count == 2)
-        let taken = try business.leader.takeImport(
+        let taken = try business.leader.proposeImport(
             ProposedImport(records: [record], labels: []), known: .none, deleted: [record.id], stored: KnownPayments(),
             nowMicroseconds: business.now, sealer: business.ledger.sealer, judge: business.ledger.judge)
         #expect(try business.commit(taken).payments == 1)

@@ -30,10 +30,10 @@ import Testing
         var follower = LedgerState(configuration: state.configuration)
         func commit(_ command: Command?) throws {
             state.confirm(at: state.applied.next)
-            try follower.fold(try Command.decode(#require(command).encode()), at: state.applied, sealer: ledger.sealer)
+            try follower.apply(try Command.decode(#require(command).encode()), at: state.applied, sealer: ledger.sealer)
             follower = try LedgerState(decoding: follower.encode()[...], configuration: state.configuration)
         }
-        try commit(state.take(VersionChange(to: .v0_2), author: "", nowMicroseconds: 0).command)
+        try commit(state.propose(VersionChange(to: .v0_2), author: "", nowMicroseconds: 0).command)
         let mark = RecordMark(offset: 0, timestamp: 77)
         // A record, then a transaction marker.
         for (offset, last) in [(Int64(0), mark), (1, nil)] {
@@ -54,7 +54,7 @@ import Testing
         }
         let same = StreamChange(
             partition: ledger.partition(), position: StreamPosition(clusterID: "kafka", nextOffset: 2))
-        try commit(state.take(same, author: "", nowMicroseconds: 0).command)
+        try commit(state.propose(same, author: "", nowMicroseconds: 0).command)
         #expect(follower.streams[ledger.partition()] == same.position)
     }
 
@@ -89,7 +89,7 @@ import Testing
                 .streamed(ledger.receipt(next: 3, accepted: 1)),
             ])
         var follower = LedgerState(configuration: state.configuration)
-        try follower.fold(try Command.decode(taken.command!.encode()), at: LogIndex(1), sealer: ledger.sealer)
+        try follower.apply(try Command.decode(taken.command!.encode()), at: LogIndex(1), sealer: ledger.sealer)
         state.confirm(at: LogIndex(1))
         #expect(follower.encode() == state.encode())
         #expect(follower.streams.all.map(\.position.nextOffset) == [3, 1])
@@ -136,7 +136,7 @@ import Testing
         let undos = try [1, 2].map {
             try #require(try ledger.take([ledger.stretch(ids: [$0 + 1], at: Int64($0)...Int64($0))], &state).undo)
         }
-        let reset = state.take(
+        let reset = state.propose(
             StreamChange(partition: ledger.partition(), position: nil), author: "ada", nowMicroseconds: newYear)
         #expect(reset.outcome == .changed(previous: StreamPosition(clusterID: "kafka", nextOffset: 3)))
         for undo in [reset.undo!] + undos.reversed() { state.undo(undo) }
@@ -149,10 +149,10 @@ import Testing
         state.confirm(at: LogIndex(1))
         let position = StreamPosition(clusterID: "another", nextOffset: 0)
         let change = StreamChange(partition: ledger.partition(), position: position)
-        let taken = state.take(change, author: "ada", nowMicroseconds: newYear)
+        let taken = state.propose(change, author: "ada", nowMicroseconds: newYear)
         #expect(taken.outcome == .changed(previous: StreamPosition(clusterID: "kafka", nextOffset: 101)))
         #expect(try Command.decode(taken.command!.encode()) == taken.command)
-        let again = state.take(change, author: "ada", nowMicroseconds: newYear)
+        let again = state.propose(change, author: "ada", nowMicroseconds: newYear)
         #expect(again.outcome == .unchanged && again.command == nil && again.undo == nil)
         let next = ledger.stretch(ids: [2], at: 0...0, cluster: "another")
         #expect(try take(next) == [.streamed(ledger.receipt(next: 1, accepted: 1))])
@@ -162,19 +162,19 @@ import Testing
         for number in 0..<StreamOffsets.partitionsKept {
             let position = StreamPosition(clusterID: "kafka", nextOffset: Int64(number))
             let change = StreamChange(partition: ledger.partition(Int32(number)), position: position)
-            _ = state.take(change, author: "ada", nowMicroseconds: newYear)
+            _ = state.propose(change, author: "ada", nowMicroseconds: newYear)
         }
         let limit = StreamRefusal.tooManyStreams(limit: StreamOffsets.partitionsKept)
         let stretch = ledger.stretch(ids: [1], at: 0...0, partition: 5_000)
         #expect(try take(stretch) == [.streamRefused(limit)])
         let more = StreamChange(
             partition: stretch.stream!.range.partition, position: StreamPosition(clusterID: "kafka", nextOffset: 0))
-        #expect(state.take(more, author: "", nowMicroseconds: newYear).outcome == .refused(limit))
+        #expect(state.propose(more, author: "", nowMicroseconds: newYear).outcome == .refused(limit))
         // Who is known goes on, and who is forgotten makes room.
         let known = ledger.stretch(ids: [1], at: 7...7, partition: 7)
         #expect(try take(known) == [.streamed(ledger.receipt(next: 8, accepted: 1))])
         let forget = StreamChange(partition: ledger.partition(9), position: nil)
-        _ = state.take(forget, author: "ada", nowMicroseconds: newYear)
+        _ = state.propose(forget, author: "ada", nowMicroseconds: newYear)
         let other = ledger.stretch(ids: [2], at: 0...0, partition: 5_000)
         #expect(try take(other) == [.streamed(ledger.receipt(next: 1, accepted: 1))])
     }
@@ -183,19 +183,19 @@ import Testing
         var leader = state
         let first = try ledger.take([ledger.stretch(ids: [1], at: 0...0)], &leader).command!
         let second = try ledger.take([ledger.stretch(ids: [2], at: 1...1)], &leader).command!
-        try state.fold(first, at: LogIndex(1), sealer: ledger.sealer)
+        try state.apply(first, at: LogIndex(1), sealer: ledger.sealer)
         let before = state.encode()
         let expected = LedgerError.streamOutOfPlace(
             index: LogIndex(2), partition: ledger.partition(), .offsetConflict(next: 1))
         var again = state
         do throws(LedgerError) {
-            try again.fold(first, at: LogIndex(2), sealer: ledger.sealer)
+            try again.apply(first, at: LogIndex(2), sealer: ledger.sealer)
             Issue.record("folded twice")
         } catch {
             #expect(error == expected)
         }
         #expect(again.encode() == before)
-        try state.fold(second, at: LogIndex(2), sealer: ledger.sealer)
+        try state.apply(second, at: LogIndex(2), sealer: ledger.sealer)
         #expect(state.encode() != before)
     }
 

@@ -59,7 +59,7 @@ struct TestLedger {
     func take(
         _ groups: [ProposedGroup], _ state: inout LedgerState, known: KnownDuplicates = .none, now: Int64 = newYear
     ) throws -> Taken<[GroupOutcome]> {
-        try state.take(groups, known: known, nowMicroseconds: now, sealer: sealer, judge: judge)
+        try state.propose(groups, known: known, nowMicroseconds: now, sealer: sealer, judge: judge)
     }
 }
 

@@ -12,7 +12,7 @@ extension Profiles {
 
     mutating func foldAmount(ofPayout event: PaymentEvent) {
         var all = payoutAmounts
-        _ = all.add(euros: event.amountEuros)
+        all.add(euros: event.amountEuros)
         records[bytes: Self.payoutAmountsKey] = all.encoded
     }
 

@@ -83,14 +83,13 @@ struct CellTable: Sendable {
         }
     }
 
-    /// Returns the cell as it was. A cell that is absent equals an empty one.
+    /// A cell that is absent equals an empty one.
     @inline(__always)
-    mutating func update(_ group: UInt64, _ slot: Int64, _ change: (inout Cell) -> Void) -> Cell {
-        func update(_ page: inout Page) -> (before: Cell, growth: Int, tick: Int32) {
+    mutating func update(_ group: UInt64, _ slot: Int64, _ change: (inout Cell) -> Void) {
+        func update(_ page: inout Page) -> (growth: Int, tick: Int32) {
             let place = page.cells.withUnsafeBufferPointer { Self.place(of: group, slot, in: $0) }
             let exists = place < page.cells.count && page.cells[place].group == group && page.cells[place].slot == slot
-            let before = exists ? page.cells[place] : Cell(group: group, slot: slot)
-            var cell = before
+            var cell = exists ? page.cells[place] : Cell(group: group, slot: slot)
             change(&cell)
             switch (exists, cell.isEmpty) {
             case (true, false): page.cells[place] = cell
@@ -99,18 +98,17 @@ struct CellTable: Sendable {
             case (false, true): break
             }
             if !cell.isEmpty { page.firstTick = min(page.firstTick, cell.tick) }
-            return (before, (cell.isEmpty ? 0 : 1) - (exists ? 1 : 0), page.firstTick)
+            return ((cell.isEmpty ? 0 : 1) - (exists ? 1 : 0), page.firstTick)
         }
         let shard = shard(of: group)
         let pages = shards[shard].pageCount
-        let (before, growth, tick) = update(&shards[shard].pages[page(of: group, among: pages)])
+        let (growth, tick) = update(&shards[shard].pages[page(of: group, among: pages)])
         shards[shard].count += growth
         shards[shard].firstTick = min(shards[shard].firstTick, tick)
         if shards[shard].count > Self.pageLength * pages { split(shard) }
-        return before
     }
 
-    mutating func put(_ cell: Cell) { _ = update(cell.group, cell.slot) { $0 = cell } }
+    mutating func put(_ cell: Cell) { update(cell.group, cell.slot) { $0 = cell } }
 
     /// Returns the removed cells.
     mutating func expire(inShard shard: Int, before tick: Int32) -> [Cell] {

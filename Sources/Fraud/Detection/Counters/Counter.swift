@@ -56,7 +56,7 @@ struct CellKey {
 }
 
 /// The cells of one counter, and when it forgets them. `Counter+Measures` has the sums. From version 0.4 on the cells are
-/// in a `CellStore`. Before it they are in a `CellTable` of limited size, which needs an undo of its own.
+/// in a `CellStore`. Before it they are in a `CellTable` of limited size.
 ///
 /// It reads no clock. Its time is that of the latest event, so a backtest forgets what the cluster forgot.
 public struct Counter: Sendable {
@@ -74,19 +74,12 @@ public struct Counter: Sendable {
     let periodBits: Int
     private var table: CellTable
     private var marks = Marks()
-    /// The cells as they were before each change; nil unless an undo is being made.
-    private var journal: [Cell]?
 
-    fileprivate struct Marks: Sendable {
+    private struct Marks: Sendable {
         var tick: Int32 = 0
         var missingThrough: Int64 = -1
         var evicted: UInt64 = 0
         var store: CellStore?
-    }
-
-    struct Undo: Sendable {
-        fileprivate let marks: Marks
-        fileprivate var cells: [Cell] = []
     }
 
     init(_ shape: CounterShape) {
@@ -183,11 +176,10 @@ public struct Counter: Sendable {
             if blank.tick < horizon { noteExpiry() }
             return
         }
-        let before = table.update(blank.group, blank.slot) { cell in
+        table.update(blank.group, blank.slot) { cell in
             cell.tick = max(cell.tick, blank.tick)
             change(&cell)
         }
-        journal?.append(before)
         let shard = table.shard(of: blank.group)
         if table.count(inShard: shard) * table.shardCount > shape.capacity { makeRoom(inShard: shard) }
     }
@@ -236,7 +228,6 @@ public struct Counter: Sendable {
     private mutating func forget(_ removed: [Cell]) {
         guard let newest = removed.lazy.map(\.slot).max() else { return }
         marks.missingThrough = max(marks.missingThrough, (newest + 1) * slotMicroseconds - 1)
-        journal?.append(contentsOf: removed)
     }
 
     mutating func removeUsers(_ keys: [UInt64]) {
@@ -245,21 +236,6 @@ public struct Counter: Sendable {
         for shard in 0..<table.shardCount {
             _ = table.remove(inShard: shard) { ends.contains(UInt32(truncatingIfNeeded: $0.group)) }
         }
-    }
-
-    // MARK: Undo
-
-    /// Notes all changes until `endUndo`.
-    mutating func beginUndo() -> Undo {
-        journal = []
-        return Undo(marks: marks)
-    }
-
-    mutating func endUndo(_ undo: inout Undo) { undo.cells = journal.take() ?? [] }
-
-    mutating func undo(_ undo: Undo) {
-        for cell in undo.cells.reversed() { table.put(cell) }
-        marks = undo.marks
     }
 }
 

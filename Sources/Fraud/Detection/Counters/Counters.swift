@@ -38,11 +38,6 @@ public struct Counters: Sendable {
         }
     }
 
-    public struct Undo: Sendable {
-        fileprivate var counters: [Counter.Undo]
-        fileprivate let records: Records.Savepoint
-    }
-
     /// One for each entry.
     public private(set) var definitions: [CounterDefinition] = []
     public internal(set) var entries: [Entry] = []
@@ -199,22 +194,6 @@ public struct Counters: Sendable {
 
     mutating func removeUsers(_ keys: [UInt64]) {
         for place in entries.indices { entries[place].counter.removeUsers(keys) }
-    }
-
-    // MARK: Undo
-
-    /// Notes what events, labels and outcomes change until `endUndo`. It covers all records, so the profiles in them too.
-    public mutating func beginUndo() -> Undo {
-        Undo(counters: entries.indices.map { entries[$0].counter.beginUndo() }, records: records.makeSavepoint())
-    }
-
-    public mutating func endUndo(_ undo: inout Undo) {
-        for place in entries.indices { entries[place].counter.endUndo(&undo.counters[place]) }
-    }
-
-    public mutating func undo(_ undo: Undo) {
-        records.rollBack(to: undo.records)
-        for place in entries.indices { entries[place].counter.undo(undo.counters[place]) }
     }
 }
 

@@ -10,11 +10,6 @@ package struct AmountDistribution: Sendable, Equatable {
 
     private var counts = RecentCounts(bins: binCount, capacity: 1 << 17)
 
-    package enum Undo: Sendable {
-        case added(bin: Int)
-        case halved(previous: AmountDistribution)
-    }
-
     package init() {}
 
     /// The share of payments that are at least as large: 0.01 for one of the largest hundredth, 1 if there are none.
@@ -30,19 +25,7 @@ package struct AmountDistribution: Sendable, Equatable {
         return Mathematics.exp2((Double(bin) + 0.5) / Self.binsPerOctave + Self.lowest)
     }
 
-    mutating func add(euros: Double) -> Undo {
-        let (bin, _) = Self.place(euros)
-        let undo = counts.isFull ? Undo.halved(previous: self) : .added(bin: bin)
-        counts.add(bin)
-        return undo
-    }
-
-    mutating func undo(_ undo: Undo) {
-        switch undo {
-        case .added(let bin): counts.remove(bin)
-        case .halved(let previous): self = previous
-        }
-    }
+    mutating func add(euros: Double) { counts.add(Self.place(euros).bin) }
 
     /// The amount's bin, and how far into it the amount is, 0...1.
     private static func place(_ euros: Double) -> (bin: Int, fraction: Float) {

@@ -9,10 +9,9 @@ extension Profiles {
         if waits.merchant { merchants.amend(event.merchantKey) { $0.state.learn(event) } }
     }
 
-    mutating func foldAttemptBefore0_4(_ event: PaymentEvent, _ token: Token, _ undo: inout Undo?) -> Waiting {
+    mutating func foldAttemptBefore0_4(_ event: PaymentEvent, _ token: Token) -> Waiting {
         let version = version
         let euros = event.amountEuros
-        let undoably = undo != nil
         let mayTeach = version < .v0_3 || event.mayTeach
         var waits = Waiting(user: version >= .v0_3 && mayTeach && event.userKey != 0)
         var isHigh = false
@@ -20,48 +19,40 @@ extension Profiles {
         var isCrowd = false
         var leaving: Contribution?
         if event.userKey != 0 {
-            let change = users.change(event.userKey, default: UserProfile(), undoably: undoably) { user in
+            users.update(event.userKey, default: UserProfile()) { user in
                 isHigh = user.state.habits.isHigh(euros: euros)
                 leaving = user.state.overflow(by: event, euros: euros)
                 user.state.foldAttempt(event, isHigh: isHigh, token: token, version)
                 if version < .v0_3 { user.state.learn(event) }
             }
-            undo?.user = change
         }
         if version >= .v0_3, event.deviceKey != 0 || event.ipKey != 0 {
-            var change = undoably ? origins.beginUndo() : nil
             isCrowd = origins.fold(
                 event, in: version, isVouchedFor: token.hasKnownDevice,
-                isProbe: { [amounts] in !mayTeach || amounts?.rank(euros: 3 * euros) ?? 0 >= 0.9 }, &counters.records,
-                &change)
-            undo?.origins = change
+                isProbe: { [amounts] in !mayTeach || amounts?.rank(euros: 3 * euros) ?? 0 >= 0.9 }, &counters.records)
         }
-        let change = merchants.change(event.merchantKey, default: MerchantProfile(), undoably: undoably) { merchant in
+        merchants.update(event.merchantKey, default: MerchantProfile()) { merchant in
             merchant.state.foldAttempt(event, isHigh: isHigh)
             isNewPayee = merchant.count == 0
             waits.merchant = version >= .v0_3 && mayTeach && !merchant.state.isEstablished
             if mayTeach, !waits.merchant { merchant.state.learn(event, itsAmount: !isCrowd) }
         }
-        undo?.merchant = change
         if mayTeach, !isCrowd {
-            let change = amounts?.add(euros: euros)
-            undo?.amount = change
-            undo?.norms = norms
+            amounts?.add(euros: euros)
             if version >= .v0_3 { norms.fold(token, isNewPayee: isNewPayee) }
         }
-        if version >= .v0_3 { foldOverflow(leaving, at: event.occurredAtMicroseconds, &undo) }
+        if version >= .v0_3 { foldOverflow(leaving, at: event.occurredAtMicroseconds) }
         return waits
     }
 
-    mutating func foldBefore0_4(_ label: LabelEvent, undoably: Bool) -> Undo {
+    mutating func foldBefore0_4(_ label: LabelEvent) {
         let payment = label.payment
         let isFraud = label.verdict == .fraud
         let learns = version >= .v0_3
-        var undo = Undo()
-        guard payment.kind == .payment else { return undo }
+        guard payment.kind == .payment else { return }
         // An amount that is unusual for the user is no strong sign against the merchant.
         let ratio = users[payment.userKey]?.state.habits.ratio(euros: payment.amountEuros) ?? 0
-        undo.merchant = merchants.change(payment.merchantKey, default: MerchantProfile(), undoably: undoably) {
+        merchants.update(payment.merchantKey, default: MerchantProfile()) {
             $0.state.foldLabel(
                 of: payment, from: label.previous, to: label.verdict, isExplained: ratio >= UserProfile.explainingRatio)
         }
@@ -72,36 +63,32 @@ extension Profiles {
         let forgets =
             isFraud || !isHabit && users[payment.userKey]?.state.place(of: payment, isMereAttempt: false) != nil
         if changesFrauds || clears || forgets, users[payment.userKey] != nil {
-            undo.user = users.change(payment.userKey, default: UserProfile(), undoably: undoably) { user in
+            users.update(payment.userKey, default: UserProfile()) { user in
                 user.state.foldLabel(at: payment.occurredAtMicroseconds, from: label.previous, to: label.verdict)
                 if clears { user.state.learn(payment) } else if forgets, learns { user.state.unlearn(payment) }
             }
         }
-        guard changesFrauds, learns else { return undo }
-        undo.origins = undoably ? origins.beginUndo() : nil
-        origins.fold(payment, isFraud: isFraud, in: version, &counters.records, &undo.origins)
-        return undo
+        guard changesFrauds, learns else { return }
+        origins.fold(payment, isFraud: isFraud, in: version, &counters.records)
     }
 
     /// A challenged payment goes through now.
-    mutating func foldBefore0_4(_ report: OutcomeEvent) -> Undo {
+    mutating func foldBefore0_4(_ report: OutcomeEvent) {
         let event = report.before.event
         let outcome = report.after.event.outcome
         let decision = report.after.ruling.decision
-        var undo = Undo()
-        guard event.kind == .payment, event.mayTeach, decision != .block else { return undo }
+        guard event.kind == .payment, event.mayTeach, decision != .block else { return }
         if outcome == .declined, decision != .challenge, var merchant = merchants[event.merchantKey],
             merchant.count > 0, !merchant.state.isEstablished
         {
             merchant.state.count -= 1
-            undo.merchant = merchants.set(event.merchantKey, merchant)
+            _ = merchants.set(event.merchantKey, merchant)
         }
-        guard var user = users[event.userKey] else { return undo }
+        guard var user = users[event.userKey] else { return }
         let isFraud = user.state.frauds.firstIndex { $0 == event.occurredAtMicroseconds } != nil
-        guard outcome == .declined || isMereAttempt(event) && !isFraud else { return undo }
+        guard outcome == .declined || isMereAttempt(event) && !isFraud else { return }
         if outcome == .declined { user.state.unlearn(event) } else { user.state.learn(event) }
-        undo.user = users.set(event.userKey, user)
-        return undo
+        _ = users.set(event.userKey, user)
     }
 
     /// Whether the payment could teach its user's profile, and has not.

@@ -29,16 +29,6 @@ public struct Lessons: Sendable {
 /// payment and its token. All that depends on the payment's `Course` or label can be revised exactly, so a fact has the
 /// same effect whether it comes with its payment or later.
 extension Profiles {
-    /// Reverts one fold, except in the records. `Counters.Undo` covers those.
-    public struct Undo: Sendable {
-        var user: GenerationalMap<UInt64, UserProfile>.Undo?
-        var merchant: GenerationalMap<UInt64, MerchantProfile>.Undo?
-        var amount: AmountDistribution.Undo?
-        var overflow: Counter.Undo?
-        var origins: Origins.Undo?
-        var norms: Norms?
-    }
-
     /// The profiles that need an attempt's decision.
     struct Waiting {
         var user = false
@@ -50,22 +40,12 @@ extension Profiles {
 
     /// Adds a payment in place. `token` comes from its observation.
     public mutating func fold(_ event: PaymentEvent, _ token: Token? = nil, _ ruling: Ruling = .approve) {
-        var undo: Undo?
-        learn(event, foldAttempt(event, token ?? observe(event).token, &undo), ruling)
+        learn(event, foldAttempt(event, token ?? observe(event).token), ruling)
     }
 
-    /// As `fold`, but can be undone.
-    public mutating func foldUndoably(_ event: PaymentEvent, _ token: Token? = nil) -> Undo {
-        var undo: Undo? = Undo()
-        learn(event, foldAttempt(event, token ?? observe(event).token, &undo), .approve)
-        return undo!
-    }
-
-    /// The first half of `fold`; `learn` must follow. An undo that is not nil covers both.
-    public mutating func foldAttempt(
-        _ event: PaymentEvent, _ token: Token, _ lessons: inout Lessons, _ undo: inout Undo?
-    ) {
-        let waits = foldAttempt(event, token, &undo)
+    /// The first half of `fold`; `learn` must follow.
+    public mutating func foldAttempt(_ event: PaymentEvent, _ token: Token, _ lessons: inout Lessons) {
+        let waits = foldAttempt(event, token)
         let nextDay = Int64(Moment(event.occurredAtMicroseconds).day + 1) * Limits.dayMicroseconds
         lessons.nextDayMicroseconds = min(lessons.nextDayMicroseconds, nextDay)
         if lessons.attempts.isEmpty { lessons.merchantsTurn = merchants.turnMark }
@@ -114,15 +94,15 @@ extension Profiles {
         }
     }
 
-    private mutating func foldAttempt(_ event: PaymentEvent, _ token: Token, _ undo: inout Undo?) -> Waiting {
+    private mutating func foldAttempt(_ event: PaymentEvent, _ token: Token) -> Waiting {
         guard version >= .v0_4 else {
-            return event.kind == .payment ? foldAttemptBefore0_4(event, token, &undo) : Waiting()
+            return event.kind == .payment ? foldAttemptBefore0_4(event, token) : Waiting()
         }
         var waits = Waiting(user: event.userKey != 0, details: records.foldDetails(of: event))
         if event.kind == .payout { foldAmount(ofPayout: event) }
         guard event.kind == .payment else { return waits }
-        let isHigh = foldUser(event, token, &undo)
-        let isCrowd = foldOrigins(event, token, &undo)
+        let isHigh = foldUser(event, token)
+        let isCrowd = foldOrigins(event, token)
         var isNewPayee = false
         changeMerchant(event.merchantKey) { merchant in
             merchant.state.foldAttempt(event, isHigh: isHigh, isCrowd: isCrowd)
@@ -131,16 +111,14 @@ extension Profiles {
             waits.merchant = !merchant.state.isEstablished || !merchant.state.days.holds(day)
         }
         if event.amountMinor > 0, !isCrowd {
-            let change = amounts?.add(euros: event.amountEuros)
-            undo?.amount = change
-            undo?.norms = norms
+            amounts?.add(euros: event.amountEuros)
             norms.fold(token, isNewPayee: isNewPayee)
         }
         return waits
     }
 
     /// True if the amount was high for the customer.
-    private mutating func foldUser(_ event: PaymentEvent, _ token: Token, _ undo: inout Undo?) -> Bool {
+    private mutating func foldUser(_ event: PaymentEvent, _ token: Token) -> Bool {
         var isHigh = false
         var leaving: Contribution?
         if event.userKey != 0 {
@@ -150,57 +128,46 @@ extension Profiles {
                 user.state.foldAttempt(event, token)
             }
         }
-        foldOverflow(leaving, at: event.occurredAtMicroseconds, &undo)
+        foldOverflow(leaving, at: event.occurredAtMicroseconds)
         return isHigh
     }
 
     /// True if the payment is part of a crowd.
-    private mutating func foldOrigins(_ event: PaymentEvent, _ token: Token, _ undo: inout Undo?) -> Bool {
+    private mutating func foldOrigins(_ event: PaymentEvent, _ token: Token) -> Bool {
         guard event.deviceKey != 0 || event.ipKey != 0 else { return false }
-        var change = undo == nil ? nil : origins.beginUndo()
-        defer { undo?.origins = change }
         return origins.fold(
             event, in: version, isVouchedFor: token.hasKnownDevice,
-            isProbe: { [amounts] in amounts?.rank(euros: 3 * event.amountEuros) ?? 0 >= 0.9 }, &counters.records,
-            &change)
+            isProbe: { [amounts] in amounts?.rank(euros: 3 * event.amountEuros) ?? 0 >= 0.9 }, &counters.records)
     }
 
-    mutating func foldOverflow(_ payment: Contribution?, at time: Int64, _ undo: inout Undo?) {
+    mutating func foldOverflow(_ payment: Contribution?, at time: Int64) {
         guard payment != nil || overflow.isBehind(time) else { return }
-        var changes = undo == nil ? nil : overflow.beginUndo()
         overflow.advance(to: time)
         if let payment { overflow.add(payment, to: &counters.records) }
-        if changes != nil { overflow.endUndo(&changes!) }
-        undo?.overflow = changes
     }
 
     // MARK: Labels and outcomes
 
     /// Adds a label to the profiles of its payment. A forgotten user stays forgotten.
-    public mutating func fold(_ label: LabelEvent) { _ = fold(label, undoably: false) }
-    public mutating func foldUndoably(_ label: LabelEvent) -> Undo { fold(label, undoably: true) }
-
-    private mutating func fold(_ label: LabelEvent, undoably: Bool) -> Undo {
-        guard version >= .v0_4 else { return foldBefore0_4(label, undoably: undoably) }
-        return revise(from: label.before, to: label.after, undoably: undoably)
+    public mutating func fold(_ label: LabelEvent) {
+        guard version >= .v0_4 else { return foldBefore0_4(label) }
+        revise(from: label.before, to: label.after)
     }
 
     /// Adds an outcome that was reported after its payment, to the counters too.
-    @discardableResult
-    public mutating func fold(_ outcome: OutcomeEvent) -> Undo {
+    public mutating func fold(_ outcome: OutcomeEvent) {
         counters.fold(outcome)
         guard version >= .v0_4 else { return foldBefore0_4(outcome) }
-        return revise(from: outcome.before, to: outcome.after, undoably: true)
+        revise(from: outcome.before, to: outcome.after)
     }
 
     /// Either the course changes, or the verdict.
-    private mutating func revise(from before: PaymentFacts, to after: PaymentFacts, undoably: Bool) -> Undo {
+    private mutating func revise(from before: PaymentFacts, to after: PaymentFacts) {
         let payment = after.event
         let changesCourse = before.course != after.course
         let changesFrauds = (before.verdict == .fraud) != (after.verdict == .fraud)
-        var undo = Undo()
         records.foldDetails(from: before, to: after)
-        guard changesCourse || before.verdict != after.verdict else { return undo }
+        guard changesCourse || before.verdict != after.verdict else { return }
         foldAccounts(from: before, to: after)
         if payment.kind == .payment {
             let explains = self[user: payment.userKey]?.state.explainsFraud(before)
@@ -211,27 +178,11 @@ extension Profiles {
                 changeUser(payment.userKey) { $0.state.revise(from: before, to: after) }
             }
         }
-        guard payment.kind.isScored else { return undo }
-        undo.origins = undoably ? origins.beginUndo() : nil
+        guard payment.kind.isScored else { return }
         if changesFrauds {
-            origins.fold(payment, isFraud: after.verdict == .fraud, in: version, &counters.records, &undo.origins)
+            origins.fold(payment, isFraud: after.verdict == .fraud, in: version, &counters.records)
         } else if changesCourse, after.course == .declined, payment.kind == .payment {
-            origins.foldDecline(payment, &counters.records, &undo.origins)
+            origins.foldDecline(payment, &counters.records)
         }
-        return undo
     }
-
-    /// Reverts the latest undoable fold that was not reverted yet.
-    public mutating func undo(_ undo: Undo) {
-        if let amount = undo.amount { amounts?.undo(amount) }
-        if let changes = undo.overflow { overflow.undo(changes) }
-        if let changes = undo.origins { origins.undo(changes) }
-        if let merchant = undo.merchant { merchants.undo(merchant) }
-        if let user = undo.user { users.undo(user) }
-        norms = undo.norms ?? norms
-    }
-}
-
-extension Profiles.Undo {
-    public static var empty: Self { Self() }
 }

@@ -18,7 +18,7 @@ public struct Profiles: Sendable {
     var overflow = Counter(HourOverflow.shape)
     var origins: Origins
     var norms = Norms()
-    /// They have an undo of their own, and the caller folds them.
+    /// The caller folds them.
     public var counters = Counters(version: .v0_1)
 
     /// A key's profile and its cells share one record.

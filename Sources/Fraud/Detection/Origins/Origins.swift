@@ -15,12 +15,6 @@ struct Origins: Sendable {
     /// The number of known frauds, by the customer's mark.
     private var defrauded: GenerationalMap<UInt64, UInt32>
 
-    struct Undo: Sendable {
-        fileprivate let everybody: OriginProfile
-        fileprivate var maps = InlineArray<3, GenerationalMap<UInt64, OriginProfile>.Undo?>(repeating: nil)
-        fileprivate var defrauded: GenerationalMap<UInt64, UInt32>.Undo?
-    }
-
     init(capacity: Int) {
         (maps, defrauded) = (Origin.allCases.map { _ in Map(capacity: capacity) }, GenerationalMap(capacity: capacity))
     }
@@ -52,14 +46,9 @@ struct Origins: Sendable {
     }
 
     private mutating func change(
-        _ origin: Origin, _ key: UInt64, _ records: inout Records, _ undo: inout Undo?,
-        _ body: (inout OriginProfile) -> Void
+        _ origin: Origin, _ key: UInt64, _ records: inout Records, _ body: (inout OriginProfile) -> Void
     ) {
-        guard areStored else {
-            let change = maps[origin.rawValue].change(key, default: OriginProfile(), undoably: undo != nil, body)
-            undo?.maps[origin.rawValue] = change
-            return
-        }
+        guard areStored else { return maps[origin.rawValue].update(key, default: OriginProfile(), body) }
         records.changeOrigin(RecordKey(origin.kind, key), body)
     }
 
@@ -123,18 +112,16 @@ struct Origins: Sendable {
         return pace.strangers / (1 + usual * max(elsewhere, peak, 1))
     }
 
-    func beginUndo() -> Undo { Undo(everybody: everybody) }
-
     /// Counts an attempt. True if it is part of a crowd.
     /// - Parameter isProbe: it is tiny. A crowd of those never becomes usual, however long it goes on.
     mutating func fold(
         _ event: borrowing PaymentEvent, in version: ClusterVersion, isVouchedFor: Bool, isProbe: () -> Bool,
-        _ records: inout Records, _ undo: inout Undo?
+        _ records: inout Records
     ) -> Bool {
         let (time, mark) = (event.timeUpToArrival, OriginProfile.mark(ofUser: event.userKey))
         var (isCrowd, isStranger) = (false, false)
         Self.forEach(of: event) { [everybody] origin, key in
-            change(origin, key, &records, &undo) { profile in
+            change(origin, key, &records) { profile in
                 let isStrangerHere = !isVouchedFor && !profile.has(mark)
                 if isStrangerHere, !isCrowd {
                     let pace = profile.pace(at: time) + .of(stranger: true)
@@ -152,21 +139,18 @@ struct Origins: Sendable {
     }
 
     /// A decline was reported after its payment.
-    mutating func foldDecline(_ payment: PaymentEvent, _ records: inout Records, _ undo: inout Undo?) {
+    mutating func foldDecline(_ payment: PaymentEvent, _ records: inout Records) {
         Self.forEach(of: payment) { origin, key in
             guard profile(origin, key, records) != nil else { return }
-            change(origin, key, &records, &undo) { $0.declines.addDecline(payment) }
+            change(origin, key, &records) { $0.declines.addDecline(payment) }
         }
     }
 
     /// The payment has become a known fraud, or has ceased to be one.
-    mutating func fold(
-        _ payment: PaymentEvent, isFraud: Bool, in version: ClusterVersion, _ records: inout Records,
-        _ undo: inout Undo?
-    ) {
+    mutating func fold(_ payment: PaymentEvent, isFraud: Bool, in version: ClusterVersion, _ records: inout Records) {
         let mark = OriginProfile.mark(ofUser: payment.userKey)
         Self.forEach(of: payment) { origin, key in
-            change(origin, key, &records, &undo) {
+            change(origin, key, &records) {
                 // An erasure finds the profile by the mark.
                 if $0.payments == 0 { $0.add(user: mark) }
                 if isFraud { $0.addFraud(at: payment.occurredAtMicroseconds) } else { $0.removeFraud(in: version) }
@@ -175,14 +159,7 @@ struct Origins: Sendable {
         guard payment.userKey != 0 else { return }
         func count(_ frauds: inout UInt32) { frauds = UInt32(clamping: Int(frauds) + (isFraud ? 1 : -1)) }
         if areStored { return count(&records[fraudsOf: mark]) }
-        let counted = defrauded.change(UInt64(mark), default: 0, undoably: undo != nil, count)
-        undo?.defrauded = counted
-    }
-
-    mutating func undo(_ undo: Undo) {
-        everybody = undo.everybody
-        for place in maps.indices { if let change = undo.maps[place] { maps[place].undo(change) } }
-        if let change = undo.defrauded { defrauded.undo(change) }
+        defrauded.update(UInt64(mark), default: 0, count)
     }
 
     /// Before version 0.4. It also removes the profiles that have no other customer.

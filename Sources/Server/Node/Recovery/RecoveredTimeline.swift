@@ -90,7 +90,7 @@ struct RecoveredTimeline: Codable {
         let last = LogIndex(entry).previous
         while state.applied < last {
             for next in try log.entries(from: state.applied.next, through: last, maxBytes: 8 << 20) {
-                try state.fold(next.kind, next.payload, at: next.index, sealer: sealer)
+                try state.apply(next.kind, next.payload, at: next.index, sealer: sealer)
                 try state.records.flushIfFull()
             }
         }

@@ -24,7 +24,7 @@ package struct ImportDeletionJob: LeaderJob {
         // A row that a damaged table lacks would stay on the other nodes.
         try coordinator.checkTables()
         let deletion = try await coordinator.store.nextDeletion(blank, atLeast: index)
-        try await context.letLookUpPass()
+        try await context.coordinator.sequencer.lookUps.letPass()
         // The next step repeats a refused one.
         if try await coordinator.change(deletion).outcome == .changed, deletion.entry == nil {
             coordinator.logger.notice("an import's rows are deleted", metadata: ["import": "\(blank.target.name)"])

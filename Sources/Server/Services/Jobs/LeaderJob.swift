@@ -52,10 +52,4 @@ package struct JobContext: Sendable {
 
     /// Few enough that payments wait for the applier no longer than a moment.
     var rowsPerStep: Int { min(max(rowsPerSecond / 10, 1), 2_000) }
-
-    /// To be called before each deletion. A label's look-up counts only if no deletion comes between.
-    func letLookUpPass() async throws {
-        guard coordinator.sequencer.hasVoidLookUp.exchange(false, ordering: .relaxed) else { return }
-        try await Task.sleep(for: .milliseconds(100))
-    }
 }

@@ -107,7 +107,7 @@ package struct RetentionJob: LeaderJob {
 
     /// Nil if the policy or the holds have changed meanwhile, or the log's time is ahead of the clocks.
     private func commit(_ expiry: Expiry) async throws -> LogIndex? {
-        try await context.letLookUpPass()
+        try await context.coordinator.sequencer.lookUps.letPass()
         let made = try await coordinator.change(PrivacyChange.expire(expiry))
         guard made.outcome != .changed else { return LogIndex(made.index) }
         try await Task.sleep(for: .milliseconds(100))

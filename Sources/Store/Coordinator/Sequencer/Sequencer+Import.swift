@@ -33,14 +33,11 @@ extension Sequencer {
         let needsIDs =
             !mayBeDeleted.isEmpty || state.needsLookUp(ProposedGroup(records: batch.records, mayBeKnown: true))
         let hasIDs = !needsIDs || next.known != nil && (mayBeDeleted.isEmpty || next.imported?.mark == mark)
-        var stored = labels.isEmpty ? KnownPayments() : payments(of: next)
-        if let found = stored, !labels.isEmpty, next.imported?.waits != true, !state.isComplete(found, for: labels) {
-            stored = nil
-        }
-        guard let stored, hasIDs else {
+        let answer = storedPayments(labelledBy: labels, of: next)
+        guard hasIDs, !answer.isMissing else {
             var next = next
             // Most labels are about older payments, so the first look-up does not wait for the batch before.
-            let waits = next.payments != nil || state.privacy.deletions > 0
+            let waits = next.stored != nil || state.privacy.deletions > 0
             // The database can't have what is not committed yet.
             next.imported = ImportLookUp(
                 mark: mark, mayBeDeleted: speculations.isEmpty ? mayBeDeleted : [], deletions: state.privacy.deletions,
@@ -51,14 +48,14 @@ extension Sequencer {
                 LookUp(ids: ids, keys: keys, payments: labels.map(\.id), atLeast: waits ? folded : .zero), for: next)
         }
         let known = next.known ?? KnownDuplicates.none
-        guard !needsIDs || state.isCovered(by: known), labels.isEmpty || state.isCovered(by: stored, labels) else {
+        guard case .valid(let stored) = answer, !needsIDs || state.isCovered(by: known) else {
             return next.reply(.refused(.lookUpUnavailable))
         }
         let deleted = mayBeDeleted.intersection(next.imported?.mayBeDeleted ?? []).subtracting(known.ids.keys)
             .filter { !state.wasStored($0, afterDeletions: next.imported?.deletions ?? .max) }
         do throws(LedgerError) {
             let before = state.completing(stored)
-            let taken = try state.takeImport(
+            let taken = try state.proposeImport(
                 batch, known: known, deleted: deleted, stored: before, nowMicroseconds: now, sealer: sealer,
                 judge: judge
             )
@@ -76,5 +73,14 @@ extension Sequencer {
             logger.error("refused an import that can't be opened", metadata: ["error": "\(error)"])
             next.reply(.refused(.unreadable))
         }
+    }
+
+    /// An answer that has not waited for the latest entries counts only if they can't have changed it.
+    private func storedPayments(labelledBy labels: [ProposedLabel], of proposal: QueuedProposal) -> LookUps.Answer {
+        guard !labels.isEmpty else { return .valid(KnownPayments()) }
+        let answer = storedPayments(labels.map(\.id), of: proposal)
+        if proposal.imported?.waits == true { return answer }
+        if case .valid(let found) = answer, state.isComplete(found, for: labels) { return answer }
+        return .missing
     }
 }

@@ -6,61 +6,55 @@ import Security
 
 /// Labels and reviews.
 extension Sequencer {
-    /// Nil before the lookup, and if payments were deleted since: an entry must not bring an erased one back. Nil
-    /// too if one of them was amended since.
-    func payments(of proposal: QueuedProposal) -> KnownPayments? {
-        var known = proposal.deletions == state.privacy.deletions ? proposal.payments : nil
-        if let known, state.hasAmended(known) { return nil }
-        known?.distrustsClock = clock.agreedTime == nil
-        return known
+    /// A proposal of labels with the valid answer to its look-up.
+    private struct LookedUpLabels {
+        let proposal: QueuedProposal
+        let labels: [ProposedLabel]
+        let known: KnownPayments
     }
 
-    /// Takes the labels at the head of the queue. Labels need their payments from PostgreSQL; those without a lookup
-    /// result are looked up first and return to the queue.
+    /// Proposes the labels at the head of the queue. Those without an answer to their look-up leave the queue for one.
     func takeLabels(term: Term) throws {
-        var proposals: [QueuedProposal] = []
-        var (count, bytes) = (0, 0)
+        var ready: [LookedUpLabels] = []
+        var count = 0
+        var bytes = 0
         // A numbered proposal is taken alone, and only after `takeNext` has looked for its first answer.
         var isNumberedDue = true
-        while let next = waiting.first, case .labels(let own) = next.proposal, proposals.first?.request == nil {
+        gathering: while let next = queue.first, case .labels(let own) = next.proposal,
+            ready.first?.proposal.request == nil
+        {
             guard exchange(&isNumberedDue, with: false) || next.request == nil else { break }
-            guard let known = payments(of: next) else {
-                // Labels with a lookup result are taken first, to keep the order.
-                guard proposals.isEmpty else { break }
-                waiting.removeFirst()
-                lookUp(LookUp(payments: own.map(\.id), atLeast: folded), for: next)
-                continue
+            let ids = own.map(\.id)
+            switch storedPayments(ids, of: next) {
+            case .missing:
+                // Labels with an answer go first, to keep the order.
+                guard ready.isEmpty else { break gathering }
+                lookUp(LookUp(payments: ids, atLeast: folded), for: queue.removeFirst())
+            case .behind: queue.removeFirst().reply(.refused(.lookUpUnavailable))
+            case .valid(let known):
+                // The entry will hold the bodies of the payments too.
+                count += own.count
+                bytes += ids.reduce(0) { $0 + (known.payments[$1]?.body.count ?? 0) }
+                if !ready.isEmpty, count > limits.recordsPerEntry || bytes > limits.bytesPerEntry { break gathering }
+                ready.append(LookedUpLabels(proposal: queue.removeFirst(), labels: own, known: known))
             }
-            // The entry will hold the bodies of the payments too.
-            count += own.count
-            bytes += own.reduce(0) { $0 + (known.payments[$1.id]?.body.count ?? 0) }
-            if !proposals.isEmpty, count > limits.recordsPerEntry || bytes > limits.bytesPerEntry { break }
-            waiting.removeFirst()
-            guard state.isCovered(by: known, own) else {
-                // PostgreSQL does not yet have the payment or everything that memory has forgotten, so the client must
-                // try again later.
-                next.reply(.refused(.lookUpUnavailable))
-                continue
-            }
-            proposals.append(next)
         }
-        if !proposals.isEmpty { try take(labelsOf: proposals, term: term) }
+        if !ready.isEmpty { try take(ready, term: term) }
     }
 
-    private func take(labelsOf proposals: [QueuedProposal], term: Term) throws {
-        var labels: [ProposedLabel] = []
-        var known = payments(of: proposals[0]) ?? KnownPayments()
-        for proposal in proposals {
-            guard case .labels(let own) = proposal.proposal, let payments = proposal.payments else { continue }
-            labels += own
-            // The fold remembers everything in which two results can differ.
-            known.payments.merge(payments.payments) { $1 }
-            known.labelledAtMicroseconds.merge(payments.labelledAtMicroseconds) { $1 }
-            known.through = min(known.through, payments.through)
+    private func take(_ ready: [LookedUpLabels], term: Term) throws {
+        let proposals = ready.map(\.proposal)
+        let labels = ready.flatMap(\.labels)
+        var known = ready[0].known
+        for other in ready.dropFirst().map(\.known) {
+            // The state remembers everything in which two answers can differ.
+            known.payments.merge(other.payments) { $1 }
+            known.labelledAtMicroseconds.merge(other.labelledAtMicroseconds) { $1 }
+            known.through = min(known.through, other.through)
         }
         do throws(LedgerError) {
             known = state.completing(known)
-            let taken = try state.takeLabels(labels, known: known, nowMicroseconds: now, sealer: sealer)
+            let taken = try state.proposeLabels(labels, known: known, nowMicroseconds: now, sealer: sealer)
             known = known.after(taken.command)
             let closing = state.reviewsThatClose(alertsOf: labels, taken.outcome, known: known)
             try conclude(taken, .labels(taken.outcome), of: proposals, closing: closing, known: known, term: term)
@@ -69,17 +63,20 @@ extension Sequencer {
             logger.error("refused labels of what can't be opened", metadata: ["error": "\(error)"])
             // Take them one by one, so that only the labels of the unreadable payment are refused.
             guard proposals.count > 1 else { return proposals[0].reply(.refused(.unreadable)) }
-            for proposal in proposals { try take(labelsOf: [proposal], term: term) }
+            for one in ready { try take([one], term: term) }
         }
     }
 
     func take(_ next: QueuedProposal, _ reviews: [ProposedReview], term: Term) throws {
-        guard let known = payments(of: next) else {
-            return lookUp(LookUp(payments: reviews.map(\.id), atLeast: folded), for: next)
+        let ids = reviews.map(\.id)
+        let known: KnownPayments
+        switch storedPayments(ids, of: next) {
+        case .missing: return lookUp(LookUp(payments: ids, atLeast: folded), for: next)
+        case .behind: return next.reply(.refused(.lookUpUnavailable))
+        case .valid(let answer): known = answer
         }
-        guard state.isCovered(by: known, reviews) else { return next.reply(.refused(.lookUpUnavailable)) }
         do throws(LedgerError) {
-            let taken = try state.takeReviews(
+            let taken = try state.proposeReviews(
                 reviews, known: known, nowMicroseconds: now, sealer: sealer)
             conclude(taken, .reviews(taken.outcome), of: [next], term: term)
         } catch {

@@ -1,5 +1,6 @@
 import Basics
 import DequeModule
+import Detection
 import Ledger
 import Logging
 package import Raft
@@ -24,7 +25,7 @@ extension Sequencer {
     }
 
     private func fold(_ entry: LogEntry) throws {
-        schedule.noteFolded(bytes: entry.payload.count)
+        saver.schedule.noteFolded(bytes: entry.payload.count)
         switch entry.kind {
         case .command: try foldCommand(entry)
         case .membership:
@@ -45,7 +46,7 @@ extension Sequencer {
             return confirm(speculation, at: entry.index)
         }
         let (command, answers) = try Command.decodeWithAnswers(entry.payload)
-        if let opened = try state.fold(command, answers, at: entry.index, sealer: sealer) {
+        if let opened = try state.apply(command, answers, at: entry.index, sealer: sealer) {
             database.offer(opened, at: entry.index)
         }
         if case .verify = command { computeDigest(at: entry.index) }
@@ -66,7 +67,7 @@ extension Sequencer {
     }
 
     private func computeDigest(at index: LogIndex) {
-        sealBeforeCopy()
+        saver.sealBeforeCopy(&state)
         digests.compute(committedFold.state, at: index)
     }
 
@@ -74,8 +75,7 @@ extension Sequencer {
         database.backgroundShare.noteDecisions(ofRequests: command.liveRequestCount)
         // Until the index is whole, a payment in the log may be one that the databases leave out.
         if state.control.hasWholeIndex { recentPayments.fold(command) }
-        unapplied.note(command.rowCount, at: index)
-        unapplied.forget(through: database.appliedIndex)
+        lag.add(rows: command.rowCount, at: index)
     }
 
     /// Shows other threads what they need of the state without waiting.
@@ -92,6 +92,16 @@ extension Sequencer {
         publishedTime.store(state.timeMicroseconds, ordering: .relaxed)
         publishedTerm.store(foldedTerm.rawValue, ordering: .releasing)
         publishedIndex.store(folded.rawValue, ordering: .releasing)
+    }
+
+    func saveIfDue(isUrgent: Bool = false) {
+        if saver.advance(&state, isUrgent: isUrgent) { saver.write(committedFold) }
+    }
+
+    /// False if the records must be written first.
+    func makeRoom() -> Bool {
+        if state.records.isFull { saveIfDue() }
+        return !state.records.isFull
     }
 
     /// The fold up to the last committed entry, without speculations.
@@ -113,8 +123,8 @@ extension Sequencer {
         foldedTerm = fold.term
         membership = fold.membership
         committed = max(committed, folded)
-        unapplied.forget(through: folded)
-        schedule = CheckpointSchedule(last: folded, bytesBetween: limits.bytesPerCheckpoint)
+        lag.forget(through: folded)
+        saver.restart(after: folded)
         logger.info("fold replaced by a snapshot's", metadata: ["index": "\(folded)", "term": "\(foldedTerm)"])
         try publish()
     }
@@ -134,8 +144,7 @@ extension Sequencer {
         case (.follower, _), (.candidate, _), (.preCandidate, _):
             resign()
             leadership = .follower
-            for proposal in waiting { proposal.reply(.refused(.notLeader)) }
-            waiting.removeAll()
+            queue.refuseAll(as: .notLeader)
         }
     }
 
@@ -187,25 +196,6 @@ package enum SequencerError: Error, Equatable, CustomStringConvertible {
         case .leads: "a leader takes no snapshot"
         case .stopped: "the sequencer has been stopped"
         case .unreadableMembership(let index): "entry \(index) holds no membership that can be read"
-        }
-    }
-}
-
-/// The committed records that PostgreSQL does not have yet.
-struct UnappliedRecords {
-    private var entries: Deque<(index: LogIndex, records: Int)> = []
-    private(set) var count = 0
-
-    mutating func note(_ records: Int, at index: LogIndex) {
-        guard records > 0 else { return }
-        entries.append((index, records))
-        count += records
-    }
-
-    mutating func forget(through applied: LogIndex) {
-        while let first = entries.first, first.index <= applied {
-            entries.removeFirst()
-            count -= first.records
         }
     }
 }

@@ -13,7 +13,7 @@ extension Sequencer {
         var reports: [OutcomeReport] = []
         var known = KnownPayments(through: folded)
         var bytes = 0
-        while let next = waiting.first, case .outcomes(let own) = next.proposal {
+        while let next = queue.first, case .outcomes(let own) = next.proposal {
             bytes += next.proposal.byteCount
             if let first = proposals.first {
                 let fits = reports.count + own.count <= limits.recordsPerEntry && bytes <= limits.bytesPerEntry
@@ -21,9 +21,9 @@ extension Sequencer {
             }
             guard addRecentPayments(of: own, to: &known) else {
                 guard proposals.isEmpty else { break }
-                return takeAfterLookUp(waiting.removeFirst(), own, term: term)
+                return takeAfterLookUp(queue.removeFirst(), own, term: term)
             }
-            proposals.append(waiting.removeFirst())
+            proposals.append(queue.removeFirst())
             reports += own
         }
         take(reports, of: proposals, known: known, references: .none, term: term)
@@ -52,28 +52,28 @@ extension Sequencer {
 
     private func takeAfterLookUp(_ next: QueuedProposal, _ reports: [OutcomeReport], term: Term) {
         let keys = state.hasWholeIndex ? [] : reports.referenceKeys(sealer.blindIndex)
-        guard let known = payments(of: next) else {
-            return lookUp(LookUp(keys: keys, payments: reports.map(\.id), atLeast: folded), for: next)
-        }
+        let ids = reports.map(\.id)
         let references = next.known ?? .none
-        guard state.isCovered(by: known, reports), keys.isEmpty || state.isCovered(by: references) else {
-            return next.reply(.refused(.lookUpUnavailable))
+        switch storedPayments(ids, of: next) {
+        case .missing: lookUp(LookUp(keys: keys, payments: ids, atLeast: folded), for: next)
+        case .valid(let known) where keys.isEmpty || state.isCovered(by: references):
+            take(reports, of: [next], known: known, references: references, term: term)
+        case .valid, .behind: next.reply(.refused(.lookUpUnavailable))
         }
-        take(reports, of: [next], known: known, references: references, term: term)
     }
 
     private func take(
         _ reports: [OutcomeReport], of proposals: [QueuedProposal], known: KnownPayments, references: KnownDuplicates,
         term: Term
     ) {
-        turns.sharedOutcomesAt = reports.count > 1 ? clock.monotonic() : nil
+        queue.sharedOutcomesAt = reports.count > 1 ? clock.monotonic() : nil
         do throws(LedgerError) {
-            let taken = try state.takeOutcomes(
+            let taken = try state.proposeOutcomes(
                 reports, known: known, references: references, nowMicroseconds: now, sealer: sealer)
             let closing = state.reviewsThatClose(alertsOf: reports, taken.outcome, known: known, sealer: sealer)
             try conclude(taken, .outcomes(taken.outcome), of: proposals, closing: closing, known: known, term: term)
         } catch {
-            guard proposals.count == 1 else { return separate(proposals) }
+            guard proposals.count == 1 else { return queue.separate(proposals) }
             logger.error("refused outcomes of what can't be opened", metadata: ["error": "\(error)"])
             proposals[0].reply(.refused(.unreadable))
         }

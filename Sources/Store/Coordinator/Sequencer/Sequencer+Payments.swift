@@ -11,11 +11,9 @@ extension Sequencer {
         var records = 0
         var bytes = 0
         let forgotten = forgottenIDs.madeBefore(in: state, now: clock.agreedTime)
-        let areDecisions = turns.wasOfDecisions
-        let maximumRecords =
-            !areDecisions && areDecisionsFlowing
-            ? min(limits.recordsBesideDecisions, limits.recordsPerEntry) : limits.recordsPerEntry
-        while let next = waiting.first {
+        let areDecisions = queue.isTurnOfDecisions
+        let maximumRecords = queue.maximumRecords(at: clock.monotonic())
+        while let next = queue.first {
             guard case .groups(let own) = next.proposal, next.isDecisions == areDecisions else { break }
             records += next.proposal.recordCount
             bytes += next.proposal.byteCount
@@ -24,7 +22,7 @@ extension Sequencer {
             if own.contains(where: { state.needsLookUp($0, forgottenBefore: forgotten) }) {
                 // A proposal with a lookup result is taken alone. Those before it come first, to keep the order.
                 guard proposals.isEmpty else { break }
-                waiting.removeFirst()
+                queue.removeFirst()
                 (records, bytes) = (0, 0)
                 guard let known = next.known else {
                     // While the proposal is out of the queue, a copy of it may be taken.
@@ -41,7 +39,7 @@ extension Sequencer {
                 next.reply(.refused(.lookUpUnavailable))
                 continue
             }
-            waiting.removeFirst()
+            queue.removeFirst()
             proposals.append(next)
             groups.append(contentsOf: own)
         }
@@ -53,7 +51,7 @@ extension Sequencer {
     ) throws {
         let taken: Taken<[GroupOutcome]>
         do throws(LedgerError) {
-            taken = try state.take(
+            taken = try state.propose(
                 groups, known: known, nowMicroseconds: now, sealer: sealer, judge: judge)
         } catch {
             guard let unreadable = error.group else { throw error }

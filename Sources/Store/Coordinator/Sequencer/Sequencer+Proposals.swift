@@ -1,7 +1,6 @@
 import Basics
 import DequeModule
 import Ledger
-import LedgerStore
 import Logging
 import Raft
 import Synchronization
@@ -11,18 +10,30 @@ extension Sequencer {
     func takeWaiting() throws {
         guard case .leading(let term) = leadership else { return }
         try removeEndedEntries(term: term)
-        while !waiting.isEmpty, speculations.count < limits.entriesAhead {
+        while !queue.isEmpty, speculations.count < limits.entriesAhead {
             if consensus.logBytes > limits.logBytes {
                 // The log may be waiting for a checkpoint before it can be compacted.
                 saveIfDue(isUrgent: true)
-                for proposal in waiting { proposal.reply(.refused(.overloaded)) }
-                waiting.removeAll()
-                return
+                return queue.refuseAll(as: .overloaded)
             }
-            guard !isHeld(), millisecondsToGather() == nil else { return }
-            giveTurn()
+            guard !isHeld(), millisecondsToGather == nil else { return }
+            queue.giveTurn(at: clock.monotonic(), holdsBulk: isHeldByPostgres())
             try takeNext(term: term)
         }
+    }
+
+    var millisecondsToGather: Int? { queue.millisecondsToGather(at: clock.monotonic()) }
+
+    /// Whether all waiting proposals must wait longer.
+    func isHeld() -> Bool {
+        if queue.isPaused(at: clock.monotonic()) { return true }
+        // Without the whole index, PostgreSQL must have each payment before memory forgets it.
+        if isHeldByPostgres(), !state.control.hasWholeIndex || queue.hasOnlyBulk { return true }
+        return clock.standing == .unknown || !makeRoom()
+    }
+
+    private func isHeldByPostgres() -> Bool {
+        lag.isTooLarge(at: clock.monotonic(), evenIfFrozen: !state.control.hasWholeIndex)
     }
 
     /// Removes the entries of lists, the revocations and the requests whose end has come, before the next payments are
@@ -40,7 +51,7 @@ extension Sequencer {
 
     /// An end needs no second person.
     private func takeOwn<Kind: Change>(_ change: Kind) throws -> Taken<EncodedOutcome> {
-        try state.take(change, by: leaderView(), author: "redoubt", nowMicroseconds: now)
+        try state.propose(change, by: leaderView(), author: "redoubt", nowMicroseconds: now)
             .map { EncodedOutcome($0, of: Kind.self) }
     }
 
@@ -60,31 +71,31 @@ extension Sequencer {
 
     /// Takes as many waiting proposals as one entry may hold.
     private func takeNext(term: Term) throws {
-        try resealWaiting()
-        guard let next = waiting.first else { return }
+        if let key = state.rotation?.key { try queue.reseal(to: key, sealer) }
+        guard let next = queue.first else { return }
         now = clock.now
         if let request = next.request, let first = state.firstAnswer(to: request, nowMicroseconds: now) {
-            return answer(waiting.removeFirst(), with: first.answer, at: first.index, term: term)
+            return answer(queue.removeFirst(), with: first.answer, at: first.index, term: term)
         }
         switch next.proposal {
         case .outcomes: takeOutcomes(term: term)
         case .groups: try takeGroups(term: term)
         case .labels: try takeLabels(term: term)
-        case .import(let batch): try take(waiting.removeFirst(), batch, term: term)
-        case .reviews(let reviews): try take(waiting.removeFirst(), reviews, term: term)
+        case .import(let batch): try take(queue.removeFirst(), batch, term: term)
+        case .reviews(let reviews): try take(queue.removeFirst(), reviews, term: term)
         case .change(let author, let change, let precondition):
-            waiting.removeFirst()
+            queue.removeFirst()
             let leader = leaderView(if: precondition)
-            guard let taken = try? state.takeAny(change, by: leader, author: author, nowMicroseconds: now) else {
+            guard let taken = try? state.proposeAny(change, by: leader, author: author, nowMicroseconds: now) else {
                 return next.reply(.refused(.unreadable))
             }
             conclude(taken, .change(taken.outcome), of: [next], term: term)
         case .audit(let batch):
-            conclude(state.takeAudit(batch, nowMicroseconds: now), .nothing, of: [waiting.removeFirst()], term: term)
-        case .answer: conclude(Taken(()), .nothing, of: [waiting.removeFirst()], term: term)
+            conclude(state.proposeAudit(batch, nowMicroseconds: now), .nothing, of: [queue.removeFirst()], term: term)
+        case .answer: conclude(Taken(()), .nothing, of: [queue.removeFirst()], term: term)
         case .numbered: preconditionFailure("the number is taken off when it is submitted")
         case .verification(let id):
-            waiting.removeFirst()
+            queue.removeFirst()
             // Only changes of the fold advance its time, because the fold and PostgreSQL use it to decide which keys to
             // forget.
             let time = state.timeMicroseconds
@@ -121,7 +132,7 @@ extension Sequencer {
     ) throws(LedgerError) {
         guard !closing.isEmpty else { return conclude(taken, outcome, of: proposals, term: term) }
         guard conclude(taken, outcome, of: proposals, replies: [], term: term) else { return }
-        let closed = try state.takeReviews(closing, known: known, nowMicroseconds: now, sealer: sealer)
+        let closed = try state.proposeReviews(closing, known: known, nowMicroseconds: now, sealer: sealer)
         conclude(
             closed, .reviews(closed.outcome), of: proposals, as: .reviews(closing),
             replies: replies(to: proposals, outcome), term: term)
@@ -148,7 +159,7 @@ extension Sequencer {
         for case (let request, let given?) in requests
         where isSoleCause || request.fingerprint != nil && !given.isRefusal {
             let answer = Answer(to: request, outcome: given.encoded)
-            taken = state.take(answer, with: taken, nowMicroseconds: now)
+            taken = state.propose(answer, with: taken, nowMicroseconds: now)
             answers.append(answer)
         }
         // Only now is the size known: a payment's reasons can be a hundred times as large as the payment.
@@ -182,16 +193,9 @@ extension Sequencer {
     /// For proposals whose entry is too large. Payments and outcomes that were only taken together get an entry each.
     private func refuseOrSeparate(_ proposals: [QueuedProposal]) {
         let first = proposals[0].proposal
-        if proposals.count > 1, first.isPayments || first.isOutcomes { return separate(proposals) }
+        if proposals.count > 1, first.isPayments || first.isOutcomes { return queue.separate(proposals) }
         // Older nodes do not know the reason.
         for proposal in proposals { proposal.reply(.refused(state.clusterVersion >= .v0_3 ? .tooLarge : .overloaded)) }
-    }
-
-    func separate(_ proposals: [QueuedProposal]) {
-        for var proposal in proposals.reversed() {
-            proposal.goesAlone = true
-            waiting.prepend(proposal)
-        }
     }
 
     /// An answer without an entry is a read: another leader may have changed what this one calls unchanged. So it is
@@ -216,7 +220,7 @@ extension Sequencer {
         replies: [(reply: Reply, outcome: ProposalOutcome)], term: Term
     ) {
         sequence += 1
-        lastEntry = (clock.monotonic(), command.rowCount)
+        queue.noteEntry(records: command.rowCount, at: clock.monotonic())
         speculations.append(Speculation(sequence: sequence, undo: undo, command: command, replies: replies))
         consensus.propose(payload, term: term, epoch: epoch) { [self, sequence] isTaken in
             if !isTaken { enter(.refused(sequence: sequence)) }
@@ -236,39 +240,17 @@ extension Sequencer {
         }
     }
 
-    /// Its entry would hold the bodies of these payments, which own fields can make large.
-    private func isTooLarge(_ proposal: QueuedProposal, naming ids: [TransactionID]) -> Bool {
-        guard clusterVersion >= .v0_3, let stored = proposal.payments?.payments else { return false }
-        var own: [TransactionID: Int] = [:]
-        if case .import(let batch) = proposal.proposal {
-            for record in batch.records { own[record.id] = record.body.count }
-        }
-        return ids.reduce(own.values.reduce(0, +)) { $0 + (stored[$1]?.body.count ?? own[$1] ?? 0) }
-            > limits.bodyBytesPerEntry
+    /// Takes the proposal out of the order until PostgreSQL has answered.
+    func lookUp(_ question: LookUp, for proposal: QueuedProposal) {
+        lookUps.ask(question, for: proposal, committed: published.withLock { $0 }) { [self] in enter($0) }
     }
 
-    /// Queries PostgreSQL for what memory does not cover, and queues the proposal again with the result.
-    func lookUp(_ question: LookUp, for proposal: QueuedProposal) {
-        var proposal = proposal
-        if !question.payments.isEmpty {
-            let deletions = published.withLock { $0.privacy.deletions }
-            if proposal.payments != nil, proposal.deletions != deletions {
-                hasVoidLookUp.store(true, ordering: .relaxed)
-            }
-            (proposal.deletions, proposal.sealingKey) = (deletions, nil)
-        }
-        database.lookUp(question) { [self, proposal] result in
-            switch result {
-            case .success(let answer):
-                var answered = proposal
-                (answered.known, answered.payments) = answer
-                if isTooLarge(answered, naming: question.payments) { return proposal.reply(.refused(.tooLarge)) }
-                enter(answered)
-            case .failure(let error):
-                logger.warning("a look-up in PostgreSQL failed", metadata: ["error": "\(error)"])
-                proposal.reply(.refused(.lookUpUnavailable))
-            }
-        }
+    /// See `LookUps`.
+    func storedPayments(_ ids: [TransactionID], of proposal: QueuedProposal) -> LookUps.Answer {
+        let answer = lookUps.answer(to: proposal, about: ids, in: state)
+        guard case .valid(var known) = answer else { return answer }
+        known.distrustsClock = clock.agreedTime == nil
+        return .valid(known)
     }
 }
 

@@ -5,13 +5,16 @@ package import Logging
 package import Raft
 import RaftLog
 package import Security
-package import Synchronization
+import Synchronization
 
-/// Folds the committed entries of the log and, on the leader, orders new proposals.
+/// Applies the committed entries of the log and, on the leader, orders new proposals.
 ///
-/// Runs on its own thread. While this node leads, the fold runs ahead of the commits: a proposal is deduplicated,
+/// It runs on its own thread. While this node leads, the state runs ahead of the commits: a proposal is deduplicated,
 /// scored with the profiles as they will be, and passed to consensus. The commit of its entry then only confirms it.
 /// When the leadership is lost, uncommitted changes are undone in reverse order.
+///
+/// `ProposalQueue` chooses the proposals of the next entry, `LookUps` fetches the stored payments that they name, and
+/// `StateSaver` has the state written to disk.
 package final class Sequencer: @unchecked Sendable {
     package struct Limits: Sendable {
         package init() {}
@@ -30,7 +33,7 @@ package final class Sequencer: @unchecked Sendable {
         package var passesInARow = 16
         /// While decisions come, batches are joined only up to this size.
         package var recordsBesideDecisions = 256
-        /// See `sealBeforeCopy`.
+        /// See `StateSaver.sealBeforeCopy`.
         package var bytesSealedBeforeCopy = 16 << 20
         /// The memory for `RecentPayments`.
         package var recentBytes = 64 << 20
@@ -53,27 +56,6 @@ package final class Sequencer: @unchecked Sendable {
     }
 
     package typealias Reply = @Sendable (ProposalReply) -> Void
-
-    struct QueuedProposal: Sendable {
-        var proposal: Proposal
-        var request: RequestNumber?
-        /// The duplicates that PostgreSQL knows of; nil before the lookup.
-        var known: KnownDuplicates?
-        /// The payments to label or review, from PostgreSQL; nil before the lookup.
-        var payments: KnownPayments?
-        /// The committed `PrivacyState.deletions` when that lookup began.
-        var deletions: UInt64 = 0
-        var imported: ImportLookUp?
-        /// The key that its sealed values were last put under.
-        var sealingKey: KeyID?
-        /// An entry with this proposal and others was too large.
-        var goesAlone = false
-        /// On the monotonic clock, in microseconds.
-        var queuedAt: Int64 = 0
-        var reply: Reply
-
-        var isDecisions: Bool { proposal.isDecisions }
-    }
 
     /// The messages to the sequencer's thread.
     enum Input: Sendable {
@@ -141,7 +123,6 @@ package final class Sequencer: @unchecked Sendable {
     let consensus: any Consensus
     let database: any LedgerDatabase
     let sealer: Sealer
-    let checkpoints: any Checkpoints
     let clock: ClusterClock
     let limits: Limits
     let logger: Logger
@@ -150,6 +131,7 @@ package final class Sequencer: @unchecked Sendable {
     /// Whether this node leads and has folded all entries of earlier leaders.
     package let notices = LeadershipNotices()
     package let recentPayments: RecentPayments
+    package let lookUps: LookUps
     private let onFailure: @Sendable (any Error) -> Void
     private let inbox = Monitor(Inbox())
     private let thread = Mutex<DedicatedThread?>(nil)
@@ -159,8 +141,6 @@ package final class Sequencer: @unchecked Sendable {
     let published: Mutex<ControlState>
     /// The log's time, with what the leader has proposed.
     let publishedTime = Atomic<Int64>(0)
-    /// A deletion has made a lookup void. A job that deletes then pauses, so that the next one counts.
-    package let hasVoidLookUp = Atomic(false)
     /// Of the cluster, as committed; zero: not looked at yet.
     let version = Atomic<UInt8>(0)
 
@@ -172,10 +152,7 @@ package final class Sequencer: @unchecked Sendable {
     var membership: Membership
     var committed: LogIndex
     var speculations: Deque<Speculation> = []
-    var waiting: Deque<QueuedProposal> = []
-    /// The entry that was proposed last.
-    var lastEntry = (atMicroseconds: Int64(0), records: 0)
-    var turns = Turns()
+    var queue: ProposalQueue
     /// The cluster's time for the entry that is being made.
     var now: Int64 = 0
     /// Hears of everything that the leader takes. For the simulator's model.
@@ -185,9 +162,8 @@ package final class Sequencer: @unchecked Sendable {
     var lastImportSequence: UInt64 = 0
     var forgottenIDs = ForgottenIDs()
     var epoch: UInt64 = 1
-    var unapplied = UnappliedRecords()
-    var schedule: CheckpointSchedule
-    var isCheckpointWanted = false
+    var lag: DatabaseLag
+    var saver: StateSaver
     let judge: Judge
 
     /// - Parameter onFailure: called when the fold can't continue. The node must end.
@@ -199,7 +175,6 @@ package final class Sequencer: @unchecked Sendable {
         self.consensus = consensus
         self.database = database
         self.sealer = sealer
-        self.checkpoints = checkpoints
         self.limits = limits
         self.clock = clock
         self.logger = logger
@@ -215,7 +190,10 @@ package final class Sequencer: @unchecked Sendable {
         membership = fold.membership
         committed = fold.index
         judge = Judge(blindIndex: blindIndex, onFault: { [logger] fault in logger.critical("\(fault)") })
-        schedule = CheckpointSchedule(last: fold.index, bytesBetween: limits.bytesPerCheckpoint)
+        queue = ProposalQueue(limits: limits)
+        lookUps = LookUps(database, maximumBodyBytes: limits.bodyBytesPerEntry, logger: logger)
+        lag = DatabaseLag(of: database, maximumRows: limits.recordsUnapplied)
+        saver = StateSaver(checkpoints, after: fold.index, share: database.backgroundShare, limits: limits)
     }
 
     // MARK: - From other threads
@@ -281,9 +259,17 @@ package final class Sequencer: @unchecked Sendable {
     /// The committed state of the fold.
     package func committedFold() async throws -> CommittedFold {
         try await call { sequencer in
-            sequencer.sealBeforeCopy()
+            sequencer.saver.sealBeforeCopy(&sequencer.state)
             return sequencer.committedFold
         }
+    }
+
+    /// How much of the log a restart would apply again.
+    func bytesSinceCheckpoint() async throws -> Int { try await call { $0.saver.schedule.bytes } }
+
+    /// Has a checkpoint written as soon as possible, unless the newest one on disk has all that is applied.
+    package func requestCheckpoint(after newest: LogIndex) {
+        enter(.call { $0?.saver.requestCheckpoint(after: newest) })
     }
 
     func call<Value: Sendable>(
@@ -371,21 +357,21 @@ package final class Sequencer: @unchecked Sendable {
             }
             // The answers of a commit release this node's next batch, which would otherwise miss the next entry.
             for input in inbox.withLock({ $0.takeFirstProposals() }) { try handle(input) }
-            if folded < committed { try catchUp() } else if waitsForWriter { saveIfDue() }
+            if folded < committed { try catchUp() } else if saver.isBusy(with: state) { saveIfDue() }
             try takeWaiting()
         } catch {
             onFailure(error)
             shutDown(unhandled: inputs)
             return nil
         }
-        let isBusy = waitsForWriter || folded < committed
+        let isBusy = saver.isBusy(with: state) || folded < committed
         guard case .leading = leadership else {
             return folded > foldedBefore
                 ? (limits.foldMilliseconds, (true, false)) : (isBusy ? 5 : 60_000, (false, false))
         }
         let isAhead = speculations.count >= limits.entriesAhead
         // Entries of lists wait for their end, and proposals may wait for PostgreSQL or for the time.
-        let pause = waiting.isEmpty ? 500 : millisecondsToGather() ?? (isAhead || isHeld() ? 20 : 0)
+        let pause = queue.isEmpty ? 500 : isAhead ? 20 : millisecondsToGather ?? (isHeld() ? 20 : 0)
         return (isBusy ? min(pause, 5) : pause, (false, isAhead))
     }
 
@@ -399,7 +385,7 @@ package final class Sequencer: @unchecked Sendable {
             if case .follower = leadership {
                 proposal.reply(.refused(.notLeader))
             } else {
-                waiting.append(proposal)
+                queue.append(proposal)
             }
         case .refused(let sequence): retract(from: sequence, as: .notLeader)
         case .call(let body): body(self)
@@ -413,12 +399,11 @@ package final class Sequencer: @unchecked Sendable {
             return exchange(&inbox.inputs, with: [])
         }
         for input in unhandled + late { Self.refuse(input) }
-        for proposal in waiting { proposal.reply(.refused(.notLeader)) }
+        queue.refuseAll(as: .notLeader)
         for speculation in speculations {
             for (reply, _) in speculation.replies { reply(.refused(.leadershipLost)) }
             for reader in speculation.readers { reader.failed() }
         }
-        waiting.removeAll()
         speculations.removeAll()
     }
 

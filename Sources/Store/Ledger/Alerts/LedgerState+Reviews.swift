@@ -1,35 +1,28 @@
 internal import Basics
 internal import Detection
-internal import Raft
 public import Security
 
 extension LedgerState {
     /// Makes the reviews that nothing speaks against, and labels the payments of those that confirm or dismiss an
-    /// alert, in the same entry. `known` and errors are as in `takeLabels`.
-    public mutating func takeReviews(
+    /// alert, in the same entry. `known` and errors are as in `proposeLabels`.
+    public mutating func proposeReviews(
         _ reviews: [ProposedReview], known: KnownPayments, nowMicroseconds: Int64, sealer: Sealer
     ) throws(LedgerError) -> Taken<[ReviewOutcome]> {
         let time = max(nowMicroseconds, timeMicroseconds)
+        var known = completing(known)
         var outcomes: [ReviewOutcome] = []
-        outcomes.reserveCapacity(reviews.count)
-        var (news, known) = ([LedgerReview](), completing(known))
-        let undo = try propose { state, undo throws(LedgerError) in
-            var bodies = state.bodyReader(sealer, at: time)
-            for (position, review) in reviews.enumerated() {
-                let (outcome, new) = state.outcome(of: review, known, timeMicroseconds: time)
-                outcomes.append(outcome)
-                guard let new else { continue }
-                if let label = new.label {
-                    state.take(label, try bodies.event(of: label, at: position), at: time, &undo)
-                    known.note(label)
-                }
-                known.payments[new.id]?.alert = new.standing
-                undo.standings.append(state.remember(new, .pending(undo.ordinal)))
-                news.append(new)
-            }
-            state.timeMicroseconds = time
-            return !news.isEmpty
+        var news: [LedgerReview] = []
+        for review in reviews {
+            let (outcome, new) = self.outcome(of: review, known, timeMicroseconds: time)
+            outcomes.append(outcome)
+            guard let new else { continue }
+            if let label = new.label { known.note(label) }
+            known.payments[new.id]?.alert = new.standing
+            news.append(new)
         }
+        guard !news.isEmpty else { return Taken(outcomes) }
+        let labels = try open(news.compactMap(\.label), at: time, sealer)
+        let undo = applyAhead(at: time) { state, mark in state.apply(news, labels, at: time, mark) }
         return Taken(.reviews(timeMicroseconds: time, news), outcomes, undo)
     }
 
@@ -37,13 +30,13 @@ extension LedgerState {
     private func outcome(
         of review: ProposedReview, _ known: KnownPayments, timeMicroseconds time: Int64
     ) -> (ReviewOutcome, LedgerReview?) {
-        guard let payment = known.payments[review.id], let standing = standing(of: review.id, known) else {
+        guard let payment = known.payments[review.id], let standing = payment.alert else {
             return (.unknownAlert, nil)
         }
         if standing.lastReview == review.number { return (.repeated(standing), nil) }
         if let expecting = review.expecting, expecting != standing.revision { return (.conflict(standing), nil) }
         var label: LedgerLabel?
-        let latest = latestLabel(of: review.id, known, at: time)
+        let latest = known.latestLabel(of: review.id, at: time)
         if let verdict = review.action.verdict, verdict != latest?.verdict {
             label = LedgerLabel(
                 id: review.id, userKey: payment.userKey, verdict: verdict, previous: latest?.verdict,
@@ -60,11 +53,10 @@ extension LedgerState {
         return (.reviewed(new.standing, label: label?.outcome ?? withoutLabel), new)
     }
 
-    mutating func fold(
-        _ reviews: [LedgerReview], _ time: Int64, at index: LogIndex, sealer: Sealer
-    ) throws(LedgerError) {
-        try fold(reviews.compactMap(\.label), time, at: index, sealer: sealer)
-        for review in reviews { _ = remember(review, .settled(index)) }
+    /// - Parameter labels: those of the reviews.
+    mutating func apply(_ reviews: [LedgerReview], _ labels: [OpenedLabel], at time: Int64, _ mark: EntryMark) {
+        apply(labels, at: time, mark)
+        for review in reviews { remember(review, mark) }
     }
 
     /// What closes the alerts of declined payments; to be taken right after the outcomes. An alert stays if somebody has
@@ -96,9 +88,10 @@ extension LedgerState {
     public func reviewsThatClose(
         alertsOf labels: [ProposedLabel], _ outcomes: [LabelOutcome], known: KnownPayments
     ) -> [ProposedReview] {
+        let known = completing(known)
         var closed: Set<TransactionID> = []
         return zip(labels, outcomes).compactMap { label, outcome -> ProposedReview? in
-            let latest = latestLabel(of: label.id, known, at: timeMicroseconds)
+            let latest = known.latestLabel(of: label.id, at: timeMicroseconds)
             guard let standing = standing(of: label.id, known) else { return nil }
             let isOverruled =
                 control.clusterVersion >= .v0_4 && label.verdict == nil && latest != nil

@@ -144,14 +144,12 @@ public struct AuditBlock: Sendable, Equatable {
 
 extension LedgerState {
     /// Appends the records to the audit log, unless it has them already. Needs version 0.2.
-    public mutating func takeAudit(_ batch: AuditBatch, nowMicroseconds: Int64) -> Taken<Void> {
+    public mutating func proposeAudit(_ batch: AuditBatch, nowMicroseconds: Int64) -> Taken<Void> {
         let time = max(nowMicroseconds, timeMicroseconds)
         let block = AuditBlock(batch, after: control.audit)
-        // Nothing of it can fail.
-        let undo = try? propose { state, _ in
-            state.timeMicroseconds = time
-            return state.control.audit.append(block)
-        }
+        var audit = control.audit
+        guard audit.append(block) else { return Taken(()) }
+        let undo = applyAhead(at: time) { state, _ in state.control.audit = audit }
         return Taken(.audit(timeMicroseconds: time, block), (), undo)
     }
 }

@@ -115,16 +115,12 @@ extension LedgerState {
         return nil
     }
 
-    /// The leader's part: adds the answer to the entry that it has just taken, or makes an entry for it. The number has no
-    /// first answer.
-    public mutating func take<Outcome>(_ answer: Answer, with taken: Taken<Outcome>, nowMicroseconds: Int64) -> Taken<
-        Outcome
-    > {
-        var undo = taken.undo ?? beginUndo()
-        if taken.undo == nil {
-            timeMicroseconds = max(nowMicroseconds, timeMicroseconds)
-            keepPending(undo)
-        }
+    /// The leader's part: adds the answer to the entry that it has just proposed, or makes an entry for it. The number has
+    /// no first answer.
+    public mutating func propose<Outcome>(
+        _ answer: Answer, with taken: Taken<Outcome>, nowMicroseconds: Int64
+    ) -> Taken<Outcome> {
+        var undo = taken.undo ?? applyAhead(at: max(nowMicroseconds, timeMicroseconds)) { _, _ in }
         let kind = kind(of: answer, after: taken.command)
         undo.answers.append((kind, remember(answer, as: kind, at: nil)))
         pending[pending.count - 1].requests.append((kind, answer.request.value))

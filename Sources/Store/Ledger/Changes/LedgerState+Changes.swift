@@ -6,7 +6,7 @@ extension LedgerState {
     /// The leader's part: makes a change, unless it can't be made or was made already.
     ///
     /// Throws, and changes nothing, if the sealer has just lost a key.
-    public mutating func take<Kind: Change>(
+    public mutating func propose<Kind: Change>(
         _ proposed: Kind, by leader: LeaderView, author: String, nowMicroseconds: Int64
     ) throws(SecurityError) -> Taken<Kind.Outcome> {
         precondition(Command.isValid(author: author), "an author's name is bounded")
@@ -19,43 +19,43 @@ extension LedgerState {
         let outcome = try change.apply(
             to: &changed, ChangeEntry(author: author, timeMicroseconds: time, sealer: leader.sealer))
         guard outcome.effect == .changed else { return Taken(outcome) }
-        var undo = beginUndo()
-        var before = profiles
-        before.records = Records()
-        undo.allProfiles = (before, records.makeSavepoint())
-        (control, timeMicroseconds) = (changed, time)
-        change.apply(to: &profiles)
-        adoptCounters()
-        undo.retired = retireMaps(at: time)
-        keepPending(undo)
+        var retired: RetiredMaps?
+        var undo = applyAhead(at: time) { state, _ in retired = state.apply(change, resulting: changed, at: time) }
+        undo.retired = retired
         return Taken(
             .change(timeMicroseconds: time, author: author, change.effectivePart(given: outcome)), outcome, undo)
     }
 
     /// The same for any kind. With four eyes on, a change that needs a second person becomes a request.
-    public mutating func takeAny(
+    public mutating func proposeAny(
         _ change: some Change, by leader: LeaderView, author: String, nowMicroseconds now: Int64
     ) throws(SecurityError) -> Taken<EncodedOutcome> {
         if let request = control.request(for: change, by: leader) {
-            let held = try take(request, by: leader, author: author, nowMicroseconds: now)
+            let held = try propose(request, by: leader, author: author, nowMicroseconds: now)
             return held.map { EncodedOutcome($0, of: AccessChange.self) }
         }
-        let taken = try take(change, by: leader, author: author, nowMicroseconds: now)
+        let taken = try propose(change, by: leader, author: author, nowMicroseconds: now)
         return taken.map { EncodedOutcome($0, of: type(of: change)) }
     }
 
-    /// Every other node's part.
-    mutating func fold(_ change: some Change, _ entry: ChangeEntry, at index: LogIndex) throws(LedgerError) {
+    /// What a committed change makes of the control state.
+    func controlState(
+        after change: some Change, _ entry: ChangeEntry, at index: LogIndex
+    ) throws(LedgerError) -> ControlState {
         var changed = control
         let effect: ChangeEffect
         do { effect = try change.apply(to: &changed, entry).effect } catch {
             throw .sealingKey(index: index, cause: error)
         }
         guard effect == .changed else { throw .impossibleChange(index: index) }
-        if changed.registry.revision != control.registry.revision { changes.note(changed.registry.revision, at: index) }
+        return changed
+    }
+
+    @discardableResult
+    mutating func apply(_ change: some Change, resulting changed: ControlState, at time: Int64) -> RetiredMaps {
         control = changed
         change.apply(to: &profiles)
         adoptCounters()
-        retireMaps(at: entry.timeMicroseconds)
+        return retireMaps(at: time)
     }
 }

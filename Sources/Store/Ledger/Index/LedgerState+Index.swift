@@ -32,13 +32,6 @@ extension LedgerRecord {
     }
 }
 
-/// Undoes insertions into the bounded maps of versions before 0.4.
-struct IndexUndo: Sendable {
-    var ids: [GenerationalMap<TransactionID, UInt64>.Undo] = []
-    var keys: [GenerationalMap<IdempotencyKey, KnownKey>.Undo] = []
-    var labels: [GenerationalMap<UInt64, LabelOutcome>.Undo] = []
-}
-
 /// The index of ids, references, Idempotency-Keys and labels' numbers.
 ///
 /// From version 0.4 on it is in the records and forgets nothing. Earlier versions keep the latest in bounded maps, and
@@ -77,19 +70,17 @@ extension LedgerState {
             })
     }
 
-    mutating func insertID(of payment: IndexedPayment, _ mark: EntryMark, _ undo: inout IndexUndo) {
+    mutating func insertID(of payment: IndexedPayment, _ mark: EntryMark) {
         control.transactionCount += 1
-        guard hasRecords else {
-            return undo.ids.append(ids.set(payment.id, payment.fingerprint, mark, at: timeMicroseconds))
-        }
+        guard hasRecords else { return ids.set(payment.id, payment.fingerprint, mark, at: timeMicroseconds) }
         records[entry: RecordKey(payment.id)] = payment.entry(deletions: control.privacy.deletions)
     }
 
-    mutating func insertReferences(of payment: IndexedPayment, _ mark: EntryMark, _ undo: inout IndexUndo) {
+    mutating func insertReferences(of payment: IndexedPayment, _ mark: EntryMark) {
         for reference in payment.references {
             guard hasRecords else {
                 let key = LedgerKey(key: reference, fingerprint: payment.fingerprint, first: payment.id, count: 1)
-                insert(key, at: 0, mark, &undo)
+                insert(key, at: 0, mark)
                 continue
             }
             var entry = payment.entry(deletions: control.privacy.deletions)
@@ -98,19 +89,22 @@ extension LedgerState {
         }
     }
 
-    mutating func insert(_ key: LedgerKey, at time: Int64, _ mark: EntryMark, _ undo: inout IndexUndo) {
+    mutating func insert(_ key: LedgerKey, at time: Int64, _ mark: EntryMark) {
         guard hasRecords else {
             let known = KnownKey(
                 first: key.first, count: key.count, fingerprint: key.fingerprint, acceptedAtMicroseconds: time)
-            return undo.keys.append(keys.set(key.key, known, mark, at: timeMicroseconds))
+            return keys.set(key.key, known, mark, at: timeMicroseconds)
         }
         records[entry: RecordKey(key.key)] = IndexEntry(
             content: key.fingerprint, lifetime: .since(time), payments: (key.first, UInt32(key.count)))
     }
 
-    mutating func insertNumber(of label: LedgerLabel, at time: Int64, _ undo: inout IndexUndo) {
+    mutating func insertNumber(of label: LedgerLabel, at time: Int64) {
         guard let number = label.number else { return }
-        guard hasRecords else { return undo.labels.append(takenLabels.set(number, label.outcome)) }
+        guard hasRecords else {
+            _ = takenLabels.set(number, label.outcome)
+            return
+        }
         records[entry: RecordKey(.labelNumber, number)] = IndexEntry(
             content: UInt64(label.outcome.rawValue), lifetime: .since(time))
     }

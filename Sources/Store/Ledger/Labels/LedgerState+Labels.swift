@@ -1,7 +1,15 @@
 internal import Basics
 internal import Detection
-internal import Raft
 public import Security
+
+/// A label with its payment decrypted.
+struct OpenedLabel {
+    let label: LedgerLabel
+    /// Nil for a label without a body, which has no effect.
+    let event: LabelEvent?
+    /// The payment's position in the same import, while the label still lacks the decision about it.
+    var undecidedPayment: Int?
+}
 
 extension LedgerState {
     /// Drops labels that say nothing new, and makes the entry of the rest. One that comes again, because an election
@@ -10,29 +18,31 @@ extension LedgerState {
     /// From version 0.3 on the label with the latest time counts, and of two with the same time the one that came last.
     ///
     /// `known` must cover all payments: see `isCovered`. A payment that it does not have is unknown. Throws if the body
-    /// of a payment cannot be opened or understood, naming the label's place as its group; the state is then as before.
-    public mutating func takeLabels(
+    /// of a payment cannot be opened or understood, and the state is then as before.
+    public mutating func proposeLabels(
         _ labels: [ProposedLabel], known: KnownPayments, nowMicroseconds: Int64, sealer: Sealer
     ) throws(LedgerError) -> Taken<[LabelOutcome]> {
         let time = max(nowMicroseconds, timeMicroseconds)
+        var known = completing(known)
         var outcomes: [LabelOutcome] = []
-        outcomes.reserveCapacity(labels.count)
-        var (news, known) = ([LedgerLabel](), completing(known))
-        let undo = try propose { state, undo throws(LedgerError) in
-            var bodies = state.bodyReader(sealer, at: time)
-            for (position, label) in labels.enumerated() {
-                let (outcome, own) = state.outcome(of: label, known, timeMicroseconds: time)
-                outcomes.append(outcome)
-                for new in own {
-                    let event: LabelEvent? = new.body.isEmpty ? nil : try bodies.event(of: new, at: position)
-                    state.take(new, event, at: time, &undo)
-                    known.note(new)
-                    news.append(new)
-                }
+        var news: [LedgerLabel] = []
+        var byNumber: [UInt64: LabelOutcome] = [:]
+        for label in labels {
+            if let first = byNumber[label.number] ?? outcome(ofLabel: label.number) {
+                outcomes.append(first)
+                continue
             }
-            state.timeMicroseconds = time
-            return !news.isEmpty
+            let (outcome, own) = self.outcome(of: label, known, timeMicroseconds: time)
+            outcomes.append(outcome)
+            for new in own {
+                known.note(new)
+                if let number = new.number { byNumber[number] = new.outcome }
+            }
+            news += own
         }
+        guard !news.isEmpty else { return Taken(outcomes) }
+        let opened = try open(news, at: time, sealer)
+        let undo = applyAhead(at: time) { state, mark in state.apply(opened, at: time, mark) }
         return Taken(.labels(timeMicroseconds: time, news), outcomes, undo)
     }
 
@@ -40,7 +50,6 @@ extension LedgerState {
     private func outcome(
         of label: ProposedLabel, _ known: KnownPayments, timeMicroseconds time: Int64
     ) -> (LabelOutcome, [LedgerLabel]) {
-        if let outcome = outcome(ofLabel: label.number) { return (outcome, []) }
         guard let payment = known.payments[label.id] else { return (.unknownTransaction, []) }
         guard label.verdict != nil else {
             guard let new = withdrawal(of: label.id, payment, by: label.source, number: label.number, at: time) else {
@@ -48,7 +57,7 @@ extension LedgerState {
             }
             return (new.outcome, [new])
         }
-        let latest = latestLabel(of: label.id, known, at: time)
+        let latest = known.latestLabel(of: label.id, at: time)
         let isDated = label.labelledAtMicroseconds != ProposedLabel.undated
         if let latest {
             let countsByTime = isDated && control.clusterVersion >= .v0_3
@@ -75,42 +84,29 @@ extension LedgerState {
         return min(max(time, latest?.labelledAtMicroseconds ?? .min, range.lowerBound), range.upperBound)
     }
 
-    mutating func take(_ label: LedgerLabel, _ event: LabelEvent?, at time: Int64, _ undo: inout LedgerUndo) {
-        if let event {
-            take(event, &undo)
-            control.watches.count(event, of: label.judged)
+    func open(_ labels: [LedgerLabel], at time: Int64, _ sealer: Sealer) throws(LedgerError) -> [OpenedLabel] {
+        var bodies = bodyReader(sealer, at: time)
+        var opened: [OpenedLabel] = []
+        for (position, label) in labels.enumerated() {
+            let event: LabelEvent? = label.body.isEmpty ? nil : try bodies.event(of: label, at: position)
+            opened.append(OpenedLabel(label: label, event: event))
         }
-        undo.verdicts.append(remember(label, .pending(undo.ordinal)))
-        insertNumber(of: label, at: time, &undo.index)
-        control.reports.note(label)
+        return opened
     }
 
-    mutating func take(_ event: LabelEvent, _ undo: inout LedgerUndo) {
-        guard event.isNews else { return }
-        undo.profiles.append(profiles.foldUndoably(event))
-        profiles.counters.fold(event)
-    }
-
-    mutating func fold(_ event: LabelEvent) {
-        guard event.isNews else { return }
-        profiles.fold(event)
-        profiles.counters.fold(event)
-    }
-
-    mutating func fold(
-        _ labels: [LedgerLabel], _ time: Int64, at index: LogIndex, sealer: Sealer
-    ) throws(LedgerError) {
-        let withBodies = labels.filter { !$0.body.isEmpty }
-        let events = try bodyReader(sealer, at: time).events(of: withBodies)
-        for (label, event) in zip(withBodies, events) {
-            fold(event)
-            control.watches.count(event, of: label.judged)
-        }
-        var inserted = IndexUndo()
-        for label in labels {
-            _ = remember(label, .settled(index))
-            insertNumber(of: label, at: time, &inserted)
-            control.reports.note(label)
+    /// Applies the labels of an entry of labels, of reviews or of an import.
+    mutating func apply(_ labels: [OpenedLabel], at time: Int64, _ mark: EntryMark) {
+        for opened in labels {
+            if let event = opened.event {
+                if event.isNews {
+                    profiles.fold(event)
+                    profiles.counters.fold(event)
+                }
+                control.watches.count(event, of: opened.label.judged)
+            }
+            remember(opened.label, mark)
+            insertNumber(of: opened.label, at: time)
+            control.reports.note(opened.label)
         }
     }
 }

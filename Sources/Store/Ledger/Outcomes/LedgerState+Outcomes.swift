@@ -1,14 +1,19 @@
 import Basics
 import Detection
-import Raft
 public import Security
 
+/// An outcome with its payment decrypted.
+struct OpenedOutcome {
+    let outcome: LedgerOutcome
+    let event: OutcomeEvent
+}
+
 extension LedgerState {
-    /// Makes the entry of the reports that say something new. `known` and errors are as in `takeLabels`.
+    /// Makes the entry of the reports that say something new. `known` and errors are as in `proposeLabels`.
     ///
     /// - Parameter references: what the database knows of the providers' references. It must cover what memory has
     ///   forgotten.
-    public mutating func takeOutcomes(
+    public mutating func proposeOutcomes(
         _ reports: [OutcomeReport], known: KnownPayments, references: KnownDuplicates = .none, nowMicroseconds: Int64,
         sealer: Sealer
     ) throws(LedgerError) -> Taken<[ReportResult]> {
@@ -21,48 +26,38 @@ extension LedgerState {
         }
         var results: [ReportResult] = []
         for (position, report) in reports.enumerated() { results.append(try draft.add(report, at: position)) }
-        let news = draft.news
-        let events = try events(of: news, time, sealer)
-        let undo = try propose { state, undo throws(LedgerError) in
-            for (new, event) in zip(news, events) {
-                undo.profiles.append(state.profiles.fold(event))
-                state.control.watches.count(event, new.predictions)
-                undo.outcomes.append(state.remember(new, .pending(undo.ordinal)))
-                state.insertReference(of: new, event, .pending(undo.ordinal), &undo.index)
-            }
-            state.timeMicroseconds = time
-            return !news.isEmpty
-        }
-        return Taken(.outcomes(timeMicroseconds: time, news), results, undo)
+        guard !draft.news.isEmpty else { return Taken(results) }
+        let opened = try open(draft.news, at: time, sealer)
+        let undo = applyAhead(at: time) { state, mark in state.apply(opened, mark) }
+        return Taken(.outcomes(timeMicroseconds: time, draft.news), results, undo)
     }
 
-    mutating func fold(_ news: [LedgerOutcome], _ time: Int64, at index: LogIndex, sealer: Sealer) throws(LedgerError) {
-        var inserted = IndexUndo()
-        for (new, event) in zip(news, try events(of: news, time, sealer)) {
-            profiles.fold(event)
-            control.watches.count(event, new.predictions)
-            _ = remember(new, .settled(index))
-            insertReference(of: new, event, .settled(index), &inserted)
-        }
-    }
-
-    private func events(of news: [LedgerOutcome], _ time: Int64, _ sealer: Sealer) throws(LedgerError) -> [OutcomeEvent]
-    {
+    func open(_ outcomes: [LedgerOutcome], at time: Int64, _ sealer: Sealer) throws(LedgerError) -> [OpenedOutcome] {
         var bodies = bodyReader(sealer, at: time)
-        var events: [OutcomeEvent] = []
-        for new in news { events.append(try bodies.event(of: new, at: events.count)) }
-        return events
+        var opened: [OpenedOutcome] = []
+        for (position, outcome) in outcomes.enumerated() {
+            opened.append(OpenedOutcome(outcome: outcome, event: try bodies.event(of: outcome, at: position)))
+        }
+        return opened
     }
 
-    private mutating func insertReference(
-        of new: LedgerOutcome, _ event: OutcomeEvent, _ mark: EntryMark, _ undo: inout IndexUndo
-    ) {
+    /// Applies an entry of outcomes.
+    mutating func apply(_ outcomes: [OpenedOutcome], _ mark: EntryMark) {
+        for opened in outcomes {
+            profiles.fold(opened.event)
+            control.watches.count(opened.event, opened.outcome.predictions)
+            remember(opened.outcome, mark)
+            insertReference(of: opened.outcome, opened.event, mark)
+        }
+    }
+
+    private mutating func insertReference(of new: LedgerOutcome, _ event: OutcomeEvent, _ mark: EntryMark) {
         guard let amendment = new.amendment else { return }
         let payment = IndexedPayment(
             id: new.report.id, fingerprint: amendment.fingerprint, userKey: new.userKey,
             occurredAtMicroseconds: event.after.event.occurredAtMicroseconds,
             references: ReferenceKeys(amendment.reference))
-        insertReferences(of: payment, mark, &undo)
+        insertReferences(of: payment, mark)
     }
 }
 

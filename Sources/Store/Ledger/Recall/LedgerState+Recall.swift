@@ -5,18 +5,15 @@ import Raft
 struct RetiredMaps: Sendable {
     fileprivate var ids: StampedMap<TransactionID, UInt64>?
     fileprivate var keys: StampedMap<IdempotencyKey, KnownKey>?
-    fileprivate var takenLabels: GenerationalMap<UInt64, LabelOutcome>?
 }
 
 extension LedgerState {
     /// Follows every change, and empties the maps that the records have replaced. Labels' numbers move with the upgrade,
     /// because PostgreSQL does not have them. Ids and keys wait for the `Recall`, and the look-ups end with their stamps.
-    @discardableResult
     mutating func retireMaps(at time: Int64) -> RetiredMaps {
         var retired = RetiredMaps()
         if hasRecords, takenLabels.count > 0 {
-            retired.takenLabels = exchange(&takenLabels, with: GenerationalMap(capacity: 2))
-            retired.takenLabels?.forEachWrite { number, outcome in
+            exchange(&takenLabels, with: GenerationalMap(capacity: 2)).forEachWrite { number, outcome in
                 records[entry: RecordKey(.labelNumber, number)] = IndexEntry(
                     content: UInt64(outcome.rawValue), lifetime: .since(time))
             }
@@ -31,7 +28,6 @@ extension LedgerState {
     mutating func restore(_ retired: RetiredMaps) {
         if let map = retired.ids { ids = map }
         if let map = retired.keys { keys = map }
-        if let map = retired.takenLabels { takenLabels = map }
     }
 
     /// Whether memory has all labels and outcomes that came after this entry.

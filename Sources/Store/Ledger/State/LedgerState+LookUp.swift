@@ -129,28 +129,14 @@ extension LedgerState {
         return group.records.contains { $0.id.milliseconds <= latest && fingerprint(of: $0.id) == nil }
     }
 
-    /// Whether a database's answer still covers all that was forgotten. To be asked right before `take`: in the
+    /// Whether a database's answer still covers all that was forgotten. To be asked right before `propose`: in the
     /// meantime more may have been forgotten.
     public func isCovered(by known: KnownDuplicates) -> Bool { evictedThrough <= known.through }
 
     /// Whether a database's answer has all that must be known of these payments, and of their alerts, to label them. If
     /// not, it lags behind what the memories have forgotten, or has not applied a payment that was taken: ask again
     /// later.
-    public func isCovered(by known: KnownPayments, _ labels: [ProposedLabel]) -> Bool {
-        isCovered(by: known, labels.lazy.map(\.id))
-    }
-
-    /// The same for a review of their alerts.
-    public func isCovered(by known: KnownPayments, _ reviews: [ProposedReview]) -> Bool {
-        isCovered(by: known, reviews.lazy.map(\.id))
-    }
-
-    /// The same for their outcomes.
-    public func isCovered(by known: KnownPayments, _ reports: [OutcomeReport]) -> Bool {
-        isCovered(by: known, reports.lazy.map(\.id))
-    }
-
-    private func isCovered(by known: KnownPayments, _ payments: some Sequence<TransactionID>) -> Bool {
+    public func isCovered(by known: KnownPayments, payments: some Sequence<TransactionID>) -> Bool {
         guard let labelsForgotten = verdicts.stamps.evicted.index, labelsForgotten <= known.through,
             let reviewsForgotten = standings.stamps.evicted.index, reviewsForgotten <= known.through,
             let outcomesForgotten = outcomes.stamps.evicted.index, outcomesForgotten <= known.through,

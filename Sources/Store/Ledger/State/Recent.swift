@@ -47,7 +47,16 @@ extension KnownPayments {
         labelledAtMicroseconds[label.id] = label.labelledAtMicroseconds
     }
 
-    /// With the labels of an entry that was taken.
+    /// The answer must be completed by memory. `time` is that of the entry that is being made.
+    func latestLabel(of id: TransactionID, at time: Int64) -> LatestLabel? {
+        guard let verdict = payments[id]?.verdict else { return nil }
+        let labelled = labelledAtMicroseconds[id] ?? .min
+        // Version 0.2 took any time. A mistyped year must not keep a label from being corrected.
+        let isPossible = distrustsClock || labelled <= time + 2 * PaymentEvent.maximumLeadMicroseconds
+        return LatestLabel(verdict: verdict, labelledAtMicroseconds: isPossible ? labelled : .min)
+    }
+
+    /// With the labels of an entry that was proposed.
     public func after(_ command: Command?) -> KnownPayments {
         var known = self
         if case .labels(_, let labels) = command { for label in labels { known.note(label) } }
@@ -57,8 +66,7 @@ extension KnownPayments {
 }
 
 extension LedgerState {
-    /// The database's answer with all that memory knows better. An entry's own labels and reviews may make memory forget,
-    /// so the entry begins with this, and notes them in it.
+    /// The database's answer with all that memory knows better. The leader decides by this.
     public func completing(_ answer: KnownPayments) -> KnownPayments {
         var known = answer
         for id in answer.payments.keys {
@@ -79,16 +87,6 @@ extension LedgerState {
         answer.payments.contains { id, payment in payment.body.count < current(outcomes[id])?.bodyBytes ?? 0 }
     }
 
-    /// By memory and the database's answer. `time` is that of the entry that is being made.
-    func latestLabel(of id: TransactionID, _ known: KnownPayments, at time: Int64) -> LatestLabel? {
-        let recent = current(verdicts[id])
-        guard let verdict = recent == nil ? known.payments[id]?.verdict : recent?.value.verdict else { return nil }
-        let labelled = recent?.labelledAtMicroseconds ?? known.labelledAtMicroseconds[id] ?? .min
-        // Version 0.2 took any time. A mistyped year must not keep a label from being corrected.
-        let isPossible = known.distrustsClock || labelled <= time + 2 * PaymentEvent.maximumLeadMicroseconds
-        return LatestLabel(verdict: verdict, labelledAtMicroseconds: isPossible ? labelled : .min)
-    }
-
     /// Nil if the payment is unknown or no alert.
     func standing(of id: TransactionID, _ known: KnownPayments) -> AlertStanding? {
         known.payments[id]?.alert.map { current(standings[id])?.value ?? $0 }
@@ -98,33 +96,23 @@ extension LedgerState {
         recent?.deletions == control.privacy.deletions ? recent : nil
     }
 
-    mutating func remember(_ label: LedgerLabel, _ mark: EntryMark)
-        -> GenerationalMap<TransactionID, Recent<RecentLabel>>.Undo
-    {
-        remember(label.verdict, of: label.id, source: label.source, labelledAt: label.labelledAtMicroseconds, mark)
+    mutating func remember(_ label: LedgerLabel, _ mark: EntryMark) {
+        let time = label.labelledAtMicroseconds
+        var sources = current(verdicts[label.id])?.value.sources ?? LabelSources()
+        sources.note(label.verdict, source: label.source, at: time)
+        let value = RecentLabel(verdict: label.verdict, sources: sources)
+        let recent = Recent(value: value, deletions: control.privacy.deletions, labelledAtMicroseconds: time)
+        verdicts.set(label.id, recent, mark, at: timeMicroseconds)
     }
 
-    mutating func remember(
-        _ verdict: Verdict?, of id: TransactionID, source: String, labelledAt time: Int64, _ mark: EntryMark
-    ) -> GenerationalMap<TransactionID, Recent<RecentLabel>>.Undo {
-        var label = RecentLabel(verdict: verdict, sources: current(verdicts[id])?.value.sources ?? LabelSources())
-        label.sources.note(verdict, source: source, at: time)
-        let recent = Recent(value: label, deletions: control.privacy.deletions, labelledAtMicroseconds: time)
-        return verdicts.set(id, recent, mark, at: timeMicroseconds)
-    }
-
-    mutating func remember(
-        _ outcome: LedgerOutcome, _ mark: EntryMark
-    ) -> GenerationalMap<TransactionID, Recent<OutcomeReport>>.Undo {
+    mutating func remember(_ outcome: LedgerOutcome, _ mark: EntryMark) {
         let body = outcome.amendment?.body ?? outcome.body
         let recent = Recent(value: outcome.report, deletions: control.privacy.deletions, bodyBytes: Int32(body.count))
-        return outcomes.set(outcome.report.id, recent, mark, at: timeMicroseconds)
+        outcomes.set(outcome.report.id, recent, mark, at: timeMicroseconds)
     }
 
-    mutating func remember(
-        _ review: LedgerReview, _ mark: EntryMark
-    ) -> GenerationalMap<TransactionID, Recent<AlertStanding>>.Undo {
+    mutating func remember(_ review: LedgerReview, _ mark: EntryMark) {
         let recent = Recent(value: review.standing, deletions: control.privacy.deletions)
-        return standings.set(review.id, recent, mark, at: timeMicroseconds)
+        standings.set(review.id, recent, mark, at: timeMicroseconds)
     }
 }

@@ -9,6 +9,8 @@ import Raft
 struct StampedMap<Key: MapKey, Value: Sendable>: Sendable {
     private(set) var map: GenerationalMap<Key, Value>
     var stamps = EvictionStamps()
+    /// What undoes the writes of pending proposals, oldest first.
+    private var undoLog: [(ordinal: UInt64, change: GenerationalMap<Key, Value>.Undo)] = []
 
     init(capacity: Int) { map = GenerationalMap(capacity: capacity) }
 
@@ -17,24 +19,22 @@ struct StampedMap<Key: MapKey, Value: Sendable>: Sendable {
     subscript(key: Key) -> Value? { map[key] }
 
     /// `time` dates a turn: no key that the turn sets aside should be later.
-    mutating func set(_ key: Key, _ value: Value, _ entry: EntryMark, at time: Int64)
-        -> GenerationalMap<Key, Value>.Undo
-    {
+    mutating func set(_ key: Key, _ value: Value, _ entry: EntryMark, at time: Int64) {
         let change = map.set(key, value)
         stamps.mark(entry, rotating: change.isRotation, at: time)
-        return change
+        if case .pending(let ordinal) = entry { undoLog.append((ordinal, change)) }
     }
 
-    /// Takes back the newest changes, which are all those of a proposal.
-    mutating func undo(_ changes: [GenerationalMap<Key, Value>.Undo], of ordinal: UInt64) {
-        for change in changes.reversed() { map.undo(change) }
+    /// The oldest pending proposal has got its index.
+    mutating func settle(_ ordinal: UInt64, at index: LogIndex) {
+        undoLog.removeAll { $0.ordinal == ordinal }
+        stamps.settle(ordinal, at: index)
+    }
+
+    /// Takes back the writes of the newest pending proposal.
+    mutating func undo(_ ordinal: UInt64) {
+        while undoLog.last?.ordinal == ordinal { map.undo(undoLog.removeLast().change) }
         stamps.undo(ordinal)
-    }
-
-    /// Takes back the newest changes, which came after these stamps.
-    mutating func undo(_ changes: ArraySlice<GenerationalMap<Key, Value>.Undo>, restoring stamps: EvictionStamps) {
-        for change in changes.reversed() { map.undo(change) }
-        self.stamps = stamps
     }
 }
 

@@ -1,0 +1,27 @@
+/// How a leader takes back an entry that is not committed, and a replay a trial.
+///
+/// The records log their own changes. All else is a small value, so a savepoint is a copy of it, and no change needs an undo
+/// of its own. Before version 0.4 that value has all profiles, and the first change after a savepoint copies them.
+extension Profiles {
+    public struct Savepoint: Sendable {
+        /// Without its records, which the next change would otherwise have to copy.
+        fileprivate let profiles: Profiles
+        fileprivate let records: Records.Savepoint
+    }
+
+    private static let noRecords = Records()
+
+    /// Later changes can be undone until `records.releaseSavepoints`. Savepoints may be nested.
+    public mutating func makeSavepoint() -> Savepoint {
+        var copy = self
+        copy.records = Self.noRecords
+        return Savepoint(profiles: copy, records: records.makeSavepoint())
+    }
+
+    public mutating func rollBack(to savepoint: Savepoint) {
+        var before = savepoint.profiles
+        swap(&before.records, &records)
+        before.records.rollBack(to: savepoint.records)
+        self = before
+    }
+}

@@ -1,0 +1,89 @@
+import Basics
+import Detection
+import Ledger
+import Raft
+
+/// Hands the state's changed records and its checkpoints to their writer, one at a time.
+///
+/// Only committed changes may reach the store, so records are sealed between two of the leader's entries. While the
+/// cache is full and the write before has not ended, the sequencer neither proposes nor applies entries. All nodes
+/// write at the same entry, so a write gives way to decisions until that comes near or somebody waits for it.
+struct StateSaver {
+    private let writer: any Checkpoints
+    private let share: BackgroundShare
+    private let limits: Sequencer.Limits
+    var schedule: CheckpointSchedule
+    private var isCheckpointWanted = false
+
+    init(_ writer: any Checkpoints, after index: LogIndex, share: BackgroundShare, limits: Sequencer.Limits) {
+        self.writer = writer
+        self.share = share
+        self.limits = limits
+        schedule = CheckpointSchedule(last: index, bytesBetween: limits.bytesPerCheckpoint)
+    }
+
+    /// The newest checkpoint is at this index.
+    mutating func restart(after index: LogIndex) {
+        schedule = CheckpointSchedule(last: index, bytesBetween: limits.bytesPerCheckpoint)
+    }
+
+    /// A checkpoint is due as soon as the state is beyond the newest one.
+    mutating func requestCheckpoint(after newest: LogIndex) {
+        restart(after: newest)
+        isCheckpointWanted = true
+    }
+
+    /// Starts a write of records if one is due. True if a checkpoint is due instead, which the caller must `write` now.
+    /// What is due while the writer is busy remains due.
+    mutating func advance(_ state: inout LedgerState, isUrgent: Bool) -> Bool {
+        let isIdle = writer.isIdle
+        state.records.settle(share: share)
+        if state.records.pendingWrite == nil { paceCompactions(of: state) }
+        if isUrgent || isCheckpointWanted || state.records.isHalfFull { state.records.pendingWrite?.hurry() }
+        guard isIdle else {
+            // A checkpoint of version 0.3 takes many seconds, and the upgrade fills the cache at once.
+            if state.records.isFull { sealIfPossible(&state) }
+            return false
+        }
+        if let write = state.records.pendingWrite {
+            writer.write(write)
+            return false
+        }
+        let seals = state.records.hasStorage
+        guard state.pendingCount == 0 || !seals else { return false }
+        let isUrgent = exchange(&isCheckpointWanted, with: false) || isUrgent
+        if schedule.isDue(at: state.applied, newestBytes: writer.newestBytes, isUrgent: isUrgent) {
+            if seals { state.records.seal(share: isUrgent ? .unlimited : share) }
+            return true
+        }
+        if state.records.isFull {
+            sealIfPossible(&state)
+            if let write = state.records.pendingWrite { writer.write(write) }
+        }
+        return false
+    }
+
+    func write(_ checkpoint: CommittedFold) { writer.write(checkpoint) }
+
+    /// Whether `advance` must be called again soon, even if nothing else happens.
+    func isBusy(with state: LedgerState) -> Bool {
+        isCheckpointWanted || state.records.pendingWrite != nil || state.records.isFull
+    }
+
+    /// For a copy of the state that another thread keeps. The next payments would otherwise copy the whole young layer.
+    func sealBeforeCopy(_ state: inout LedgerState) {
+        if state.records.unsealedBytes > limits.bytesSealedBeforeCopy { sealIfPossible(&state) }
+    }
+
+    /// `advance` hands the write over once the writer is idle.
+    private func sealIfPossible(_ state: inout LedgerState) {
+        guard state.pendingCount == 0, state.records.pendingWrite == nil else { return }
+        state.records.seal(share: share)
+    }
+
+    /// A write sets its own pace for compactions, but they go on between writes. They would otherwise run at full speed
+    /// after an urgent write, and in a store that was opened from a checkpoint or a snapshot.
+    private func paceCompactions(of state: LedgerState) {
+        state.records.stored.store?.paceCompactions { [share] in share.giveWay() }
+    }
+}

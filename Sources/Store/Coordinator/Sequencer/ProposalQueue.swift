@@ -1,0 +1,154 @@
+import DequeModule
+import Ledger
+import Security
+
+/// A proposal that waits at the leader for its entry.
+struct QueuedProposal: Sendable {
+    var proposal: Proposal
+    var request: RequestNumber?
+    /// The duplicates that PostgreSQL knows of; nil before the look-up.
+    var known: KnownDuplicates?
+    /// The payments that it names, from PostgreSQL; nil before the look-up.
+    var stored: StoredPayments?
+    var imported: Sequencer.ImportLookUp?
+    /// The key that its sealed values were last put under.
+    var sealingKey: KeyID?
+    /// An entry with this proposal and others was too large.
+    var goesAlone = false
+    /// On the monotonic clock, in microseconds.
+    var queuedAt: Int64 = 0
+    var reply: Sequencer.Reply
+
+    var isDecisions: Bool { proposal.isDecisions }
+    fileprivate var mayPass: Bool { !proposal.isPayments && !proposal.isOutcomes && !proposal.isBulk }
+    fileprivate var endsRebuild: Bool {
+        if case .change(_, let step as RebuildStep, _) = proposal { step.end != nil } else { false }
+    }
+}
+
+/// The proposals that wait at the leader. It decides which of them make the next entry, and when.
+///
+/// A customer waits for a decision, so decisions go first. Any other proposal lets them pass for `yieldMilliseconds`, and
+/// then gets every second entry. Among these others, labels, reviews and changes pass batches: one such request queues
+/// several times, for its look-up, its entry and its audit record, and would meet a batch each time.
+/// Proposals that must keep their order never wait here together: see `LeaderForwarder`.
+///
+/// All times are on the monotonic clock, in microseconds.
+struct ProposalQueue {
+    private let limits: Sequencer.Limits
+    private var waiting: Deque<QueuedProposal> = []
+    /// Whether the latest turn went to decisions.
+    private(set) var isTurnOfDecisions = false
+    private var decisionsAt: Int64?
+    /// How many proposals have passed the oldest one that is no decision.
+    private var passes = 0
+    private var lastEntry = (at: Int64(0), records: 0)
+    /// Nil unless the last entry of outcomes had several.
+    var sharedOutcomesAt: Int64?
+    /// Until then everything waits for the last `RebuildStep`, which must follow the entry that it was compared with.
+    var pausedUntil: Int64?
+
+    init(limits: Sequencer.Limits) { self.limits = limits }
+
+    // MARK: Content
+
+    var isEmpty: Bool { waiting.isEmpty }
+    var first: QueuedProposal? { waiting.first }
+    var hasOnlyBulk: Bool { waiting.allSatisfy(\.proposal.isBulk) }
+
+    mutating func append(_ proposal: QueuedProposal) { waiting.append(proposal) }
+
+    @discardableResult
+    mutating func removeFirst() -> QueuedProposal { waiting.removeFirst() }
+
+    /// Puts proposals back at the head, where each gets an entry of its own.
+    mutating func separate(_ proposals: [QueuedProposal]) {
+        for var proposal in proposals.reversed() {
+            proposal.goesAlone = true
+            waiting.prepend(proposal)
+        }
+    }
+
+    mutating func refuseAll(as refusal: ProposalReply.Refusal) {
+        for proposal in waiting { proposal.reply(.refused(refusal)) }
+        waiting.removeAll()
+    }
+
+    /// Puts what waits under the active key. So no entry after an activation has an earlier key, even if it comes from a
+    /// node that lags, or from a Kafka record that was written before.
+    mutating func reseal(to key: KeyID, _ sealer: Sealer) throws {
+        let loaded = sealer.ring.keyIDs
+        guard loaded.count > 1 else { return }
+        let resealer = try Resealer(sealer, to: key, from: loaded)
+        for index in waiting.indices where waiting[index].sealingKey != key {
+            var queued = waiting[index]
+            queued.sealingKey = key
+            queued.proposal = queued.proposal.resealed(by: resealer)
+            queued.stored?.reseal(by: resealer)
+            waiting[index] = queued
+        }
+    }
+
+    // MARK: Turns
+
+    /// Moves the proposals of the next entry to the head of the queue.
+    ///
+    /// - Parameter holdsBulk: proposals with many rows must wait for PostgreSQL.
+    mutating func giveTurn(at now: Int64, holdsBulk: Bool) {
+        if pausedUntil.take() != nil, waiting.contains(where: \.endsRebuild) { return moveToHead { $0.endsRebuild } }
+        func isOther(_ queued: QueuedProposal) -> Bool { !queued.isDecisions && !(holdsBulk && queued.proposal.isBulk) }
+        let other = waiting.first(where: isOther)
+        let hasYielded = milliseconds(from: other?.queuedAt, to: now) >= limits.yieldMilliseconds
+        let isOthersTurn = other != nil && isTurnOfDecisions && hasYielded
+        isTurnOfDecisions = !isOthersTurn && waiting.contains(where: \.isDecisions)
+        if isTurnOfDecisions {
+            decisionsAt = now
+            moveToHead { $0.isDecisions }
+        } else if other?.proposal.isBulk == true, passes < limits.passesInARow,
+            let index = waiting.firstIndex(where: \.mayPass)
+        {
+            passes += 1
+            waiting.prepend(waiting.remove(at: index))
+        } else {
+            passes = 0
+            let isOutcomes = other?.proposal.isOutcomes == true
+            moveToHead { isOutcomes ? $0.proposal.isOutcomes : isOther($0) }
+        }
+    }
+
+    /// The most payments of the entry whose turn it is.
+    func maximumRecords(at now: Int64) -> Int {
+        let isBesideDecisions = !isTurnOfDecisions && areDecisionsFlowing(at: now)
+        return isBesideDecisions ? min(limits.recordsBesideDecisions, limits.recordsPerEntry) : limits.recordsPerEntry
+    }
+
+    mutating func noteEntry(records: Int, at now: Int64) { lastEntry = (now, records) }
+
+    /// How much longer the proposals should wait for more; nil if their entry is due now.
+    func millisecondsToGather(at now: Int64) -> Int? {
+        guard !waiting.isEmpty else { return nil }
+        var rest = 0
+        if waiting.allSatisfy(\.proposal.isOutcomes) {
+            // The next decision would wait for the commit of their entry.
+            guard areDecisionsFlowing(at: now) else { return nil }
+            rest = limits.yieldMilliseconds - milliseconds(from: sharedOutcomesAt, to: now)
+        } else if lastEntry.records >= limits.recordsThatGather, isTurnOfDecisions || !areDecisionsFlowing(at: now) {
+            rest = limits.gatherMilliseconds - milliseconds(from: lastEntry.at, to: now)
+        }
+        return rest > 0 && waiting.reduce(0, { $0 + $1.proposal.byteCount }) < limits.bytesThatHurry ? rest : nil
+    }
+
+    func isPaused(at now: Int64) -> Bool {
+        guard let pausedUntil, now < pausedUntil else { return false }
+        return !waiting.contains(where: \.endsRebuild)
+    }
+
+    private mutating func moveToHead(where isChosen: (QueuedProposal) -> Bool) {
+        guard waiting.drop(while: isChosen).contains(where: isChosen) else { return }
+        waiting = waiting.filter(isChosen) + waiting.filter { !isChosen($0) }
+    }
+
+    private func areDecisionsFlowing(at now: Int64) -> Bool { milliseconds(from: decisionsAt, to: now) < 100 }
+
+    private func milliseconds(from time: Int64?, to now: Int64) -> Int { time.map { Int(now - $0) / 1_000 } ?? .max }
+}

@@ -1,0 +1,249 @@
+import Basics
+import Detection
+import Security
+
+/// The leader's choice of the payments that go into an entry. It only reads the state.
+///
+/// For each group, in order:
+/// 1. A key less than 24 hours old decides: `duplicateKey` for the same content, else `keyReused`.
+/// 2. An id that is known with other content refuses the whole group (`idReused`), whether it is known from an earlier
+///    entry, an earlier group or the group itself. With the same content the record is a `duplicate`. The same goes for the
+///    reference of a record whose id is new.
+/// 3. All other records are new.
+///
+/// A group from a stream is admitted if each of its partitions goes on where the group begins. A record whose id is known
+/// with other content then becomes a dead letter, and one that waited while its customer was erased is dropped.
+///
+/// A new key is recorded even if every record of its group is a duplicate. So a key always comes back with the same answer,
+/// or is refused with other content.
+struct Admission {
+    private(set) var entry: OpenedPayments
+    /// The payments of `entry`.
+    private(set) var records: [ProposedRecord] = []
+    /// The positions of the payments that may have overtaken unread records.
+    private(set) var outOfOrder: [Range<Int>] = []
+
+    private enum RecordFate: Equatable {
+        case new, dropped, idReused, referenceReused
+        case duplicateOf(TransactionID)
+
+        var isReuse: Bool { self == .idReused || self == .referenceReused }
+    }
+
+    private enum GroupFate {
+        case answered(GroupOutcome)
+        case admitted([RecordFate], key: LedgerKey?, positions: Range<Int>)
+        case streamed([StreamOrigin], StreamReceipt, positions: Range<Int>)
+    }
+
+    private var fates: [GroupFate] = []
+    private let lookedUp: KnownDuplicates
+    /// The ids, references and keys of the entry so far.
+    private var own = KnownDuplicates()
+    /// As the entry so far leaves them.
+    private var streams: StreamOffsets
+    private var bodies: BodyReader
+    private let sealer: Sealer
+    private let blindIndex: BlindIndex?
+
+    init(
+        _ groups: [ProposedGroup], in state: LedgerState, lookedUp: KnownDuplicates, at time: Int64, sealer: Sealer,
+        judge: Judge
+    ) throws(LedgerError) {
+        entry = OpenedPayments(timeMicroseconds: time)
+        self.lookedUp = lookedUp
+        streams = state.control.streams
+        bodies = state.bodyReader(sealer, at: time, merchantNames: judge.merchantNames)
+        self.sealer = sealer
+        blindIndex = judge.blindIndex
+
+        let count = groups.reduce(0) { $0 + $1.records.count }
+        own.ids.reserveCapacity(count)
+        records.reserveCapacity(count)
+        entry.payments.reserveCapacity(count)
+        entry.events.reserveCapacity(count)
+        bodies.keepBodies(ofPayments: count) {
+            groups.reduce(0) { sum, group in group.records.reduce(sum) { $0 + $1.body.count } }
+        }
+        for (position, group) in groups.enumerated() {
+            let fate =
+                if group.stream == nil {
+                    try admit(request: group, at: position, state)
+                } else {
+                    try admit(streamed: group, at: position, state)
+                }
+            fates.append(fate)
+        }
+        entry.bodies = bodies.opened
+    }
+
+    var hasNews: Bool { !entry.payments.isEmpty || !entry.keys.isEmpty || !entry.ranges.isEmpty }
+
+    // MARK: Groups
+
+    private mutating func admit(
+        request group: ProposedGroup, at position: Int, _ state: LedgerState
+    ) throws(LedgerError) -> GroupFate {
+        let time = entry.timeMicroseconds
+        if let key = group.key, let before = known(key, state),
+            time - before.acceptedAtMicroseconds < IdempotencyKey.lifetimeMicroseconds
+        {
+            guard before.fingerprint == group.keyFingerprint else { return .answered(.keyReused) }
+            return .answered(.duplicateKey(first: before.first, count: before.count))
+        }
+        let fates = group.records.map { admit($0, state) }
+        if let refusal = refuseReuse(in: group, fates) { return .answered(refusal) }
+        let positions = try append(group, fates, at: position)
+        guard let name = group.key else { return .admitted(fates, key: nil, positions: positions) }
+        let key = LedgerKey(
+            key: name, fingerprint: group.keyFingerprint, first: group.records[0].id, count: fates.count)
+        own.keys[name] = KnownKey(
+            first: key.first, count: key.count, fingerprint: key.fingerprint, acceptedAtMicroseconds: time)
+        entry.keys.append((records.count, key))
+        return .admitted(fates, key: key, positions: positions)
+    }
+
+    private mutating func admit(
+        streamed group: ProposedGroup, at position: Int, _ state: LedgerState
+    ) throws(LedgerError) -> GroupFate {
+        var origins = group.origins
+        if let refusal = streams.refusal(of: origins) { return .answered(.streamRefused(refusal)) }
+        let erased = origins.map { state.control.privacy.unread.ends(in: $0.range) }
+        for (index, origin) in origins.enumerated() {
+            origins[index].deadLetters = origin.deadLetters.compactMap {
+                remainder(of: $0, in: origin.range.partition, erased[index])
+            }
+        }
+        var fates: [RecordFate] = []
+        fates.reserveCapacity(group.records.count)
+        var reused = 0
+        for (record, (origin, offset)) in zip(group.records, group.places) {
+            let fate = offset < erased[origin][record.userKey] ?? 0 ? .dropped : admit(record, state)
+            fates.append(fate)
+            guard fate.isReuse else { continue }
+            let held = fate == .idReused ? "\(record.id)" : "its reference"
+            reused += 1
+            origins[origin].deadLetters.append(
+                DeadLetter(
+                    offset: offset, reason: DeadLetter.idReused, detail: "the ledger holds \(held) with other content",
+                    transactionID: record.id, content: record.body))
+        }
+        if group.isRefusedOnReuse, let refusal = refuseReuse(in: group, fates) { return .answered(refusal) }
+        for index in origins.indices {
+            streams.advance(origins[index].range)
+            entry.ranges.append(origins[index].range)
+            if reused > 0 { origins[index].deadLetters.sort { $0.offset < $1.offset } }
+        }
+        let positions = try append(group, fates, at: position)
+        if group.isOutOfOrder { outOfOrder.append(positions) }
+        let receipt = StreamReceipt(
+            nextOffset: origins[0].range.nextOffset, accepted: positions.count,
+            duplicates: fates.count - positions.count - reused,
+            deadLetters: origins.reduce(0) { $0 + $1.deadLetters.count })
+        return .streamed(origins, receipt, positions: positions)
+    }
+
+    /// Forgets all records of a group in which an id or a reference belongs to other content. Nil for other groups.
+    private mutating func refuseReuse(in group: ProposedGroup, _ fates: [RecordFate]) -> GroupOutcome? {
+        guard let conflict = fates.first(where: \.isReuse) else { return nil }
+        for (record, fate) in zip(group.records, fates) where fate == .new {
+            own.ids[record.id] = nil
+            for reference in record.references { own.keys[reference] = nil }
+        }
+        let reused = zip(group.records, fates).filter { $1 == conflict }.map(\.0.id)
+        return conflict == .idReused ? .idReused(reused) : .referenceReused(reused)
+    }
+
+    /// What erasures leave of a letter.
+    ///
+    /// - Parameter erased: see `UnreadErasures.ends`.
+    private func remainder(of letter: DeadLetter, in partition: StreamPartition, _ erased: [UInt64: Int64])
+        -> DeadLetter?
+    {
+        let users = erased.filter { letter.offset < $0.value }.map(\.key)
+        guard !users.isEmpty, let blindIndex else { return letter }
+        if letter.concerns(users, in: partition, sealer, blindIndex) { return nil }
+        return letter.withoutUnownedRecord(in: partition, sealer)
+    }
+
+    /// Adds the group's new records to the entry, and returns their positions there.
+    private mutating func append(
+        _ group: ProposedGroup, _ fates: [RecordFate], at position: Int
+    ) throws(LedgerError) -> Range<Int> {
+        let first = records.count
+        for (record, fate) in zip(group.records, fates) where fate == .new {
+            entry.events.append(try bodies.event(record.id, record.userKey, record.body, group: position))
+            entry.payments.append(record.indexed)
+            records.append(record)
+        }
+        return first..<records.count
+    }
+
+    // MARK: Records
+
+    /// Remembers the record if it is new.
+    private mutating func admit(_ record: ProposedRecord, _ state: LedgerState) -> RecordFate {
+        if let fingerprint = own.ids[record.id] ?? state.fingerprint(of: record.id) ?? lookedUp.ids[record.id] {
+            return fingerprint == record.fingerprint ? .dropped : .idReused
+        }
+        for reference in record.references {
+            guard let before = known(reference, state) else { continue }
+            return before.fingerprint == record.fingerprint ? .duplicateOf(before.first) : .referenceReused
+        }
+        own.ids[record.id] = record.fingerprint
+        for reference in record.references {
+            own.keys[reference] = KnownKey(
+                first: record.id, count: 1, fingerprint: record.fingerprint, acceptedAtMicroseconds: 0)
+        }
+        return .new
+    }
+
+    private func known(_ key: IdempotencyKey, _ state: LedgerState) -> KnownKey? {
+        own.keys[key] ?? state.knownKey(key) ?? lookedUp.keys[key]
+    }
+
+    // MARK: Results
+
+    /// What the log holds.
+    ///
+    /// - Parameter decided: `records` with their decisions.
+    func groups(with decided: [LedgerRecord]) -> [LedgerGroup] {
+        var news: [LedgerGroup] = []
+        for fate in fates {
+            switch fate {
+            case .answered: break
+            case .admitted(_, let key, let positions):
+                guard key != nil || !positions.isEmpty else { break }
+                news.append(LedgerGroup(key: key, records: Array(decided[positions])))
+            case .streamed(let origins, _, let positions):
+                for (index, origin) in origins.enumerated() {
+                    let records = index == 0 ? Array(decided[positions]) : []
+                    news.append(LedgerGroup(source: origin.range, records: records, deadLetters: origin.deadLetters))
+                }
+            }
+        }
+        return news
+    }
+
+    /// The answer to each group.
+    ///
+    /// - Parameter judged: one for each of `records`.
+    func outcomes(with judged: [Judge.Judged]) -> [GroupOutcome] {
+        fates.map { fate -> GroupOutcome in
+            switch fate {
+            case .answered(let outcome): return outcome
+            case .streamed(_, let receipt, _): return .streamed(receipt)
+            case .admitted(let fates, _, let positions):
+                var decisions = judged[positions]
+                return .accepted(
+                    fates.map { fate -> RecordOutcome in
+                        switch fate {
+                        case .new: .accepted(decisions.removeFirst().decision)
+                        case .duplicateOf(let id): .duplicateOf(id)
+                        case .dropped, .idReused, .referenceReused: .duplicate
+                        }
+                    })
+            }
+        }
+    }
+}

@@ -1,0 +1,38 @@
+import Detection
+
+/// Where the decisions about an entry's payments come from.
+///
+/// The leader makes them with `Scoring`, and for that it reads the features of each payment before it counts it. Every other
+/// node finds them in the entry, and only counts. Both must leave the same profiles, counters and budgets.
+protocol Decisions {
+    var models: JudgingModels { get }
+
+    /// Counts the entry's next payment in the profiles and counters.
+    mutating func add(paymentAt position: Int, of entry: OpenedPayments, to state: inout LedgerState)
+
+    /// Returns an import's label with the decision about its payment, which the profiles have by then.
+    mutating func complete(_ label: OpenedLabel, in state: inout LedgerState) -> OpenedLabel
+
+    /// Brings the alert budgets up to date, and returns all payments with their decisions.
+    mutating func finish(_ entry: OpenedPayments, in state: inout LedgerState) -> [LedgerRecord]
+}
+
+/// The decisions of a committed entry.
+struct RecordedDecisions: Decisions {
+    let records: [LedgerRecord]
+    let models: JudgingModels
+
+    func add(paymentAt position: Int, of entry: OpenedPayments, to state: inout LedgerState) {
+        state.profiles.fold(entry.events[position], records[position].token, records[position].ruling)
+        state.profiles.counters.fold(entry.events[position], records[position].ruling)
+    }
+
+    func complete(_ label: OpenedLabel, in state: inout LedgerState) -> OpenedLabel { label }
+
+    func finish(_ entry: OpenedPayments, in state: inout LedgerState) -> [LedgerRecord] {
+        let ownTimes = entry.isImport ? records.indices.compactMap(entry.ownTime) : []
+        let terms = state.control.registry.alertTerms(at: entry.timeMicroseconds, ownTimes: ownTimes)
+        state.control.budgets.note(records, entry.events, by: models, terms)
+        return records
+    }
+}

@@ -1,0 +1,75 @@
+import Basics
+import Detection
+import Raft
+import Security
+
+/// An entry of payments or of an import, with its bodies decrypted and without its decisions.
+struct OpenedPayments {
+    let timeMicroseconds: Int64
+    var isImport = false
+    var payments: [IndexedPayment] = []
+    /// One for each payment.
+    var events: [PaymentEvent] = []
+    /// The new Idempotency-Keys, each with the number of payments that come before it.
+    var keys: [(after: Int, key: LedgerKey)] = []
+    /// How far the entry takes the partitions of Kafka.
+    var ranges: [StreamRange] = []
+    /// An import's labels, each with the number of payments that come before it.
+    var labels: [(after: Int, label: OpenedLabel)] = []
+    /// For the `BodyHandover`.
+    var bodies: OpenedBodies?
+
+    /// When an imported payment counts as accepted. Nil for a live one, which has the entry's time.
+    func ownTime(ofPaymentAt position: Int) -> Int64? {
+        guard isImport else { return nil }
+        return LedgerImport.acceptance(of: payments[position].occurredAtMicroseconds, at: timeMicroseconds)
+    }
+}
+
+/// What a follower does with a committed entry before it applies it.
+extension LedgerState {
+    func open(_ groups: [LedgerGroup], at time: Int64, _ sealer: Sealer) throws(LedgerError) -> OpenedPayments {
+        var entry = OpenedPayments(timeMicroseconds: time)
+        let count = groups.reduce(0) { $0 + $1.records.count }
+        entry.payments.reserveCapacity(count)
+        for group in groups {
+            for record in group.records { entry.payments.append(record.indexed) }
+            if let key = group.key { entry.keys.append((entry.payments.count, key)) }
+            if let range = group.source { entry.ranges.append(range) }
+        }
+        var reader = bodyReader(sealer, at: time)
+        reader.keepBodies(ofPayments: count) {
+            groups.reduce(0) { sum, group in group.records.reduce(sum) { $0 + $1.body.count } }
+        }
+        entry.events = try reader.read(groups)
+        entry.bodies = reader.opened
+        return entry
+    }
+
+    func open(_ batch: LedgerImport, at time: Int64, _ sealer: Sealer) throws(LedgerError) -> OpenedPayments {
+        var entry = OpenedPayments(timeMicroseconds: time, isImport: true, payments: batch.records.map(\.indexed))
+        entry.events = try bodyReader(sealer, at: time).events(of: [LedgerGroup(key: nil, records: batch.records)])
+        let labels = try open(batch.labels.map(\.label), at: time, sealer)
+        entry.labels = zip(batch.labels, labels).map { (after: $0.after, label: $1) }
+        return entry
+    }
+
+    /// Throws if the entry repeats an id, or leaves a gap in a partition. Only a faulty leader makes such an entry.
+    mutating func checkIsNew(_ entry: OpenedPayments, at index: LogIndex) throws(LedgerError) {
+        var streams = control.streams
+        for range in entry.ranges {
+            if let refusal = streams.refusal(of: range) {
+                throw .streamOutOfPlace(index: index, partition: range.partition, refusal)
+            }
+            streams.advance(range)
+        }
+        prefetch(entry.payments)
+        if entry.isImport, mayRestoreDeleted { return }
+        var seen = Set<TransactionID>(minimumCapacity: entry.payments.count)
+        for payment in entry.payments {
+            guard fingerprint(of: payment.id) == nil, seen.insert(payment.id).inserted else {
+                throw .repeatedID(index: index, id: payment.id)
+            }
+        }
+    }
+}

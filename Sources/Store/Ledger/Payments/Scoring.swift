@@ -1,0 +1,93 @@
+import Basics
+import Detection
+
+/// The leader's decisions about the payments of one entry.
+///
+/// Each payment must be judged by all before it, but judging many together costs less. So it counts the payments one by
+/// one, and lets them wait for the judge until the next one would depend on one of their decisions.
+struct Scoring: Decisions {
+    private let judge: Judge
+    private let proposed: [ProposedRecord]
+    private let time: Int64
+    private var mode: Ruling.Mode
+    /// For an import, the mode of each payment.
+    var ownModes: [Ruling.Mode]?
+    /// The payments that may have overtaken earlier ones, which still wait in a stream.
+    var outOfOrder: [Range<Int>] = []
+
+    // What the payments that wait for the judge need afterwards.
+    private var ownTimes: [Int64] = []
+    private var lessons = Lessons()
+    private var undecided = UndecidedEvents()
+
+    private var tokens: [Token] = []
+    /// In the order of the entry's payments.
+    private(set) var judged: [Judge.Judged] = []
+
+    init(_ proposed: [ProposedRecord], by judge: Judge, at time: Int64, mode: Ruling.Mode) {
+        self.judge = judge
+        self.proposed = proposed
+        self.time = time
+        self.mode = mode
+    }
+
+    var models: JudgingModels { judge.models }
+
+    mutating func add(paymentAt position: Int, of entry: OpenedPayments, to state: inout LedgerState) {
+        let event = entry.events[position]
+        if let own = ownModes?[position], own != mode {
+            judgeWaiting(&state)
+            mode = own
+        }
+        judgeWaiting(ifNeededBy: event, &state)
+        let isOutOfOrder = outOfOrder.contains { $0 ~= position }
+        let token = state.profiles.stage(event) { observation, history in
+            guard isOutOfOrder else { return judge.stage(event, observation, history: history) }
+            var marked = observation
+            marked.counts.isOutOfOrder = true
+            judge.stage(event, marked, history: history)
+        }
+        state.profiles.foldAttempt(event, token, &lessons)
+        tokens.append(token)
+        if let ownTime = entry.ownTime(ofPaymentAt: position) { ownTimes.append(ownTime) }
+        undecided.append(event, in: state.profiles.counters)
+    }
+
+    mutating func complete(_ opened: OpenedLabel, in state: inout LedgerState) -> OpenedLabel {
+        guard let event = opened.event else { return opened }
+        judgeWaiting(ifNeededBy: event.payment, &state)
+        guard let position = opened.undecidedPayment else { return opened }
+        if position >= judged.count { judgeWaiting(&state) }
+        let label = state.label(opened.label, about: KnownPayment(record(at: position), models))
+        return OpenedLabel(label: label, event: event.with(label.progress))
+    }
+
+    mutating func finish(_ entry: OpenedPayments, in state: inout LedgerState) -> [LedgerRecord] {
+        judgeWaiting(&state)
+        return proposed.indices.map { record(at: $0) }
+    }
+
+    private func record(at position: Int) -> LedgerRecord {
+        LedgerRecord(
+            proposed[position], judged[position].decision, token: tokens[position], scores: judged[position].scores)
+    }
+
+    /// Brings the profiles and counters of this event up to date.
+    private mutating func judgeWaiting(ifNeededBy event: PaymentEvent, _ state: inout LedgerState) {
+        if lessons.areDue(before: event, in: state.profiles)
+            || undecided.areDue(before: event, in: state.profiles.counters)
+        {
+            judgeWaiting(&state)
+        }
+    }
+
+    private mutating func judgeWaiting(_ state: inout LedgerState) {
+        let terms = state.control.registry.alertTerms(at: time, ownTimes: ownTimes)
+        let latest = judge.judgeStaged(&state.control.budgets, terms, mode: mode)
+        let rulings = latest.map(\.decision.ruling)
+        state.profiles.learn(&lessons, rulings)
+        undecided.count(rulings, in: &state.profiles.counters)
+        judged += latest
+        ownTimes = []
+    }
+}
