@@ -152,6 +152,16 @@ import Testing
         #expect(error?.description.contains("capacity of 4, configured are 6") == true)
     }
 
+    @Test func `applies an old leader's entry that repeats an id which its own payments push out of memory`() throws {
+        var follower = LedgerState(configuration: LedgerConfiguration(transactionIDs: 4))
+        for (number, ids) in [[1, 2, 3], [4, 5, 1]].enumerated() {
+            var leader = LedgerState()
+            let command = try #require(try ledger.take([ledger.group(ids: ids)], &leader).command)
+            try follower.apply(command, at: LogIndex(UInt64(number + 1)), sealer: ledger.sealer)
+        }
+        #expect(follower.transactionCount == 6)
+    }
+
     @Test func anEntryThatCannotBeFoldedChangesNothing() throws {
         var leader = LedgerState()
         var follower = LedgerState()
