@@ -11,12 +11,12 @@ package struct JobRunner: Sendable {
     package struct Failure: Sendable, Equatable {
         /// The latest error.
         package let reason: String
-        /// No step has succeeded from then on.
+        /// The first error after the last step that succeeded.
         package let since: ContinuousClock.Instant
     }
 
     package struct Intervals: Sendable {
-        /// The rest after an error, beyond the time that the failed step took.
+        /// The rest after an error, beyond the time that the failed step took, up to a minute of that.
         package var retry = Duration.seconds(1)
         /// The work that an election may cost a job with a bookmark.
         package var bookmark = Duration.seconds(5)
@@ -106,8 +106,8 @@ package struct JobRunner: Sendable {
         if failure?.reason != reason {
             coordinator.logger.warning("a background job waits", metadata: ["job": "\(name)", "reason": "\(reason)"])
         }
-        failure = Failure(reason: reason, since: failure?.since ?? start)
+        failure = Failure(reason: reason, since: failure?.since ?? .now)
         // A job that runs into a time limit must leave time for those that take turns with it.
-        nextAttempt = .now + intervals.retry + (.now - start)
+        nextAttempt = .now + intervals.retry + min(.now - start, .seconds(60))
     }
 }
