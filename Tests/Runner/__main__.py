@@ -42,7 +42,7 @@ def parse_options() -> argparse.Namespace:
         speeds.add_argument(f"--{speed}", dest="speed", action="store_const", const=speed, default="usual", help=text)
     parser.add_argument("--lint", action="store_true", help="also check warnings, format, scripts and deployment files")
     parser.add_argument("--only", action="append", default=[], choices=NAMES, help="only this step; may be repeated")
-    parser.add_argument("-k", dest="word", default="", help="with --only: only the tests whose names have this text")
+    parser.add_argument("-k", dest="word", default="", help="with one --only: only its tests or parts with this text")
     parser.add_argument("--seed", type=int, help="of all random inputs and faults; default: from the commit")
     parser.add_argument("--keep-going", action="store_true", help="begin further steps after a failure")
     options = parser.parse_args()
@@ -114,7 +114,7 @@ def record_units(plan: Plan, schedule: Schedule, changes: Changes) -> None:
         groups = [group for group in plan.unit_groups if verdicts.get(f"unit {group.name}") == verdict]
         return {target for group in groups for target in group.targets}
 
-    changes.record(passed=targets("passed") - targets(None), failed=targets("failed"))
+    changes.record(passed=targets("passed") - targets(None) - targets("halted"), failed=targets("failed"))
 
 
 def main() -> int:
@@ -152,6 +152,8 @@ def main() -> int:
     if progress and not schedule.has_failed:
         progress.finish()
     print(f"\n{report.table(schedule.outcomes, time.monotonic() - began, schedule.repetitions)}")
+    if schedule.interrupted.is_set():
+        sys.exit("the run was interrupted")
     if not schedule.has_failed and set(options.only) - {one.step.name.split()[0] for one in schedule.outcomes}:
         sys.exit("no test is selected")
     return int(schedule.has_failed)

@@ -30,7 +30,8 @@ def details(outcome: Outcome, options: list[str]) -> str:
 
 
 def table(outcomes: list[Outcome], seconds: float, repetitions: int) -> str:
-    width = max(len(outcome.step.name) for outcome in outcomes)
+    total = "All, side by side"
+    width = max(len(name) for name in (total, *(outcome.step.name for outcome in outcomes)))
     lines = [f"{'Step':{width}}  Seconds  Tests  Result  Left out"]
     for outcome in outcomes:
         reasons = Counter(reason for _, reason in outcome.findings.skipped)
@@ -38,7 +39,7 @@ def table(outcomes: list[Outcome], seconds: float, repetitions: int) -> str:
         remarks += ["(passed in an earlier run)"] * outcome.is_earlier
         cells = f"{outcome.seconds:7.0f}  {outcome.findings.passed or '':5}  {outcome.verdict:6}"
         lines.append(f"{outcome.step.name:{width}}  {cells}  {'; '.join(remarks)}".rstrip())
-    lines.append(f"{'All, side by side':{width}}  {seconds:7.0f}  Late scenarios that were repeated: {repetitions}")
+    lines.append(f"{total:{width}}  {seconds:7.0f}  Late scenarios that were repeated: {repetitions}")
     passed = sum(outcome.findings.passed for outcome in outcomes)
     failed = sum(len(set(outcome.findings.failed)) or 1 for outcome in outcomes if outcome.verdict == "failed")
     left_out = sum(len(outcome.findings.skipped) for outcome in outcomes)

@@ -28,6 +28,8 @@ class Schedule:
     outcomes: list[Outcome] = field(default_factory=list)
     repetitions: int = 0
     interrupted: threading.Event = field(default_factory=threading.Event)
+    # The names of the steps that run now.
+    running: set[str] = field(default_factory=set)
 
     @property
     def has_failed(self) -> bool:
@@ -43,7 +45,8 @@ class Schedule:
             futures = [threads.submit(self._run_chain, chain) for chain in chains]
             began = time.monotonic()
             while wait(futures, timeout=60).not_done:
-                print(f"        at work for {time.monotonic() - began:.0f} s; the logs are in {self.logs}", flush=True)
+                names = ", ".join(sorted(self.running))
+                print(f"        at work for {time.monotonic() - began:.0f} s: {names} ({self.logs})", flush=True)
         for future in futures:
             future.result()
 
@@ -58,7 +61,9 @@ class Schedule:
     def _run_step(self, step: Step, may_be_late: bool) -> Outcome:
         log = self.logs / (re.sub(r"[^\w.]+", "-", step.name)[:200] + ".log")
         earlier = self.progress.outcome(step, log) if self.progress else None
+        self.running.add(step.name)
         outcome = earlier or execute(step, log, self.interrupted.is_set)
+        self.running.discard(step.name)
         undeclared = [(test, reason) for test, reason in outcome.findings.skipped if reason not in self.declared]
         with log.open("a") as output:
             for test, reason in undeclared:
@@ -69,7 +74,9 @@ class Schedule:
         if self.progress:
             self.progress.record(outcome)
         text = report.progress(outcome)
-        print(text if outcome.verdict == "passed" else f"{text}\n{report.details(outcome, self.options)}", flush=True)
+        if outcome.verdict in ("failed", "late"):
+            text += f"\n{report.details(outcome, self.options)}"
+        print(text, flush=True)
         return outcome
 
     def repeat_late_steps(self) -> None:

@@ -15,7 +15,7 @@ from typing import Literal
 
 REPOSITORY = Path(__file__).resolve().parents[2]
 # Only a fault scenario can be late: nothing was wrong, but a busy machine missed a time limit or gave too little load.
-Verdict = Literal["passed", "failed", "late"]
+Verdict = Literal["passed", "failed", "late", "halted"]
 
 
 @dataclass
@@ -109,6 +109,9 @@ def execute(step: Step, log: Path, is_interrupted: Callable[[], bool]) -> Outcom
         process.wait()
         if status != 0 and step.clean_up:
             subprocess.run(list(map(str, step.clean_up)), stdout=output, stderr=output, cwd=REPOSITORY, check=False)
+    if status != 0 and is_interrupted():
+        # Its tests that had not ended have not failed.
+        return Outcome(step, "halted", time.monotonic() - began, Findings(), log)
     findings = step.read(log)
     verdict: Verdict = "failed"
     if not findings.failed:

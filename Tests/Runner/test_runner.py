@@ -5,6 +5,7 @@ import random
 import sys
 import tempfile
 import textwrap
+import threading
 import unittest
 from contextlib import redirect_stdout
 from io import StringIO
@@ -99,6 +100,14 @@ class Verdicts(RunnerTest):
         printed, _ = self.run_area("self.skipTest('needs promtool')")
         self.assertTrue(self.schedule.has_failed)
         self.assertIn("not declared or not true: needs promtool", printed)
+
+    def test_an_interrupted_step_has_not_failed_but_the_run_has(self):
+        interrupt = threading.Timer(0.5, self.schedule.interrupted.set)
+        interrupt.start()
+        self.run_steps(Step("first", ["sleep", "3600"]))
+        interrupt.join()
+        self.assertNotIn("failed", [one.verdict for one in self.schedule.outcomes])
+        self.assertTrue(self.schedule.has_failed)
 
     def test_no_step_begins_after_a_failure(self):
         self.run_steps(Step("first", ["false"]), Step("second", ["true"]))

@@ -20,6 +20,8 @@ public final class PostgresInstance: Sendable {
                 "fsync = on", "shared_buffers = 32MB", "max_connections = 60", "max_wal_size = 1GB",
                 // After a crash: one call for the file system instead of one for each file.
                 "recovery_init_sync_method = syncfs", "log_min_messages = fatal", "autovacuum_naptime = 5s",
+                // In its own directory, so that a killed server leaves no shared memory behind.
+                "dynamic_shared_memory_type = mmap",
             ] + settings
         let path = "\(directory)/data/postgresql.conf"
         let before = try String(contentsOfFile: path, encoding: .utf8)
