@@ -244,10 +244,16 @@ let package = Package(
                 .product(name: "NIOPosix", package: "swift-nio"),
                 .product(name: "NIOSSL", package: "swift-nio-ssl"),
             ]),
+        // Reads what unsupported versions have stored.
+        .module(
+            "Store/Conversion",
+            ["LedgerStore", "Ledger", "Replica", "RaftLog", "Raft", "Detection", "Postgres", "Security", "Basics"],
+            optimised: .never),
         .module(
             "Store/Backup",
             [
-                "API", "HTTPSClient", "LedgerStore", "Ledger", "RaftLog", "Raft", "Security", "DiskStore", "Basics",
+                "API", "Conversion", "Postgres", "HTTPSClient", "LedgerStore", "Ledger", "RaftLog", "Raft", "Security",
+                "DiskStore", "Basics",
                 "Detection", logging,
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),
@@ -281,7 +287,8 @@ let package = Package(
             "Server/Node",
             [
                 "API", "Gateway", "Deliveries", "KafkaIngest", "Kafka", "Services", "Coordinator", "LedgerStore",
-                "Ledger", "StateTransfer", "CVersion", "CCrashReport", "Backup", "Replica", "Identity", "RaftLog",
+                "Ledger", "StateTransfer", "CVersion", "CCrashReport", "Backup", "Conversion", "Replica", "Identity",
+                "RaftLog",
                 "HTTPSClient", "Postgres", "PeerTransport", "EventLoop", "Raft", "DiskStore", "Basics", "Detection",
                 "Security", "PaymentTables", "Tables", "CMaxMind",
                 logging, metrics,
@@ -468,7 +475,7 @@ let package = Package(
             "Server/Node",
             [
                 "API", "Basics", "Gateway", "Deliveries", "Kafka", "KafkaIngest", "Raft", "RaftLog", "Replica",
-                "Backup", "LedgerStore", "Ledger", "Detection", "PeerTransport", "PaymentTables", logging,
+                "Backup", "Conversion", "LedgerStore", "Ledger", "Detection", "PeerTransport", "PaymentTables", logging,
             ]),
         .tests("Store/Backup", ["Security", "Basics"]),
         .tests("Base/Security", ["Basics", "COpenSSL"]),
@@ -493,7 +500,7 @@ let package = Package(
             "Store/LedgerStore",
             [
                 "API", "Ledger", "Detection", "Postgres", "PostgresFixture", "LedgerFixture", "ModelFixture", "Raft",
-                "Backup", "RaftLog", "Security", "Basics", "LedgerSimulator", "RaftSimulator", logging,
+                "Backup", "Conversion", "RaftLog", "Security", "Basics", "LedgerSimulator", "RaftSimulator", logging,
             ]),
         // Waiting for conditions, seeds, and directories.
         .support("TestSupport"),

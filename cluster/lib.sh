@@ -114,12 +114,25 @@ runs_with() {
     return 1
 }
 
+# A node that restarts itself keeps its process, but has no command line for a moment. So has a process that is ending.
+await_command_line() {
+    local word tries
+    for ((tries = 0; tries < 200; tries++)); do
+        { read -r -d '' word <"/proc/$1/cmdline"; } 2>/dev/null && [[ -n $word ]] && return
+        is_alive "$1" || has_threads "$1" || return 0
+        pause 0.01
+    done
+}
+
+has_threads() { grep -qsE '^Threads:\s+([2-9]|[0-9]{2})' "/proc/$1/status"; }
+
 # Sets PID to the process of a pid file if it runs with that word, else to nothing.
 # shellcheck disable=SC2034 # for the scripts
 find_process() {
     PID=
     local number=
     [[ -r $1 ]] && read -r number <"$1" || return 1
+    await_command_line "$number"
     if is_alive "$number" && runs_with "$number" "$2"; then
         PID=$number
         return 0
@@ -166,7 +179,7 @@ await_program() {
 wait_gone() {
     local end=$((SECONDS + $2))
     # A thread that waits for the disk outlives the main one, and keeps the ports.
-    while is_alive "$1" || grep -qsE '^Threads:\s+([2-9]|[0-9]{2})' "/proc/$1/status"; do
+    while is_alive "$1" || has_threads "$1"; do
         ((SECONDS < end)) || return 1
         pause 0.02
     done
@@ -287,7 +300,7 @@ is_ready() {
 
 # Waits until these nodes are ready, and says so.
 wait_ready() {
-    local number began=$SECONDS end=$((SECONDS + 120)) said=$SECONDS
+    local number last began=$SECONDS end=$((SECONDS + 120)) said=$SECONDS
     for number in "$@"; do
         until is_ready "$number"; do
             if ! find_node "$number"; then
@@ -301,6 +314,10 @@ wait_ready() {
             if ((SECONDS - said >= 5)); then
                 said=$SECONDS
                 say "  still waiting for node $number ($((SECONDS - began)) s)"
+                # A conversion takes as long as its payments need, and reports every few seconds.
+                last=$(tail -n 5 "$(node_directory "$number")/log" | grep -E 'converts its data|must be converted' | tail -n 1) || true
+                [[ -z $last ]] || say "  $last"
+                [[ $last != *'converts its data'* ]] || end=$((SECONDS + 120))
             fi
             pause 0.1
         done
@@ -308,8 +325,7 @@ wait_ready() {
     done
 }
 
-# A new cluster begins with the formats of 0.1, and takes those of its program when all founders have met. Until then it
-# refuses what needs them. Waits until these nodes have seen that.
+# Waits until these nodes of a new cluster have its version. A node of 0.4.0 is ready before that.
 wait_version() {
     local number status end=$((SECONDS + 60))
     for number in "$@"; do

@@ -5,7 +5,6 @@ from __future__ import annotations
 import random
 import re
 import subprocess
-import sys
 from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
@@ -61,30 +60,19 @@ def disasters(run: Run) -> Step:
     return Step("faults disasters", command, environment)
 
 
-def _recall(run: Run) -> Step:
-    """It needs the program of 0.3.0."""
-    environment = run.environment() | {
-        "PYTHONPATH": str(REPOSITORY / "Tests/System/harness"),
-        "REDOUBT_TEST_PORT_OFFSET": run.ports("recall"),
-        "REDOUBT_TEST_RELEASED": str(released_program("0.3.0")),
-    }
-    command = [sys.executable, "Tests/Runner/area.py", "Tests/System/upgrades"]
-    return Step("upgrades 0.3.0 recall", command, environment)
-
-
 def upgrades(run: Run) -> Iterator[Chain]:
-    """With --full, or for a release that is named, its build and the upgrade from it. Else the last release's."""
-    builds = run.speed == "full" or bool(run.word)
-    for version in [one for one in RELEASES if run.word in one] if builds else RELEASES[-1:]:
-        released = released_program(version)
-        length: list[object] = ["--rounds", 2] if run.speed == "full" else ["--short"]
-        words = ["upgrade", "--from", released, *length]
-        upgrade = _chaos(run, f"upgrades {version}", UPGRADE_WORLD, words, is_loopback=True)
-        if builds:
-            build = Step(f"upgrades {version} build", ["chaos/released", version], limit_minutes=60, prepares=True)
-            yield [build, upgrade, *[_recall(run)] * (version == "0.3.0")]
-        else:
-            yield [upgrade if released.exists() else replace(upgrade, lack=NEEDS_RELEASE)]
+    """The upgrade from the last release. With --full, or if that release is named, its build comes first."""
+    version = RELEASES[-1]
+    if run.word not in version:
+        return
+    released = released_program(version)
+    length: list[object] = ["--rounds", 2] if run.speed == "full" else ["--short"]
+    words = ["upgrade", "--from", released, *length]
+    upgrade = _chaos(run, f"upgrades {version}", UPGRADE_WORLD, words, is_loopback=True)
+    if run.speed == "full" or run.word:
+        yield [Step(f"upgrades {version} build", ["chaos/released", version], limit_minutes=60, prepares=True), upgrade]
+    else:
+        yield [upgrade if released.exists() else replace(upgrade, lack=NEEDS_RELEASE)]
 
 
 def chaos_is_late(status: int, log: Path) -> bool:

@@ -9,7 +9,6 @@
 // POST /cases/{id}/review answers with a CaseReviewAnswer, or with 409 `alert-changed`.
 //     {"action": "assign" | "confirm" | "dismiss" | "reopen", "assignee", "note", "alerts": scope.alerts or some of them,
 //      "payments": scope.payments, some of them, or absent}
-// All four answer 409 `upgrade-not-finished` before version 0.3.
 
 /// Alerts that belong together and have the same state.
 public struct CaseSummary: Codable, Equatable, Sendable {

@@ -12,6 +12,13 @@ public enum ClusterVersion: UInt8, ByteCodable, CaseIterable, Comparable, Sendab
 
     /// That of this program.
     public static let latest = allCases[allCases.count - 1]
+    /// The release before it. The program computes only as these two, and the module `Conversion` reads all older data.
+    public static let previous = allCases[allCases.count - 2]
+    /// What a log implies until an entry names a version. The first entry of a new cluster does.
+    public static let initial = allCases[0]
+
+    /// Whether the program computes as this version.
+    public var isSupported: Bool { self >= Self.previous }
 
     public enum Format: CaseIterable, Sendable {
         case log, command, state, checkpoint, snapshot, schema, peers, model, kafkaEnvelope, sealedBody, backup

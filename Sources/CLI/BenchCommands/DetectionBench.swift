@@ -116,7 +116,7 @@ struct DetectionBench {
             let start = (BenchClock.processor(), BenchClock.wall())
             for (position, event) in events.enumerated() {
                 profiles.prefetch(events, from: position)
-                if position.isMultiple(of: Self.batchSize) || lessons.areDue(before: event, in: profiles) { decide() }
+                if position.isMultiple(of: Self.batchSize) || lessons.areDue(before: event) { decide() }
                 let token = profiles.stage(event) { detector.stage(event, $0, history: $1) }
                 profiles.foldAttempt(event, token, &lessons)
             }

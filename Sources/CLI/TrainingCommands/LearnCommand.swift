@@ -51,10 +51,8 @@ struct LearnCommand: AsyncParsableCommand {
         options.trainer.usesAllProcessors = false
         options.presumedDays = source.trainingOptions.presumedAfterDays
         let learner = Learner(options, limit: registry.alertLimit)
-        // These need no look at the payments, which takes long.
-        let upgrade = registry.version < .v0_4 ? "training waits for `redoubt cluster upgrade finish`" : nil
         let shortage = models.shadow == nil ? learner.shortage(ofFrauds: source.fraudCount) : nil
-        if let reason = upgrade ?? models.obstacle ?? shortage {
+        if let reason = models.obstacle ?? shortage {
             answer.detail = reason
             return answer
         }

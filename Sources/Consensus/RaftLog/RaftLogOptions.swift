@@ -13,7 +13,7 @@ public struct RaftLogOptions: Sendable {
     /// Bound on the payload bytes of recent entries kept in memory. Entries that are not yet durable stay above it.
     public var cacheBytes: Int
     /// Of the cluster, where the log is to be made. See `RaftLog.upgrade`.
-    public var firstVersion = ClusterVersion.v0_1
+    public var firstVersion = ClusterVersion.previous
     /// How often a segment that could not be made is tried again. At least 1.
     public var segmentRetryMilliseconds = 1000
     public var logger: Logger

@@ -5,7 +5,7 @@ public enum Decision: UInt8, Sendable, CaseIterable {
     case approve = 0
     case review = 1
     case block = 2
-    /// Ask for 3-D Secure or a second factor. Only a rule decides it, from version 0.3 on.
+    /// Ask for 3-D Secure or a second factor. Only a rule decides it.
     case challenge = 3
 
     /// Whether analysts get the payment.

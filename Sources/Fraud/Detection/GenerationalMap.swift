@@ -1,4 +1,4 @@
-public import Basics
+import Basics
 
 /// A dictionary of limited size. Evictions depend only on the sequence of writes, so equal writes give equal content on
 /// every node.
@@ -66,19 +66,6 @@ public struct GenerationalMap<Key: MapKey, Value: Sendable>: Sendable {
         return .rotated(dropped: dropped)
     }
 
-    /// Changes the current value (or `initial`) like `set`, but in place and without undo.
-    @inlinable
-    public mutating func update(_ key: Key, default initial: @autoclosure () -> Value, _ body: (inout Value) -> Void) {
-        if let position = young.find(key).position {
-            body(&young.values[position])
-            return
-        }
-        var value = old[key] ?? initial()
-        body(&value)
-        if young.count == generationCapacity { rotate() }
-        young.append(key, value)
-    }
-
     /// Reverts the latest `set` that was not reverted yet; `undo` is its result.
     @inlinable
     public mutating func undo(_ undo: Undo) {
@@ -101,87 +88,5 @@ public struct GenerationalMap<Key: MapKey, Value: Sendable>: Sendable {
         old = young
         // It will become full as well. Growing step by step would delay some writes.
         young = Generation(reserving: generationCapacity)
-    }
-}
-
-extension GenerationalMap where Key: ByteCodable, Value: ByteCodable {
-    /// Both generations in the order of insertion. Equal maps have equal bytes. `progress` is called after each entry
-    /// with the size of the writer's content.
-    @inlinable
-    public func encode(into writer: inout ByteWriter, progress: (Int) -> Void = { _ in }) {
-        for generation in [young, old] {
-            writer.write(UInt32(generation.count))
-            for position in 0..<generation.count {
-                generation.keys[position].encode(into: &writer)
-                generation.values[position].encode(into: &writer)
-                progress(writer.count)
-            }
-        }
-    }
-
-    /// Decodes the result of `encode` for the same capacity.
-    @inlinable
-    public init(capacity: Int, from reader: inout ByteReader) throws(MalformedBytes) {
-        self.init(capacity: capacity)
-        for isYoung in [true, false] {
-            let start = reader.offset
-            let count = try reader.readCount(elementsOfAtLeast: Key.minimumByteCount + Value.minimumByteCount)
-            guard count <= generationCapacity else {
-                throw MalformedBytes(
-                    offset: start, reason: "\(count) entries, at most \(generationCapacity) configured")
-            }
-            var generation = Generation<Key, Value>(reserving: count)
-            for _ in 0..<count {
-                let key = try Key(from: &reader)
-                guard generation.find(key).position == nil else {
-                    throw MalformedBytes(offset: start, reason: "a key appears twice in one generation")
-                }
-                generation.append(key, try Value(from: &reader))
-            }
-            if isYoung { young = generation } else { old = generation }
-        }
-    }
-}
-
-extension GenerationalMap {
-    /// Completes the key's latest write, in whichever generation that is by now.
-    mutating func amend(_ key: Key, _ body: (inout Value) -> Void) {
-        if let position = young.find(key).position {
-            body(&young.values[position])
-        } else if let position = old.find(key).position {
-            body(&old.values[position])
-        }
-    }
-
-    /// The old generation first, so a key's present value comes last.
-    package func forEachWrite(_ body: (Key, Value) -> Void) {
-        for generation in [old, young] {
-            for (key, value) in zip(generation.keys, generation.values) { body(key, value) }
-        }
-    }
-
-    /// Changes all values, and removes those for which `stays` is false.
-    mutating func keep(where stays: (inout Value) -> Bool) {
-        func rest(of generation: Generation<Key, Value>) -> Generation<Key, Value> {
-            var rest = Generation<Key, Value>(reserving: generation.count)
-            for (key, var value) in zip(generation.keys, generation.values) {
-                if stays(&value) { rest.append(key, value) }
-            }
-            return rest
-        }
-        (young, old) = (rest(of: young), rest(of: old))
-    }
-
-    /// Keeps the order of the other entries. O(n) if the map has one of the keys.
-    mutating func remove(_ keys: [Key]) {
-        func without(_ generation: Generation<Key, Value>) -> Generation<Key, Value> {
-            guard keys.contains(where: { generation[$0] != nil }) else { return generation }
-            var rest = Generation<Key, Value>(reserving: generation.count)
-            for (key, value) in zip(generation.keys, generation.values) where !keys.contains(key) {
-                rest.append(key, value)
-            }
-            return rest
-        }
-        (young, old) = (without(young), without(old))
     }
 }

@@ -110,3 +110,11 @@ extension Ruling: RawRepresentable {
         bits = rawValue & ~3
     }
 }
+
+extension Decision {
+    /// What the decision amounts to with an outcome that was reported later.
+    public func course(after outcome: PaymentOutcome?) -> Decision {
+        if outcome == .declined { return .block }
+        return self == .challenge && outcome == .authorised ? .approve : self
+    }
+}

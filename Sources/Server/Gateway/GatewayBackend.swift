@@ -1,5 +1,5 @@
 public import API
-public import Basics
+import Basics
 public import Coordinator
 public import Deliveries
 import Detection
@@ -99,9 +99,6 @@ public protocol LedgerBackend: Sendable {
         _ change: Kind, if precondition: Precondition?, by author: Author, memo: [UInt8], deadlineMilliseconds: Int?
     ) async throws(BackendError) -> Committed<Kind.Outcome>
     func control(_ consistency: ReadConsistency) async throws(BackendError) -> ControlState
-    /// As far as this node has folded the log.
-    var clusterVersion: ClusterVersion { get }
-    func currentVersion() async throws(BackendError) -> ClusterVersion
     var intake: Intake { get }
     func prepare(_ payments: inout [SubmittedTransaction], for purpose: IntakePurpose) async throws(BackendError)
     func warnings(about report: OutcomeReport) -> [InvalidField]

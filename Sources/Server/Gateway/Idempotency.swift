@@ -21,8 +21,6 @@ extension Responder {
     /// Runs the route's handler, unless the request repeats one whose reply was kept.
     func handle(_ request: Request, _ route: Route) async throws -> Reply {
         guard route.keeps != .nothing, let key = try request.idempotencyKey() else {
-            // Its handler must not prepare the change for an earlier version of the cluster.
-            if route.keeps == .outcome { _ = try await ledger.currentVersion() }
             return try await route.handler(self, request)
         }
         let scope = ([route.method.rawValue, route.path, key] + request.parameters.map(String.init)).joined(

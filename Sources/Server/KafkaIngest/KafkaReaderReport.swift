@@ -70,7 +70,7 @@ extension StreamWorkerState {
         guard let survey else { return nil }
         var backlog = KafkaBacklog()
         backlog.outOfOrder = reading?.isOutOfOrder ?? false
-        var unknown = survey.trouble ?? warnings[.version]
+        var unknown = survey.trouble
         var records: Int64 = 0
         var oldestMilliseconds: Int64 = 0
         let statistics = consumer?.statistics ?? [:]

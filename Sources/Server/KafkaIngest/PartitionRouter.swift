@@ -17,12 +17,11 @@ package struct PartitionRouter {
     private let patienceMilliseconds: Int64
     /// The partitions that have a leader, and the number of all. Zero until the brokers have described the topic.
     private var led: [Int32?] = [nil]
-    private var count = 0
     /// Nil is for records whose partition the library chooses.
     private var lanes: [Int32?: Lane] = [:]
     private var acknowledgedMilliseconds = Int64.min
     private var nextProbeMilliseconds = Int64.min
-    /// Records that go together have one partition at a time, and the partitions take turns.
+    /// Records have one partition at a time, and the partitions take turns.
     private var turn = 0
     private var recordsInTurn = 0
 
@@ -33,7 +32,6 @@ package struct PartitionRouter {
 
     /// - Parameter hasLeader: for each partition.
     package mutating func setLeaders(_ hasLeader: [Bool]) {
-        count = hasLeader.count
         led = hasLeader.indices.filter { hasLeader[$0] }.map { Int32($0) }
     }
 
@@ -44,8 +42,8 @@ package struct PartitionRouter {
     }
 
     /// Sets the records' partitions, and counts them as waiting. False if they must not go to the brokers.
-    /// - Parameter together: the keys don't count. librdkafka puts only one partition into a request.
-    package mutating func route(_ records: inout [KafkaRecord], together: Bool = false, _ now: Int64) -> Bool {
+    /// Their keys don't count, because librdkafka puts only one partition into a request.
+    package mutating func route(_ records: inout [KafkaRecord], _ now: Int64) -> Bool {
         var working = led.filter { !isStalled($0, now) }
         guard !working.isEmpty else { return false }
         if !isAvailable(now) {
@@ -59,15 +57,12 @@ package struct PartitionRouter {
             recordsInTurn = 0
         }
         recordsInTurn += records.count
-        for index in records.indices {
-            let partition =
-                together ? working[turn % working.count] : partition(byKeyOf: records[index], among: working)
-            records[index].partition = partition
-            var lane = lanes[partition] ?? Lane()
-            if lane.waiting == 0 { lane.progressMilliseconds = now }
-            lane.waiting += 1
-            lanes[partition] = lane
-        }
+        let partition = working[turn % working.count]
+        for index in records.indices { records[index].partition = partition }
+        var lane = lanes[partition] ?? Lane()
+        if lane.waiting == 0 { lane.progressMilliseconds = now }
+        lane.waiting += records.count
+        lanes[partition] = lane
         return true
     }
 
@@ -83,12 +78,6 @@ package struct PartitionRouter {
         guard isOfBrokers else { return }
         lanes[partition]!.hasFailed = true
         lanes[partition]!.progressMilliseconds = now
-    }
-
-    private func partition(byKeyOf record: KafkaRecord, among working: [Int32?]) -> Int32? {
-        let usual = count > 0 ? record.usualPartition(of: count) : nil
-        guard working.count < count, !working.contains(usual) else { return usual }
-        return working[Int(record.usualPartition(of: working.count))]
     }
 
     private func isStalled(_ partition: Int32?, _ now: Int64) -> Bool {

@@ -1,4 +1,4 @@
-public import Basics
+import Basics
 public import Coordinator
 public import Kafka
 public import Ledger
@@ -20,7 +20,6 @@ public struct DecodedRecord: Sendable, Equatable {
 public struct RecordDecoder: Sendable {
     private let sealer: Sealer
     private let blindIndex: BlindIndex
-    private let clusterVersion: @Sendable () -> ClusterVersion
     /// The cluster's time, since 1970 UTC.
     package var clock: @Sendable () -> Int64 = wallClockMicroseconds
     private let intake: @Sendable () -> Intake
@@ -29,7 +28,7 @@ public struct RecordDecoder: Sendable {
 
     public init(
         sealer: Sealer, blindIndex: BlindIndex, sources: [TopicSource] = [],
-        clusterVersion: @escaping @Sendable () -> ClusterVersion = { .latest },
+
         intake: @escaping @Sendable () -> Intake = { .standard }, watch: IntakeWatch? = nil
     ) {
         self.intake = intake
@@ -37,7 +36,6 @@ public struct RecordDecoder: Sendable {
         interpreter = RecordInterpreter(sources, parser: TransactionParser { intake().placeholders })
         self.sealer = sealer
         self.blindIndex = blindIndex
-        self.clusterVersion = clusterVersion
     }
 
     /// Reads one record. Any thread may call it.
@@ -64,7 +62,7 @@ public struct RecordDecoder: Sendable {
     ) -> DeadLetter {
         let content = DeadLetterContent(
             key: received.key, headers: received.headers.map { .init(name: $0.name, value: $0.value) },
-            value: received.value, notes: clusterVersion() >= .v0_4 ? notes(about: received, in: partition.topic) : nil)
+            value: received.value, notes: notes(about: received, in: partition.topic))
         return DeadLetter(
             offset: received.offset, reason: fault.code.rawValue, detail: fault.detail,
             content: content.seal(at: received.offset, of: StreamPartition(partition), sealer))
@@ -149,7 +147,7 @@ public struct RecordDecoder: Sendable {
             submitted.beforeIntake == nil
             ? ProposedRecord(
                 transaction, id: id, body: plain, sealed: value, isOccurrenceGiven: isOccurrenceGiven, blindIndex)
-            : submitted.sealed(as: id, in: clusterVersion(), sealer, blindIndex)
+            : submitted.sealed(as: id, sealer, blindIndex)
         return DecodedRecord(record: record, mayBeKnown: given.contains { $0 == Envelope.givenID })
     }
 
@@ -189,14 +187,10 @@ public struct RecordDecoder: Sendable {
     ) throws(RecordFault) -> DecodedRecord {
         var submitted = submitted
         let removed = intake().prepare(&submitted)
-        let unreadable = submitted.transaction.unreadableFields(in: clusterVersion())
-        guard unreadable.isEmpty else {
-            throw RecordFault(.invalidFields, "\(TransactionParserError.fields(unreadable))")
-        }
         let id = submitted.id ?? derivedID(received, partition, clusterID)
         watch?.count(submitted, removed: removed, isLive: true)
         return DecodedRecord(
-            record: submitted.sealed(as: id, in: clusterVersion(), sealer, blindIndex),
+            record: submitted.sealed(as: id, sealer, blindIndex),
             mayBeKnown: submitted.id != nil)
     }
 
@@ -301,10 +295,9 @@ public enum Envelope {
     static let givenOccurrence = "occurred_at"
 
     public static func record(
-        of submitted: SubmittedTransaction, id: TransactionID, topic: String, sealer: Sealer, blindIndex: BlindIndex,
-        clusterVersion: ClusterVersion = .latest
+        of submitted: SubmittedTransaction, id: TransactionID, topic: String, sealer: Sealer, blindIndex: BlindIndex
     ) -> KafkaRecord {
-        let transaction = submitted.original.asRead(in: clusterVersion)
+        let transaction = submitted.original
         let sealed = TransactionBody.seal(TransactionBody.encode(transaction, blindIndex), of: id, sealer)
         var given: [String] = []
         if submitted.id != nil { given.append(givenID) }

@@ -1,5 +1,5 @@
 public import API
-public import Basics
+import Basics
 public import Coordinator
 public import Kafka
 public import Ledger
@@ -55,7 +55,6 @@ public final class StreamProducer: Sendable {
     private let ticker: Task<Void, Never>
     private let watcher: Task<Void, Never>
     private let hasStart: @Sendable () -> Bool
-    private let clusterVersion: @Sendable () -> ClusterVersion
 
     private static let tickMilliseconds = 20
     private static let retryAfterSeconds = 2
@@ -68,7 +67,7 @@ public final class StreamProducer: Sendable {
         _ configuration: StreamConfiguration, sealer: Sealer, blindIndex: BlindIndex, direct: @escaping Direct,
         folded: Folded,
         hasStart: @escaping @Sendable () -> Bool = { true }, ids: TransactionIDGenerator = TransactionIDGenerator(),
-        clusterVersion: @escaping @Sendable () -> ClusterVersion = { .latest }, logger: Logger
+        logger: Logger
     ) throws(KafkaError) {
         try configuration.validate()
         self.configuration = configuration
@@ -76,7 +75,6 @@ public final class StreamProducer: Sendable {
         self.blindIndex = blindIndex
         self.direct = direct
         self.hasStart = hasStart
-        self.clusterVersion = clusterVersion
         generator = ids
         reader = ReaderWaits(nextOffset: folded.nextOffset)
         hasPayment = folded.hasPayment
@@ -121,12 +119,9 @@ public final class StreamProducer: Sendable {
         // The log gets the same ids if the brokers fail, so duplicates are detected.
         var records = zip(named.transactions, submission.transactions).map { named, original in
             Envelope.record(
-                of: original, id: named.id!, topic: configuration.topic, sealer: sealer, blindIndex: blindIndex,
-                clusterVersion: clusterVersion())
+                of: original, id: named.id!, topic: configuration.topic, sealer: sealer, blindIndex: blindIndex)
         }
-        // Older nodes answer before the ledger has read a payment, and rely on its partition for the order.
-        let together = clusterVersion() >= .v0_4
-        guard state.withLock({ $0.router.route(&records, together: together, now) }) else {
+        guard state.withLock({ $0.router.route(&records, now) }) else {
             try refuseUnlessRerouted(
                 .unavailable(reason: "the Kafka brokers acknowledge nothing", retryAfterSeconds: Self.retryAfterSeconds)
             )

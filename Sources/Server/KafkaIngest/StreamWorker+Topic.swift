@@ -87,7 +87,6 @@ extension StreamWorker {
             let isDue = checkedAt.map { .now - $0 >= .milliseconds(configuration.recheckMilliseconds) } ?? true
             let isStarting = state.withLock { state in
                 state.survey?.offsets == nil || state.survey?.lacksPartitions == true
-                    || state.warnings[.version] != nil && clusterVersion() >= .v0_4
                     || state.reading?.lanes.values.contains { $0.status.state == .opening } == true
             }
             if isDue || isStarting || !hasStart { await surveyTopics() }
@@ -108,7 +107,7 @@ extension StreamWorker {
         } catch {
             survey.trouble = "the stored offsets can't be read: \(error)"
         }
-        for name in readableTopics() {
+        for name in configuration.incomingTopics {
             do {
                 try await add(name, to: &survey)
             } catch {
@@ -122,17 +121,6 @@ extension StreamWorker {
         survey.endedAt = .now
         state.withLock { $0.adopt(survey) }
         return survey
-    }
-
-    private func readableTopics() -> [String] {
-        guard clusterVersion() < .v0_4, !configuration.sources.isEmpty else {
-            warn(nil, about: .version)
-            return configuration.incomingTopics
-        }
-        warn(
-            "kafka.topics are read once the cluster has version 0.4: see `redoubt cluster upgrade finish`",
-            about: .version)
-        return configuration.isTopicMapped ? [] : [configuration.topic]
     }
 
     private func add(_ name: String, to survey: inout TopicSurvey) async throws {

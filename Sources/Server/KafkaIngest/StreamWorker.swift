@@ -1,5 +1,5 @@
 import API
-public import Basics
+import Basics
 public import Coordinator
 public import Kafka
 public import Ledger
@@ -18,7 +18,6 @@ public final class StreamWorker: Sendable {
     let sink: any StreamSink
     let lookUp: KafkaLookUp
     let decoder: RecordDecoder
-    let clusterVersion: @Sendable () -> ClusterVersion
     /// Nil while the cluster has not agreed on one.
     let shard: @Sendable () -> ClusterShard?
     let logger: Logger
@@ -30,23 +29,20 @@ public final class StreamWorker: Sendable {
     private static let replacementPauseLimitMilliseconds = 30_000
 
     /// Works without a reachable broker. Throws `invalidConfiguration` with the name of the field.
-    /// - Parameters:
-    ///   - clusterVersion: what all nodes can read.
-    ///   - watch: counts what `intake` finds in plain JSON.
+    /// - Parameter watch: counts what `intake` finds in plain JSON.
     public init(
         _ configuration: StreamConfiguration, sink: any StreamSink, sealer: Sealer,
-        blindIndex: BlindIndex, clusterVersion: @escaping @Sendable () -> ClusterVersion = { .latest },
+        blindIndex: BlindIndex,
         clock: (@Sendable () -> Int64)? = nil, shard: (@Sendable () -> ClusterShard?)? = nil,
         intake: @escaping @Sendable () -> Intake = { .standard }, watch: IntakeWatch? = nil, logger: Logger
     ) throws(KafkaError) {
         try configuration.validate()
         self.configuration = configuration
         self.sink = sink
-        self.clusterVersion = clusterVersion
         self.shard = shard ?? { ClusterShard(number: configuration.shard, of: configuration.shards) }
         self.logger = logger
         var decoder = RecordDecoder(
-            sealer: sealer, blindIndex: blindIndex, sources: configuration.sources, clusterVersion: clusterVersion,
+            sealer: sealer, blindIndex: blindIndex, sources: configuration.sources,
             intake: intake, watch: watch)
         if let clock { decoder.clock = clock }
         self.decoder = decoder
@@ -96,15 +92,9 @@ public final class StreamWorker: Sendable {
     /// Replaces consumers that fail, or that end for new certificates.
     private func readWhileLeading() async {
         var quickDeaths = 0
-        var followedAt = ContinuousClock.now
         while (try? await Task.sleep(for: .milliseconds(100))) != nil {
-            guard sink.isLeading else {
-                followedAt = .now
-                continue
-            }
+            guard sink.isLeading else { continue }
             guard let last = state.withLock({ $0.survey }), !last.ends.isEmpty else { continue }
-            let isFounding = clusterVersion() < .v0_4 && last.offsets?.isEmpty ?? true
-            if isFounding, .now - followedAt < .milliseconds(configuration.timeouts.foundingMilliseconds) { continue }
             let began = ContinuousClock.now
             // The merge needs the ends of now.
             guard let error = await read(await surveyTopics()) else { continue }
@@ -144,8 +134,7 @@ public final class StreamWorker: Sendable {
     private func commitOffsets() async {
         var client: KafkaLookUp?
         while (try? await Task.sleep(for: .milliseconds(configuration.recheckMilliseconds))) != nil {
-            // Nodes of earlier versions are members of the group, and brokers then take no offsets from outside.
-            guard clusterVersion() >= .v0_4, let lanes = state.withLock({ $0.reading?.lanes }) else {
+            guard let lanes = state.withLock({ $0.reading?.lanes }) else {
                 client = nil
                 warn(nil, about: .group)
                 continue

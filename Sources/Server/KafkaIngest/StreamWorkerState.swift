@@ -5,7 +5,7 @@ package import Kafka
 struct StreamWorkerState {
     enum WarningSubject: Hashable {
         case topic(String)
-        case group, reports, version
+        case group, reports
     }
 
     /// Both are nil unless this node reads.

@@ -35,6 +35,10 @@ package struct DataDirectory: Sendable {
     /// This file exists from `redoubt recover` until the node has begun its new timeline.
     var recovered: String { path + "/recovered" }
 
+    /// What an unfinished conversion has computed.
+    var conversion: String { path + "/conversion" }
+    /// This file exists from a running node's finding that it must convert until its restart.
+    var mustConvert: String { path + "/must-convert" }
     /// The stores that processes work with. Only their copies in checkpoints outlast a process.
     static func state(in path: String) -> String { path + "/state" }
 
@@ -78,7 +82,9 @@ package struct DataDirectory: Sendable {
     func setLifeAside() throws {
         let aside = "\(path)/former-\(Int(Date().timeIntervalSince1970))"
         try Self.make(aside)
-        for part in ["log", "checkpoints", "identity", "installing", "members", "state-damaged", "given-up"] {
+        for part in [
+            "log", "checkpoints", "identity", "installing", "members", "state-damaged", "given-up", "conversion",
+        ] {
             let from = "\(path)/\(part)"
             guard FileSystem.exists(from) else { continue }
             try FileManager.default.moveItem(atPath: from, toPath: "\(aside)/\(part)")

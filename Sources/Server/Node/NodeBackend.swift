@@ -42,7 +42,6 @@ struct NodeBackend: GatewayBackend, NodePart {
         // Until a restored cluster is resumed, the topic may be the old cluster's.
         if let producer = streams?.producer, !(coordinator.backups.isPaused ?? configuration.joins) {
             try coordinator.checkWrites()
-            try await coordinator.check(submission)
             return try await producer.submit(submission)
         }
         return try await coordinator.submit(submission)
@@ -176,9 +175,6 @@ struct NodeBackend: GatewayBackend, NodePart {
         if shard != .whole {
             result.shard = ShardStatus(
                 number: shard.number, count: shard.count, partitioner: shard.partitioner?.rawValue)
-        }
-        result.recall = coordinator.known(\.recall).map {
-            RecallStatus(stage: $0.hasIndex ? .profiles : .index, percent: $0.percent, customers: $0.customers)
         }
         return result
     }

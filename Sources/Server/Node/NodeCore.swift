@@ -30,7 +30,7 @@ final class NodeCore: Sendable {
     let ipDatabases: IPDatabaseWatch
     /// If it is set, the sequencer must be stopped before the replica starts.
     let lostState: LostState?
-    private let log: RaftLog
+    let log: RaftLog
 
     init(
         _ configuration: NodeConfiguration, identity: NodeIdentity, directory: DataDirectory, history: History,
@@ -43,12 +43,8 @@ final class NodeCore: Sendable {
         if let path = installation.unfinished {
             logger.warning("an installation was cut short, and is done again", metadata: ["snapshot": "\(path)"])
         }
-        var logOptions = RaftLogOptions(
-            directory: directory.log, identity: LogIdentity(clusterID: identity.clusterID, nodeID: identity.node))
-        // A founder has nobody before it to keep to.
-        if identity.founding.contains(identity.node) { logOptions.firstVersion = .latest }
+        let logOptions = directory.logOptions(as: identity)
         let snapshotPath = try installation.resume(checkpoints: directory.checkpoints, log: logOptions)
-
         let listener = DurabilityListener()
         let (log, recovered) = try RaftLog.open(
             logOptions, onDurable: { listener.persisted($0) }, onFailure: { end.fail($0) })
@@ -89,7 +85,10 @@ final class NodeCore: Sendable {
                 logBase: recovered.baseIndex, pace: pace, logger: logger),
             sealer: sealer, blindIndex: blindIndex, fold: fold,
             options: options, logger: logger,
-            onFailure: { end.fail($0) })
+            onFailure: { error in
+                if case LedgerError.needsConversion = error { end.convert(because: "\(error)") }
+                end.fail(error)
+            })
         let context = TransferContext(
             coordinator: coordinator, installation: installation, snapshotDirectory: directory.snapshots,
             damagePath: directory.damaged, limits: configuration.transferLimits
@@ -125,7 +124,7 @@ final class NodeCore: Sendable {
     }
 
     /// If the database and the log contradict each other, the node begins a new life.
-    private static func storeEvents(
+    static func storeEvents(
         _ log: RaftLog, _ installation: SnapshotInstallation, _ end: ProcessEnd
     ) -> LedgerStoreEvents {
         LedgerStoreEvents(
@@ -157,9 +156,19 @@ final class NodeCore: Sendable {
     }
 }
 
+extension DataDirectory {
+    func logOptions(as identity: NodeIdentity) -> RaftLogOptions {
+        var options = RaftLogOptions(
+            directory: log, identity: LogIdentity(clusterID: identity.clusterID, nodeID: identity.node))
+        // A founder has nobody before it to keep to.
+        if identity.founding.contains(identity.node) { options.firstVersion = .latest }
+        return options
+    }
+}
+
 /// Forwards the log's events to the replica, which is created after the log is open. Nothing is written before that, so
 /// no event is lost.
-private final class DurabilityListener: Sendable {
+final class DurabilityListener: Sendable {
     private let replica = Mutex<Replica?>(nil)
 
     func attach(_ replica: Replica) { self.replica.withLock { $0 = replica } }

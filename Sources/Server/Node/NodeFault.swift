@@ -1,3 +1,4 @@
+import Basics
 import Foundation
 import Glibc
 import Logging
@@ -13,6 +14,7 @@ enum NodeFault: Error, CustomStringConvertible {
     /// There is a log but no identity file.
     case identityMissing(path: String)
     case dataDirectory(path: String, reason: String)
+    case recoveryBeforeConversion
 
     var description: String {
         switch self {
@@ -25,6 +27,9 @@ enum NodeFault: Error, CustomStringConvertible {
         case .identityMissing(let path):
             "\(path) is missing, but there is a log beside it: put the file back, or empty the data directory, and the node "
                 + "will join the cluster again"
+        case .recoveryBeforeConversion:
+            "this node's data must be converted, and that can't be part of a recovery: recover it with the program that "
+                + "has stored it, start it once with that program, and then with this one"
         case .dataDirectory(let path, let reason):
             "data_directory \(path): \(reason)"
         }
@@ -49,6 +54,17 @@ struct ProcessEnd: Sendable {
         logger.critical("this life of the node is over", metadata: ["reason": "\(reason)"])
         do {
             try directory.giveUp(because: reason)
+        } catch {
+            fail(error)
+        }
+        restart()
+    }
+
+    /// Restarts the process, which then waits for the other members and converts its data.
+    func convert(because reason: String) -> Never {
+        logger.warning("this node restarts for a conversion", metadata: ["reason": "\(reason)"])
+        do {
+            try FileSystem.replace(directory.mustConvert, by: [])
         } catch {
             fail(error)
         }

@@ -35,7 +35,7 @@ enum NodeMetrics {
             "redoubt_erasure_age_seconds", "Age of the oldest erasure that this node has yet to finish.")
         let answersDropped = gauge(
             "redoubt_answers_dropped", "Answers to changes that made room for newer ones before their time.")
-        let recalling = gauge("redoubt_recall_percent_left", "What is left of the recall of forgotten customers.")
+        gauge("redoubt_recall_percent_left", "Always 0: a node serves only after its conversion.").set(Int64(0))
         let resealing = gauge("redoubt_is_resealing", "1 while stored rows are put under a new sealing key, else 0.")
         let training = gauge("redoubt_training_failing", "1 if the last step of the cluster's training failed, else 0.")
         let offset = gauge("redoubt_clock_offset_seconds", "How far this node's clock is off the majority's, or 0.")
@@ -90,7 +90,6 @@ enum NodeMetrics {
             }
             erasing.set(max(0, now - (coordinator.privacy.pendingErasureMicroseconds ?? now)) / 1_000_000)
             resealing.set(Int64(coordinator.known(\.rotation).map { $0.end == nil } == true ? 1 : 0))
-            recalling.set(Int64(status.recall.map { 100 - $0.percent } ?? 0))
             answersDropped.set(Int64(clamping: coordinator.known(\.droppedAnswers)))
             waiting.set(Int64(coordinator.requestsWaiting))
         }

@@ -100,6 +100,10 @@ public enum NodeService {
             outcome.newLifeReason.map { "\(node) begins a new life: \($0)" }
                 ?? "\(node), boot \(outcome.identity.record.boot)")
 
+        let conversion = NodeConversion(
+            configuration: configuration, identity: outcome.identity, installation: installation, history: history,
+            driver: bootClaimDriver, sealer: sealer, end: end, serviceManager: serviceManager)
+        try await conversion.runIfNeeded()
         let core = try NodeCore(
             configuration, identity: outcome.identity, directory: directory, history: history,
             installation: installation, loop: loop, sealer: sealer, blindIndex: blindIndex, end: end, logger: logger)

@@ -147,7 +147,9 @@ final class ReadinessWatch: NodePart {
         let silence =
             overview.status.leader == nil
             ? "no leader is known" : overview.isInTouch ? nil : "the leader has not been heard from lately"
-        var observation = Readiness.Observation(silence: silence, committed: overview.clusterCommit, held: held)
+        // A new cluster's tables get their schema with its founding.
+        let committed = coordinator.isFounded ? overview.clusterCommit : nil
+        var observation = Readiness.Observation(silence: silence, committed: committed, held: held)
         let progress = store.progress
         observation.isDroppingPartition = progress.isDroppingPartition
         observation.isDatabaseAway = progress.state != .ready || progress.obstacle != nil

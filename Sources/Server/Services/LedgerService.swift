@@ -16,7 +16,6 @@ extension LedgerService {
     var store: LedgerStore { coordinator.store }
     var sealer: Sealer { coordinator.sealer }
     var blindIndex: BlindIndex { coordinator.blindIndex }
-    var clusterVersion: ClusterVersion { coordinator.clusterVersion }
 
     func view(_ stored: StoredTransaction) throws(BackendError) -> TransactionView {
         TransactionView(

@@ -22,7 +22,7 @@ package enum BackupFile {
 
     private static let magic = Array("RDBTBACK".utf8)
     private static let version = UInt32(ClusterVersion.latest.version(of: .backup))
-    private static let versionWithoutTimeline = UInt32(ClusterVersion.v0_2.version(of: .backup))
+    private static let versionWithoutTimeline: UInt32 = 1
 
     package struct Opened {
         package let content: [UInt8]

@@ -1,9 +1,11 @@
 import API
 import Basics
+import Conversion
 import Detection
 package import Ledger
 package import LedgerStore
 import Logging
+import Postgres
 package import Raft
 import RaftLog
 package import Security
@@ -61,7 +63,7 @@ package final class Restore {
         try restore.replay(through: plan.recorded.index, progress)
         progress("Comparing the digest at entry \(plan.recorded.index)")
         var digest = try restore.digest()
-        guard digest == plan.recorded.digest else {
+        guard restore.isProven(digest, by: plan.recorded.digest) else {
             let index = plan.recorded.index
             let advice = ". `redoubt backup verify` shows if the backup has forked; try a --to before \(index)"
             throw BackupError.damage(
@@ -75,13 +77,20 @@ package final class Restore {
         let later = isTest ? nil : LaterProtections(after: restore.state.privacy, at: restore.positionBefore, plan)
         let erasures = try LaterErasures(after: restore.state.control, plan, later, keys: keys)
         let time = restore.state.timeMicroseconds
+        var warnings = plan.warnings + erasures.warnings + (later?.warnings ?? [])
+        if restore.needsConversion {
+            try restore.convert(progress)
+            warnings.append(
+                "the full backup is from before the conversion. Only the tables' digest was compared; profiles and "
+                    + "counters were computed again from the stored payments")
+        }
         try restore.repeatErasures(erasures.all)
         var report = RestoreReport(
             cluster: plan.archive.clusterID, timeline: "\(plan.timeline.id)", index: plan.last.rawValue,
             time: RFC3339.text(time),
             transactions: restore.store.progress.transactions, digest: digest,
             provenIndex: plan.recorded.index.rawValue, erasures: erasures.all.count,
-            warnings: plan.warnings + erasures.warnings + (later?.warnings ?? []), confirmedBy: plan.full.confirmedBy)
+            warnings: warnings, confirmedBy: plan.full.confirmedBy)
         if let later { report.later = try restore.repeatHolds(later) }
         return (report, restore.state, restore.term)
     }
@@ -162,10 +171,20 @@ package final class Restore {
         pending.replace(by: next)
         store.commitAdvanced(to: state.applied.advanced(by: next.count))
         for entry in next {
-            try state.apply(entry.kind, entry.payload, at: entry.index, sealer: sealer)
-            try state.records.flushIfFull()
+            try state.applyConverting(entry, sealer: sealer, plan.state.storage)
             term = entry.term
         }
+    }
+
+    private var needsConversion: Bool { state.isBeingConverted || !state.control.isCurrent }
+
+    /// As an entry after the restored one.
+    private func convert(_ progress: (String) -> Void) throws {
+        let entry = Conversion.command(after: state, nowMicroseconds: state.timeMicroseconds).encode()
+        try apply([LogEntry(index: state.applied.next, term: term, kind: .command, payload: entry)])
+        try waitForDatabase()
+        var rebuild = StateRebuild(for: state, storage: plan.state.storage, sealer: sealer)
+        state = try rebuild.run(on: store.openHistory(interrupter: PostgresInterrupter()), progress: progress)
     }
 
     /// As entries after the restored one.
@@ -175,7 +194,7 @@ package final class Restore {
                 timeMicroseconds: max(state.timeMicroseconds, erasure.time), author: erasure.author,
                 PrivacyChange.erase(
                     request: erasure.request, userKeys: erasure.userKeys, payments: erasure.payments,
-                    unread: state.clusterVersion < .v0_3 ? nil : []))
+                    unread: []))
             try apply([LogEntry(index: state.applied.next, term: term, kind: .command, payload: command.encode())])
         }
         try waitForDatabase()
@@ -216,7 +235,15 @@ package final class Restore {
         }
     }
 
-    private func digest() throws -> String { try database.digest(at: state.applied).text(with: state.digest()) }
+    /// Without the state's part if that is to be converted: no program can compute the old cluster's any more.
+    private func digest() throws -> String {
+        let tables = try database.digest(at: state.applied)
+        return needsConversion ? "\(tables.sha256)" : tables.text(with: state.digest())
+    }
+
+    private func isProven(_ digest: String, by recorded: String) -> Bool {
+        needsConversion ? recorded.hasPrefix(digest + "-") : recorded == digest
+    }
 }
 
 /// The entries that the database is to apply next.

@@ -1,4 +1,5 @@
 import Basics
+import Conversion
 import Detection
 import DiskStore
 import Glibc
@@ -11,6 +12,7 @@ package final class RestoredState: Sendable {
     /// Small, because a test runs beside a node.
     package static let defaultCacheBytes = 128 << 20
 
+    let storage: StateStorage
     private let state: Mutex<LedgerState?>
 
     /// Reads the head from the downloaded snapshot, and the records from the target. Blocks.
@@ -18,17 +20,15 @@ package final class RestoredState: Sendable {
         of full: FullBackup, in archive: Archive, snapshotPath: String, cacheBytes: Int, progress: (String) -> Void
     ) throws {
         Self.removeLeftovers(ofSnapshot: snapshotPath)
-        let storage = StateStorage(
+        storage = StateStorage(
             directory: Self.folder(ofSnapshot: snapshotPath), configuration: full.capacities, cacheBytes: cacheBytes)
-        // An older state needs the storage too, because its log may go on with the upgrade.
-        let empty = Records(in: storage.makeRecordStorage())
         let bytes = try LedgerSnapshot.load(path: snapshotPath, clusterID: archive.clusterID).checkpoint.state
         let loaded: LedgerState
         if let records = try ArchivedRecords(of: full, in: archive) {
             let head = try LedgerState.Head(decoding: bytes, configuration: full.capacities)
-            loaded = try records.state(of: head, in: empty, progress: progress)
+            loaded = try records.state(of: head, in: Records(in: storage.makeRecordStorage()), progress: progress)
         } else {
-            loaded = try LedgerState(decoding: bytes, configuration: full.capacities, records: empty)
+            loaded = try LedgerState(toConvert: bytes, storage)
         }
         state = Mutex(loaded)
     }

@@ -55,7 +55,7 @@ extension Coordinator {
         }()
         let made = try await store.exportBackup(atLeast: point.least, pace: pace, sink: sink, write: write) { [self] in
             let fold = try fold(of: point, at: $0)
-            if let source = RecordSource(fold.state) { handover.yield(source) }
+            handover.yield(RecordSource(fold.state))
             return fold.checkpoint(clusterID: checkpoints.clusterID, pace: pace)
         }
         handover.finish()

@@ -61,7 +61,7 @@ public struct Committed<Outcome: Sendable & Equatable>: Sendable, Equatable {
     }
 }
 
-/// Everything that changes the ledger but payments. From version 0.3 on each request takes effect once and gets its first
+/// Everything that changes the ledger but payments. Each request takes effect once and gets its first
 /// outcome, also if this node sends it again after an election, or a client with its Idempotency-Key.
 extension Coordinator {
     /// Returns once the change is committed on a majority.
@@ -71,7 +71,6 @@ extension Coordinator {
         deadlineMilliseconds: Int? = nil
     ) async throws(BackendError) -> Committed<Kind.Outcome> {
         try await require(Kind.kind.since, for: Kind.kind.name)
-        if precondition != nil { try await require(.v0_2, for: "If-Match and If-None-Match") }
         return try await commit(
             .change(author: author.name, change, if: precondition), by: author, memo: memo,
             deadlineMilliseconds: deadlineMilliseconds
@@ -86,7 +85,6 @@ extension Coordinator {
         try checkWrites()
         let request: RequestNumber? =
             switch proposal {
-            case _ where clusterVersion < .v0_3: nil
             // These have numbers of their own, or change nothing.
             case .audit, .verification: nil
             case .labels, .outcomes: number(of: author, memo: memo)
@@ -102,7 +100,7 @@ extension Coordinator {
     /// The author with what its key was answered with before. Throws if the key belongs to another content.
     public func recognise(_ author: Author) async throws(BackendError) -> Author {
         try await folded(.linearizable, deadline: requestDeadline)
-        guard clusterVersion >= .v0_3, let request = number(of: author) else { return Author(author.name) }
+        guard let request = number(of: author) else { return Author(author.name) }
         // A read returns once all that it saw is committed, so an entry that was pending is found the next time.
         while let (answer, index) = try await read({ state, _ in
             state.firstAnswer(to: request, nowMicroseconds: self.clock.now)
@@ -149,7 +147,7 @@ extension Coordinator {
     ///
     /// - Parameter what: in the plural.
     package func require(_ version: ClusterVersion, for what: String) async throws(BackendError) {
-        guard clusterVersion < version, try await currentVersion() < version else { return }
+        guard max(clusterVersion, .previous) < version, try await currentVersion() < version else { return }
         throw .conflict(code: .upgradeNotFinished, detail: "\(what) begin when the upgrade is finished")
     }
 }

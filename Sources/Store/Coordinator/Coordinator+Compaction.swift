@@ -38,7 +38,6 @@ extension Coordinator {
 
     /// Leaves nothing in the store's files that the entries so far have removed. Waits for a backup that still reads it.
     private func compactRecords() async throws {
-        guard clusterVersion >= .v0_4 else { return }
         try await writeCheckpoint()
         var records = try await sequencer.committedFold().state.records
         records.settle()
@@ -55,9 +54,9 @@ extension Coordinator {
         options.storage?.secondary.makeRecordStorage(share: givesWay ? store.backgroundShare : .unlimited)
     }
 
-    /// Spares the next start a long replay. Before version 0.4 the checkpoint would take longer than that.
+    /// Spares the next start a long replay.
     package func checkpointBeforeStop() async {
-        guard clusterVersion >= .v0_4, let bytes = try? await sequencer.bytesSinceCheckpoint(), bytes > 4 << 20 else {
+        guard known(\.isCurrent), let bytes = try? await sequencer.bytesSinceCheckpoint(), bytes > 4 << 20 else {
             return
         }
         // The writer logs a failure, and the log has all entries.

@@ -85,7 +85,7 @@ extension Coordinator {
         _ keys: [Key], _ consistency: ReadConsistency, into found: inout [Key: Value],
         _ look: @escaping @Sendable (Key, LedgerState) -> IndexAnswer<Value>
     ) async throws(BackendError) -> [Key] {
-        guard !keys.isEmpty, known({ $0.hasWholeIndex }) else { return keys }
+        guard !keys.isEmpty else { return keys }
         try await folded(consistency, deadline: requestDeadline)
         var unknown: [Key] = []
         for start in stride(from: 0, to: keys.count, by: Self.keysOfRead) {

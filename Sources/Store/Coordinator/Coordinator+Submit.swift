@@ -15,28 +15,6 @@ public enum StreamOutcome: Sendable, Equatable {
 
 /// Payments.
 extension Coordinator {
-    /// Refuses payments that a node of an older version can't read, while there may be one. Afterwards `clusterVersion` is
-    /// right for sealing them, also on a node that has just started.
-    public func check(_ transactions: [SubmittedTransaction]) async throws(BackendError) {
-        func unreadable(in version: ClusterVersion) -> [InvalidField] {
-            transactions.flatMap { $0.transaction.unreadableFields(in: version) }
-        }
-        if clusterVersion < .v0_4, transactions.contains(where: { $0.transaction.providerReference != nil }) {
-            try await require(.v0_4, for: "payments with a provider_reference")
-        }
-        // Other payments do not wait for the fold, which on a new node takes as long as its snapshot.
-        guard clusterVersion < .v0_3,
-            !unreadable(in: clusterVersion).isEmpty
-                || transactions.contains(where: \.transaction.isReadDifferentlyIn0_2)
-        else { return }
-        let fields = unreadable(in: try await currentVersion())
-        guard fields.isEmpty else { throw .invalid(fields) }
-    }
-
-    public func check(_ submission: Submission) async throws(BackendError) {
-        try await check(submission.transactions)
-    }
-
     /// The numbers of this node and of the leader; nil while it knows no leader.
     public var leadership: (node: UInt64, leader: UInt64)? { forwarder.leader.map { (node.number, $0.number) } }
 
@@ -45,9 +23,8 @@ extension Coordinator {
 
     /// What the payment would get after all that is acknowledged. Stores and counts nothing.
     public func dryRun(_ submitted: SubmittedTransaction) async throws(BackendError) -> ScoredDecision {
-        try await check([submitted])
         let record = ProposedRecord(
-            sealing: submitted.transaction.asRead(in: clusterVersion), id: ids.next(), isOccurrenceGiven: true, sealer,
+            sealing: submitted.transaction, id: ids.next(), isOccurrenceGiven: true, sealer,
             blindIndex)
         let decision = try await read(.linearizable) { [sealer, clock] state, judge in
             try? state.dryRun(record, nowMicroseconds: clock.now, sealer: sealer, judge: judge)
@@ -59,17 +36,11 @@ extension Coordinator {
     /// Proposes a submission and returns once it is committed on a majority.
     public func submit(_ submission: Submission) async throws(BackendError) -> SubmissionReceipt {
         try checkWrites()
-        // A node of version 0.1 stores texts as they were sent, and must know a repetition.
-        var submission = submission
-        if clusterVersion < .v0_2, let sent = submission.asSent(), try await currentVersion() < .v0_2 {
-            submission = sent
-        }
-        try await check(submission)
         let group = try seal(submission)
         let deadline = ContinuousClock.now + .milliseconds(submission.deadlineMilliseconds)
         defer { latency.record(since: deadline - .milliseconds(submission.deadlineMilliseconds)) }
         var (index, outcome) = try await propose(group, deadline)
-        if outcome.isReuse, try await currentVersion() >= .v0_4 {
+        if outcome.isReuse {
             (index, outcome) = try await resend(submission, group, refusedAs: outcome, at: index, deadline)
         }
         let items: [SubmissionReceipt.Item]
@@ -151,12 +122,11 @@ extension Coordinator {
                 )
             ])
         }
-        let version = clusterVersion
         var nextID = ids.next(count: max(1, submission.transactions.count - given))
         let records = submission.transactions.map { submitted in
             let id = submitted.id ?? nextID
             if submitted.id == nil { nextID = nextID.advanced(by: 1) }
-            return submitted.sealed(as: id, in: version, sealer, blindIndex)
+            return submitted.sealed(as: id, sealer, blindIndex)
         }
         return group(of: records, for: submission)
     }
@@ -210,7 +180,7 @@ extension Coordinator {
             return answer(.failure(.internal("a request is not a batch of a stream")))
         }
         var group = group
-        group.isRefusedOnReuse = clusterVersion >= .v0_4
+        group.isRefusedOnReuse = true
         let proposal = Proposal.groups([group])
         guard group.records.count + group.deadLetterCount <= Self.streamRecordsPerRequest,
             proposal.byteCount <= Self.streamBytesPerRequest

@@ -53,7 +53,6 @@ public final class Coordinator: Sendable {
     package let sequencer: Sequencer
     package let retention = LogRetention()
     package let capacities: LedgerConfiguration
-    package var capacitiesForReplay: LedgerConfiguration { known { $0.configurationForReplay(capacities) } }
     package let clock: ClusterClock
     package let logger: Logger
     private let foundDamage = Mutex<String?>(nil)
@@ -89,7 +88,6 @@ public final class Coordinator: Sendable {
         self.onFailure = onFailure
         capacities = fold.state.configuration
         var limits = Sequencer.Limits()
-        // PostgreSQL must have a record before memory forgets it.
         limits.recordsUnapplied = min(limits.recordsUnapplied, options.idsRemembered / 4)
         limits.logBytes = options.logBytesMaximum
         let sequencer = Sequencer(
@@ -116,6 +114,9 @@ public final class Coordinator: Sendable {
     }
     /// The version that all nodes keep to, as far as this one has folded the log.
     public var clusterVersion: ClusterVersion { sequencer.clusterVersion }
+    /// False until this node has applied the entry that has founded the cluster.
+    public var isFounded: Bool { clusterVersion.isSupported }
+
     /// The number of this node's requests that wait for the leader's answer.
     public var requestsWaiting: Int { forwarder.depth }
 

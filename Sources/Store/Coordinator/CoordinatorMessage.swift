@@ -16,11 +16,9 @@ package enum CoordinatorMessage: Sendable {
         case committedNothing = 9
         case forwardReviews = 12
         case committedReviews
-        /// From version 0.2 on.
         case forwardAudit = 19
         case forwardImport = 24
         case committedImport
-        /// From version 0.3 on.
         case forwardAnswer, committedBefore, forwardOutcomes, committedOutcomes
     }
 

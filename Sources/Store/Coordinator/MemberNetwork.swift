@@ -10,7 +10,7 @@ struct MemberNetwork: RelayNetwork {
     weak var coordinator: Coordinator?
 
     var peers: [NodeID] {
-        guard let coordinator, coordinator.clusterVersion >= .v0_4 else { return [] }
+        guard let coordinator else { return [] }
         return coordinator.replica.overview.current.reachable.filter { $0 != coordinator.node }
     }
 

@@ -10,18 +10,18 @@ package enum Proposal: Sendable {
     case labels([ProposedLabel])
     /// At least one.
     case reviews([ProposedReview])
-    /// At least one. From version 0.3 on.
+    /// At least one.
     case outcomes([OutcomeReport])
-    /// A batch of an import. From version 0.2 on.
+    /// A batch of an import.
     case `import`(ProposedImport)
     case change(author: String, any Change, if: Precondition? = nil)
-    /// Records for the audit log. From version 0.2 on.
+    /// Records for the audit log.
     case audit(AuditBatch)
     /// A barrier at which every node computes its digest.
     case verification(id: UInt64)
     /// Changes nothing. With a number it keeps the answer to a request whose effect is outside the log.
     case answer
-    /// Takes effect once, however often it is sent. From version 0.3 on, and not for payments, which have ids.
+    /// Takes effect once, however often it is sent. Not for payments, which have ids.
     indirect case numbered(RequestNumber, Proposal)
 }
 
@@ -75,7 +75,7 @@ package enum ProposalReply: Sendable {
         case unreadable
         /// The request's number belongs to another content. Nothing was taken.
         case keyReused
-        /// An entry can't hold its payments with their bodies and reasons. Nothing was taken. From version 0.3 on.
+        /// An entry can't hold its payments with their bodies and reasons. Nothing was taken.
         case tooLarge
     }
 }

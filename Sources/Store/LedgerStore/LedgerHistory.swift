@@ -238,14 +238,19 @@ public final class LedgerHistory {
         ).index(0, 0)
     }
 
-    /// Rules, lists and models as they are at the end.
-    public func registry() throws -> DetectionRegistry {
+    /// Rules, lists and models as they are after an entry, by default at the end.
+    ///
+    /// - Parameter visit: sees them after each change.
+    public func registry(after index: LogIndex? = nil, visit: (DetectionRegistry) -> Void = { _ in }) throws
+        -> DetectionRegistry
+    {
         reader?.join()
         var registry = DetectionRegistry()
-        for change in try changes([.int8(0), .bits(through.rawValue)]) {
+        for change in try changes([.int8(0), .bits((index ?? through).rawValue)]) {
             let outcome = registry.apply(
                 change.change, author: change.author, timeMicroseconds: change.changedAtMicroseconds)
             guard case .changed = outcome else { throw LedgerError.impossibleChange(index: change.logIndex) }
+            visit(registry)
         }
         return registry
     }

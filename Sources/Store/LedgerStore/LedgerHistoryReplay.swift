@@ -1,10 +1,11 @@
-import Basics
+package import Basics
 public import Detection
 public import Ledger
+package import Raft
 public import Security
 
-/// Lives through the history again: the profiles and the registry as they were at each payment, by the code that made
-/// them the first time. So what is scored by them is scored as it was then.
+/// Lives through the history again: the profiles and the registry as they were at each payment, by today's computations.
+/// So a payment is scored as it was then, unless an unsupported version has decided it.
 public struct LedgerHistoryReplay {
     public package(set) var profiles: Profiles
     public private(set) var registry = DetectionRegistry()
@@ -14,28 +15,25 @@ public struct LedgerHistoryReplay {
     private let sealer: Sealer
     private let trial: RuleProgram?
     private var trialCounters: TrialCounters?
-    private var version: ClusterVersion { opener.version }
     package private(set) var hasPayments = false
     private var hasOtherRulings = false
     private var erasures = PendingErasures()
 
     /// - Parameters:
-    ///   - configuration: the cluster's. It says what versions before 0.4 have forgotten.
     ///   - storage: nil keeps all profiles and counters in memory.
     ///   - merchantNames: for merchants that lists have by their names.
     ///   - trial: rules whose counters count from the beginning, beside those of the registry.
     ///   - today: the lists and rates with which they count.
     public init(
-        configuration: LedgerConfiguration, in storage: RecordStorage? = nil, sealer: Sealer,
+        in storage: RecordStorage? = nil, sealer: Sealer,
         merchantNames: BlindIndex? = nil, trial: RuleProgram? = nil,
         today: ValueLists = ValueLists()
     ) {
         (self.sealer, self.trial) = (sealer, trial)
-        profiles = Profiles(users: configuration.users, merchants: configuration.merchants, version: .v0_1, in: storage)
+        profiles = Profiles(in: storage)
         if let trial { trialCounters = TrialCounters(trial, today: today, in: &profiles.counters) }
         opener = HistoryOpener(sealer: sealer, merchantNames: merchantNames)
-        opener.version = .v0_1
-        opener.bodies.readsTexts = (trial ?? .standard).readsTexts
+        followRegistry()
     }
 
     /// Has the replay erase these customers when it comes to their erasures. The history must have applied them.
@@ -45,6 +43,55 @@ public struct LedgerHistoryReplay {
     public mutating func finishErasures() {
         let erased = erasures.removeUsers { _ in true }
         if !erased.isEmpty { profiles.removeUsers(erased) }
+    }
+
+    /// For a replay without a trial whose records are to replace a cluster's. To be called before the first item.
+    package mutating func useNumbers(of counters: Counters, at index: LogIndex, _ history: LedgerHistory) throws {
+        var unplanned = profiles.counters.withoutRecords
+        _ = try history.registry(after: index) { unplanned.adopt($0, hasHistory: false) }
+        // The standard rules' counters have their numbers already, so the plan must begin without them.
+        profiles.resetCounters()
+        profiles.counters.planNumbers(toReach: counters, insteadOf: unplanned)
+        followRegistry()
+    }
+
+    /// All that a replay without a trial has beside its profiles, between two entries.
+    package struct Position: ByteCodable {
+        fileprivate let hasPayments: Bool
+        fileprivate let arrival: Int64?
+        fileprivate let pendingErasures: UInt32
+
+        package func encode(into writer: inout ByteWriter) { writer.put(hasPayments, arrival, pendingErasures) }
+    }
+
+    package var position: Position {
+        Position(hasPayments: hasPayments, arrival: opener.bodies.arrival, pendingErasures: UInt32(erasures.count))
+    }
+
+    /// Goes on where an earlier replay was.
+    ///
+    /// - Parameter known: the erasures that the earlier one has expected.
+    package mutating func resume(
+        at position: Position, profiles: Profiles, registry: DetectionRegistry, erasures known: [Erasure]
+    ) {
+        self.profiles = profiles
+        self.registry = registry
+        hasPayments = position.hasPayments
+        opener.bodies.arrival = position.arrival
+        erasures = PendingErasures()
+        expect(known.suffix(Int(position.pendingErasures)))
+        followRegistry()
+    }
+
+    /// Takes an item with its stored ruling, and moves the budgets as that payment would today.
+    package mutating func take(
+        _ item: LedgerHistoryItem, of history: LedgerHistory, charging budgets: inout AlertBudgets, by judge: Judge
+    ) throws {
+        try take(item, of: history) { moment, replay in
+            judge.charge(&budgets, for: moment, replay.registry)
+            return moment.transaction.ruling
+        }
+        if case .change = item, registry.alertLimit == nil { budgets = AlertBudgets() }
     }
 
     /// One payment as it was met.
@@ -114,13 +161,7 @@ public struct LedgerHistoryReplay {
         case .outcome(var new, _):
             if let ruling = self[otherRulingOf: new.report.id] { new.ruling = ruling }
             profiles.fold(try opener.event(of: new))
-        case .fill(.profiles(let stretch), _):
-            var payments = try history.idleConnection.payments(of: stretch)
-            for index in payments.indices {
-                if let ruling = self[otherRulingOf: payments[index].id] { payments[index].ruling = ruling }
-            }
-            let known = profiles.paymentCounts(of: payments.map(\.userKey))
-            profiles.restore(try payments.customers(beyond: known, sealer).map(\.recalled))
+        case .fill(.profiles, _): break
         case .fill(.counters(let step), _):
             let parts = try profiles.counters.order(at: step.from).parts(of: history.payments(of: step), sealer)
             profiles.counters.fill(step, with: parts)
@@ -129,15 +170,14 @@ public struct LedgerHistoryReplay {
             let outcome = registry.apply(
                 change.change, author: change.author, timeMicroseconds: change.changedAtMicroseconds)
             guard case .changed = outcome else { throw LedgerError.impossibleChange(index: change.logIndex) }
-            if case .upgrade(let new, _) = change.change {
-                opener.version = new
-                profiles.upgrade(to: new)
-            }
-            guard version >= .v0_3 else { return }
-            opener.bodies.readsTexts =
-                trial?.readsTexts == true || registry.programWithInputs.readsTexts || registry.blocksFields
-            adoptCounters()
+            followRegistry()
         }
+    }
+
+    private mutating func followRegistry() {
+        opener.bodies.readsTexts =
+            trial?.readsTexts == true || registry.programWithInputs.readsTexts || registry.blocksFields
+        adoptCounters()
     }
 
     /// Leaves the counters as they are.
@@ -159,6 +199,26 @@ public struct LedgerHistoryReplay {
     }
 }
 
+extension LedgerHistoryReplay.Position {
+    package init(from reader: inout ByteReader) throws(MalformedBytes) {
+        try self.init(hasPayments: reader.next(), arrival: reader.next(), pendingErasures: reader.next())
+    }
+}
+
+extension Judge {
+    /// Moves the budgets by a stored payment, if there was a limit at its time.
+    package func charge(
+        _ budgets: inout AlertBudgets, for moment: LedgerHistoryReplay.Moment, _ registry: DetectionRegistry
+    ) {
+        guard let terms = registry.alertTerms(at: moment.transaction.acceptedAtMicroseconds) else { return }
+        var observation = moment.observation
+        observation.counts = moment.countsOfTheTime
+        adopt(registry)
+        stage(moment.event, observation, history: moment.history)
+        _ = judgeStaged(&budgets, terms, mode: moment.transaction.ruling.mode)
+    }
+}
+
 extension HistoryTransaction {
     /// An imported payment is stored with its own time.
     package func isImport(of event: PaymentEvent) -> Bool { acceptedAtMicroseconds == event.occurredAtMicroseconds }
@@ -167,22 +227,18 @@ extension HistoryTransaction {
 /// Opens what the history holds sealed: the numbers of payments and of what labels say of them.
 public struct HistoryOpener {
     fileprivate var bodies: BodyReader
-    /// Events are as a cluster of this version makes them.
-    fileprivate var version = ClusterVersion.latest
 
     public init(sealer: Sealer, merchantNames: BlindIndex? = nil, readsTexts: Bool = false) {
         bodies = BodyReader(sealer: sealer, merchantNames: merchantNames, readsTexts: readsTexts)
     }
 
     public mutating func event(of outcome: LedgerOutcome) throws(LedgerError) -> OutcomeEvent {
-        var outcome = outcome
-        if version < .v0_4 { outcome.verdict = nil }
-        return try bodies.event(of: outcome, at: 0)
+        try bodies.event(of: outcome, at: 0)
     }
 
     public mutating func event(of transaction: HistoryTransaction) throws(LedgerError) -> PaymentEvent {
         // An imported payment is stored with its own time, and did not arrive before those that it follows.
-        if version >= .v0_2 { bodies.arrival = max(bodies.arrival ?? 0, transaction.acceptedAtMicroseconds) }
+        bodies.arrival = max(bodies.arrival ?? 0, transaction.acceptedAtMicroseconds)
         return try bodies.event(transaction.id, transaction.userKey, transaction.body, group: 0)
     }
 
@@ -192,6 +248,6 @@ public struct HistoryOpener {
             payment: try bodies.event(label.id, label.userKey, label.body, group: 0), verdict: label.verdict,
             previous: label.previous, labelledAtMicroseconds: label.labelledAtMicroseconds,
             ruling: label.verdict == nil ? Ruling(course) : .approve
-        ).with(version < .v0_4 ? nil : label.progress)
+        ).with(label.progress)
     }
 }

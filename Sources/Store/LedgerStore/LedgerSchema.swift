@@ -17,7 +17,7 @@ package enum LedgerSchema {
     }
 
     /// Every database has this version, or a later one. Later ones wait for the entry that finishes an upgrade.
-    static let firstVersion = ClusterVersion.v0_1.version(of: .schema)
+    static let firstVersion = ClusterVersion.initial.version(of: .schema)
     static var latestVersion: Int { migrations.count }
     /// The version that brought `payment_links`, `alert_search`, `background_steps` and partitions.
     static let linksVersion = 4

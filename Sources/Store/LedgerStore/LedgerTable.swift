@@ -21,9 +21,9 @@ package enum LedgerTable: String, CaseIterable, Codable, Sendable {
     case amendments
     case imports
 
-    /// The tables that members compare in a cluster of this version. Comparisons began with version 0.3.
+    /// The tables that members compare in a cluster of this version.
     package static func compared(in version: ClusterVersion) -> [LedgerTable] {
-        all(inSchema: max(version, .v0_3).version(of: .schema))
+        all(inSchema: max(version, .previous).version(of: .schema))
     }
 
     /// The tables that this version of the schema has.

@@ -14,6 +14,8 @@ struct PendingErasures {
     private var latest: [UInt64: (number: UInt64, timeMicroseconds: Int64)] = [:]
     private var lastNumber: UInt64 = 0
 
+    var count: Int { erasures.count }
+
     /// - Parameter known: oldest first. Those that were added before are left out.
     mutating func add(_ known: [Erasure]) {
         for erasure in known where erasure.number > lastNumber {

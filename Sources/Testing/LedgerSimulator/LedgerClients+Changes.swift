@@ -18,7 +18,7 @@ extension SimulatedChange {
         _ draw: @escaping (LedgerClients, LedgerMachine.Process) -> Self?
     ) -> LedgerClients.Operation {
         LedgerClients.Operation(weight: weight) { clients, machine, node in
-            guard clients.version >= (precondition == nil ? kind.since : .v0_3), let change = draw(clients, node) else {
+            guard clients.version >= kind.since, let change = draw(clients, node) else {
                 return
             }
             clients.send(.change(author: clients.random.pick(["ada", "bob"]), change, if: precondition), to: machine)
@@ -32,7 +32,7 @@ extension RegistryChange: SimulatedChange {
             operation { clients, _ in clients.ruleChange() }, operation(weight: 3) { $0.listChange($1) },
             operation { $0.blockChange($1) }, operation { clients, _ in clients.rankingChange() },
             LedgerClients.Operation(weight: 3) { $0.changeModels(at: $1, $2.sequencer.state.registry) },
-            operation { clients, _ in clients.version >= .v0_4 ? .changePlaceholders(clients.placeholders()) : nil },
+            operation { clients, _ in .changePlaceholders(clients.placeholders()) },
         ]
     }
 }
@@ -119,12 +119,10 @@ extension ChangeList: SimulatedChange {
                     .assigned(node: clients.random.pick([1, 2])), .wanted(index: clients.nextNumber()), .resumed,
                 ]
                 notes.append(.pruned(failure: notes[0] == .assigned(node: 1) ? "locked" : nil))
-                if clients.version >= .v0_4 {
-                    notes.append(
-                        .completed(
-                            .full, chain: 1, index: clients.nextNumber(), clockMicroseconds: 1,
-                            lacksWitness: clients.random.chance(percent: 50)))
-                }
+                notes.append(
+                    .completed(
+                        .full, chain: 1, index: clients.nextNumber(), clockMicroseconds: 1,
+                        lacksWitness: clients.random.chance(percent: 50)))
                 return (notes as? [Element] ?? [clients.webhookChange(node)] as? [Element]).map(Self.init)
             }
         ]
@@ -141,6 +139,11 @@ extension TrainingNote: SimulatedChange {
     }
 }
 
+/// Only version 0.4 proposes them. The stored clusters of `Tests/ReleasedTests` have some.
+extension RecallStep: SimulatedChange {
+    static var operations: [LedgerClients.Operation] { [] }
+}
+
 /// `LedgerClients` plans the upgrades of each run.
 extension VersionChange: SimulatedChange {
     static var operations: [LedgerClients.Operation] { [] }
@@ -149,24 +152,24 @@ extension VersionChange: SimulatedChange {
 /// What operators, analysts and the nodes' own services ask for.
 extension LedgerClients {
     fileprivate func rankingChange() -> RegistryChange? {
-        version >= .v0_4 ? .setAlertRanking(random.pick(AlertRanking.allCases)) : nil
+        .setAlertRanking(random.pick(AlertRanking.allCases))
     }
 
     fileprivate func ruleChange() -> RegistryChange {
-        if version >= .v0_4, random.chance(percent: 20) {
+        if random.chance(percent: 20) {
             return .putRates(OwnRates([CurrencyTag("SEK")!: random.pick([10, 11.5])]))
         }
-        if version >= .v0_2, random.chance(percent: 30) {
-            if version >= .v0_4, random.chance(percent: 40) { return .setObserving(random.chance(percent: 40)) }
-            let ranking: AlertRanking? = version >= .v0_4 ? random.pick([nil, .probability, .expectedLoss]) : nil
+        if random.chance(percent: 30) {
+            if random.chance(percent: 40) { return .setObserving(random.chance(percent: 40)) }
+            let ranking: AlertRanking? = random.pick([nil, .probability, .expectedLoss])
             return .setAlertLimit(random.pick([nil, .perDay(5), .perThousand(100)]), ranking: ranking)
         }
         return newRules()
     }
 
     func newRules() -> RegistryChange {
-        var counters = version >= .v0_3 && random.chance(percent: 80) ? Self.countingRules : ""
-        if version >= .v0_4, !counters.isEmpty { counters += Self.countersOf0_4 }
+        var counters = random.chance(percent: 80) ? Self.countingRules : ""
+        if !counters.isEmpty { counters += Self.furtherCounters }
         return .putRules(
             text: Self.rules(limit: random.pick([200, 500])) + counters, comment: "", restores: nil, expecting: nil)
     }
@@ -204,7 +207,7 @@ extension LedgerClients {
             return ListedValue(key: key, keys: [key], sealed: sealed(Self.users[user], key, node))
         }
         var details = ListEntryDetails()
-        if version >= .v0_2, random.chance(percent: 50) {
+        if random.chance(percent: 50) {
             details.until = world.time.now + random.pick([2_000_000, SimulatedTime.day, 30 * SimulatedTime.day])
             details.reason = SealedText(key: 1, sealed: sealed("a case", 1, node))
         }
@@ -217,8 +220,7 @@ extension LedgerClients {
     }
 
     fileprivate func blockChange(_ node: LedgerMachine.Process) -> RegistryChange? {
-        guard version >= .v0_3 else { return nil }
-        let kind = version >= .v0_4 ? random.pick(ModelSettings.blockKinds) : BlockKind.user
+        let kind = random.pick(ModelSettings.blockKinds)
         let value = kind == .network ? "192.0.0.0/24" : Self.users[random.next(below: 2)]
         let key = kind.key(of: value, Keys.blindIndex)!
         guard random.chance(percent: 70) else { return .removeFromList(name: kind.list, keys: [key]) }
@@ -232,15 +234,13 @@ extension LedgerClients {
         let name = random.pick(["desk", "pager"])
         guard random.chance(percent: 70) else { return .removeWebhook(name: name) }
         var subscription: SubscriptionChange?
-        if version >= .v0_3 {
-            var filter = DeliveryFilter()
-            (filter.decisions, filter.rules, filter.minimumScore) = ([.block], ["large"], 0.5)
-            let events: [[DeliveryEvent]?] = [nil, [.alert], [.label], [.alert, .label]]
-            let formats: [DeliveryFormat?] = [nil, .json, .slack(consoleURL: "https://example.org/console/")]
-            subscription = SubscriptionChange(
-                events: random.pick(events), filter: random.pick([nil, filter, DeliveryFilter()]),
-                format: version >= .v0_4 ? random.pick(formats) : nil)
-        }
+        var filter = DeliveryFilter()
+        (filter.decisions, filter.rules, filter.minimumScore) = ([.block], ["large"], 0.5)
+        let events: [[DeliveryEvent]?] = [nil, [.alert], [.label], [.alert, .label]]
+        let formats: [DeliveryFormat?] = [nil, .json, .slack(consoleURL: "https://example.org/console/")]
+        subscription = SubscriptionChange(
+            events: random.pick(events), filter: random.pick([nil, filter, DeliveryFilter()]),
+            format: random.pick(formats))
         return .putWebhook(
             name: name, url: "https://example.org/\(random.next(below: 2))",
             secret: WebhookSecret.seal([UInt8](repeating: 1, count: 16), of: name, node.sealer), isEnabled: true,

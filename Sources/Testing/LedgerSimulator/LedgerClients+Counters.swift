@@ -29,7 +29,7 @@ extension LedgerClients {
         """
 
     /// Continues those counters.
-    static let countersOf0_4 = """
+    static let furtherCounters = """
 
           kronor: { by: user, sum: amount, in: SEK, where: not known(outcome), within: 1d, capacity: 100 }
           paid: { by: user, where: course == went_through, within: 1d, capacity: 100 }
@@ -38,7 +38,7 @@ extension LedgerClients {
 
     func addOwnData(to transaction: inout Transaction) {
         if random.chance(percent: 30) { transaction.reference = "order-\(nextNumber())" }
-        if version >= .v0_4, random.chance(percent: 15) { transaction.providerReference = "charge-\(nextNumber())" }
+        if random.chance(percent: 15) { transaction.providerReference = "charge-\(nextNumber())" }
         if random.chance(percent: 70) { transaction.fields = OwnFields([.init("card", "\(random.next(below: 30))")]) }
         if random.chance(percent: 15) { transaction.outcome = random.pick(PaymentOutcome.allCases).name }
         if random.chance(percent: 10) { transaction[.kind] = random.pick(EventKind.allCases).name }
@@ -48,7 +48,7 @@ extension LedgerClients {
     /// As `CounterService.fill`, but any node may think that it leads.
     func fillCounters(at machine: LedgerMachine, _ node: LedgerMachine.Process) {
         let state = node.sequencer.committedFold.state
-        guard version >= .v0_3, machine.store.applied >= state.applied, let order = state.profiles.counters.nextFill,
+        guard machine.store.applied >= state.applied, let order = state.profiles.counters.nextFill,
             let began = state.changes.index(of: order.filling.revision)
         else { return }
         let (step, payments) = machine.store.nextStep(of: order.filling, began: began, limit: random.pick([5, 30]))

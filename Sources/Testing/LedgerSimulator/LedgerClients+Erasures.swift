@@ -8,9 +8,8 @@ internal import Security
 /// Erasures, and the requests that test what a leader still remembers of the customer's last payment.
 extension LedgerClients {
     func erase(at machine: LedgerMachine, _ node: LedgerMachine.Process) {
-        guard version >= PrivacyChange.kind.since else { return }
         var user = random.pick(Self.userKeys)
-        if version >= .v0_4, random.chance(percent: 40) {
+        if random.chance(percent: 40) {
             user = Keys.blindIndex.index(memory.visitor, in: .user)
             memory.visitor = "visitor-\(calls)"
         }
@@ -18,8 +17,8 @@ extension LedgerClients {
             StreamEnd($0, StreamPosition(clusterID: Self.clusterID, nextOffset: Int64($1.count)))
         }
         let erasure = PrivacyChange.erase(
-            request: nextNumber(), userKeys: [user], payments: 0, unread: version < .v0_3 ? nil : ends)
-        guard version >= .v0_4, let last = memory.payments.suffix(16).last(where: { $0.record(node).userKey == user })
+            request: nextNumber(), userKeys: [user], payments: 0, unread: ends)
+        guard let last = memory.payments.suffix(16).last(where: { $0.record(node).userKey == user })
         else { return send(.change(author: "ada", erasure), to: machine) }
         // The model knows an import by its first label.
         let other = ImportedLabel(label(of: anyID(), node, isDated: true), after: 1)

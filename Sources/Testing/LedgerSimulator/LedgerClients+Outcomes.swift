@@ -7,8 +7,8 @@ internal import RaftSimulator
 /// Outcomes, with all that they may bring.
 extension LedgerClients {
     func reportOutcomes(at machine: LedgerMachine) {
-        guard version >= .v0_3, let node = machine.process else { return }
-        if version >= .v0_4, random.chance(percent: 30) { return resend(at: machine, node) }
+        guard let node = machine.process else { return }
+        if random.chance(percent: 30) { return resend(at: machine, node) }
         let reports = (0..<random.within(1...3)).map { _ in report(of: anyID()) }
         send(.outcomes(reports), to: machine)
         // Its look-up is overtaken by the outcome.
@@ -19,7 +19,6 @@ extension LedgerClients {
     private func report(of id: TransactionID) -> OutcomeReport {
         let outcome = random.pick(PaymentOutcome.allCases)
         let code = random.pick([nil, nil, "05", "51"])
-        guard version >= .v0_4 else { return OutcomeReport(id: id, outcome: outcome, code: code) }
         let names = ["avs", "cvc"].filter { _ in random.chance(percent: 40) }
         return OutcomeReport(
             id: id, outcome: outcome, code: code,

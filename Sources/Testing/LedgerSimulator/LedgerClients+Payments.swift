@@ -55,9 +55,9 @@ extension LedgerClients {
             location: "Berlin, DE", occurredAtMicroseconds: world.time.now - age)
         if random.chance(percent: 80) { transaction.deviceID = "device \(random.next(below: 12))" }
         if random.chance(percent: 80) { transaction[.ip] = "192.0.\(random.next(below: 3)).\(random.next(below: 5))" }
-        if version >= .v0_4, random.chance(percent: 10) { transaction.userID = memory.visitor }
-        if version >= .v0_3 { addOwnData(to: &transaction) }
-        if version >= .v0_4, random.chance(percent: 20) { makeWalletEvent(of: &transaction) }
+        if random.chance(percent: 10) { transaction.userID = memory.visitor }
+        addOwnData(to: &transaction)
+        if random.chance(percent: 20) { makeWalletEvent(of: &transaction) }
         let payment = ClientPayment(id: newID(node), transaction: transaction)
         if isKnown { cluster.after(100 * millisecond) { self.memory.payments.append(payment) } }
         return payment
@@ -147,11 +147,11 @@ extension LedgerClients {
             memory.topic[number].append(record)
         }
         guard random.chance(percent: 70) else { return }
-        let numbers = version >= .v0_4 && random.chance(percent: 50) ? Array(Self.partitions.indices) : [number]
+        let numbers = random.chance(percent: 50) ? Array(Self.partitions.indices) : [number]
         let stretches = numbers.compactMap { stretch(of: $0, node) }
         guard !stretches.isEmpty else { return }
         var group = interleaved(stretches)
-        group.isRefusedOnReuse = version >= .v0_4 && random.chance(percent: 30)
+        group.isRefusedOnReuse = random.chance(percent: 30)
         let ranges = group.origins.map(\.range)
         send(.groups([group]), to: machine) { outcome in
             guard case .groups(let outcomes) = outcome else { return }
@@ -181,7 +181,7 @@ extension LedgerClients {
         return ProposedGroup(
             origins: stretches.flatMap(\.origins), order: order, records: records,
             mayBeKnown: stretches.contains(where: \.mayBeKnown),
-            isOutOfOrder: version >= .v0_4 && random.chance(percent: 10))
+            isOutOfOrder: random.chance(percent: 10))
     }
 
     /// Nil if the partition has no news. Some unreadable records stand for outcomes, and wait.
@@ -191,7 +191,7 @@ extension LedgerClients {
         let end = max(first, min(Int64(memory.topic[number].count), first + Int64(random.within(1...8))))
         var waits = StreamWaits()
         if let offset = memory.waiting[number].first, random.chance(percent: 50) {
-            if offset < first, version >= .v0_4 { waits.ended = [offset] }
+            if offset < first { waits.ended = [offset] }
             // Otherwise the reader tries to end it a second time.
             if random.chance(percent: 80) { memory.waiting[number].removeFirst() }
         }
@@ -203,7 +203,7 @@ extension LedgerClients {
                 records.append(payment.record(node))
                 places.append(offset)
                 mayBeKnown = mayBeKnown || isOwnID
-            case .unreadable where version >= .v0_4 && random.chance(percent: 50):
+            case .unreadable where random.chance(percent: 50):
                 if offset >= first { waits.begun.append(offset) }
             case .unreadable(let user):
                 let content = DeadLetterContent(key: nil, value: Array(#"{"user_id":"\#(Self.users[user])"}"#.utf8))
@@ -227,7 +227,7 @@ extension LedgerClients {
     func label(of id: TransactionID, _ node: LedgerMachine.Process, isDated: Bool = false) -> ProposedLabel {
         let hour = SimulatedTime.day / 24
         let time = (world.time.now / hour + Int64(random.within(-6...1))) * hour
-        let isUndated = !isDated && version >= .v0_3 && random.chance(percent: 40)
+        let isUndated = !isDated && random.chance(percent: 40)
         let isWithdrawal = isUndated && random.chance(percent: 50)
         let verdict = random.pick([Verdict.fraud, .legitimate])
         return ProposedLabel(
@@ -256,7 +256,7 @@ extension LedgerClients {
             let id = random.chance(percent: 60) ? payments[random.next(below: after)].id : anyID()
             return ImportedLabel(label(of: id, node, isDated: true), after: after)
         }
-        let courses = version >= .v0_4 ? payments.map { _ in random.pick(Course.allCases) } : nil
+        let courses = payments.map { _ in random.pick(Course.allCases) }
         return ProposedImport(records: payments.map { $0.record(node) }, labels: labels, courses: courses)
     }
 }

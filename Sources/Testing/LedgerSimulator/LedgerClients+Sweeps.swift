@@ -16,7 +16,7 @@ extension LedgerClients {
     /// As `ShardSweep`, but any node may search, one entry has many shards, and the findings may come late.
     fileprivate func sweep(at machine: LedgerMachine, _ node: LedgerMachine.Process) {
         let state = node.sequencer.committedFold.state
-        guard version >= .v0_4, state.clusterVersion >= .v0_4, machine.store.applied >= state.applied else { return }
+        guard machine.store.applied >= state.applied else { return }
         do {
             let sweep = try search(state, erasures: Array(state.privacy.unswept.prefix(4)), machine.store)
             machine.node.after(random.pick([1, 1, 300 * millisecond])) { [self] in

@@ -23,7 +23,6 @@ extension LedgerClients {
 
     /// An import with a name has only new payments, and labels for those. `ImportUndoTests` covers the others.
     fileprivate func importOrUndo(at machine: LedgerMachine, _ node: LedgerMachine.Process) {
-        guard version >= .v0_4 else { return }
         let name = random.pick(Self.importNames)
         if let last = machine.store.imports.filter({ $0.value == name }).keys.max(), random.chance(percent: 30) {
             let undo = RegistryChange.undoImport(name: name, through: last.rawValue, extent: "its payments")
@@ -38,7 +37,7 @@ extension LedgerClients {
     /// As the leader's jobs, but any node may read, several may do so at once, a step may come late, and nothing pauses.
     fileprivate func continueUndo(at machine: LedgerMachine, _ node: LedgerMachine.Process) {
         let state = node.sequencer.committedFold.state
-        guard version >= .v0_4, state.importUndo != nil, machine.store.applied == state.applied else { return }
+        guard state.importUndo != nil, machine.store.applied == state.applied else { return }
         do {
             let step: any Change =
                 try ImportDeletion(after: state.control).map(machine.store.complete)
@@ -91,7 +90,7 @@ extension MemoryStore {
 
     /// Each payment counts with its outcome and its label from the start.
     fileprivate func profiles(for registry: DetectionRegistry, _ sealer: Sealer) throws -> Profiles {
-        var profiles = Profiles(version: .v0_4)
+        var profiles = Profiles()
         profiles.counters.adopt(registry, hasHistory: false)
         var bodies = BodyReader(sealer: sealer, readsTexts: true)
         for (id, row) in payments.sorted(by: { ($0.value.index, $0.key) < ($1.value.index, $1.key) }) {

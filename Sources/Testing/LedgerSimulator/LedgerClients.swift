@@ -28,7 +28,7 @@ final class LedgerClients: @unchecked Sendable {
             Operation(weight: 8) { $0.stream(at: $1, $2) },
             Operation(weight: 8) { $0.send(.labels($0.labels($2)), to: $1) },
             Operation(weight: 4) { $0.send(.reviews([$0.review($2)]), to: $1) },
-            Operation(weight: 4) { if $0.version >= .v0_2 { $0.send(.import($0.batch($2)), to: $1) } },
+            Operation(weight: 4) { $0.send(.import($0.batch($2)), to: $1) },
             Operation(weight: 4) { clients, machine, _ in clients.reportOutcomes(at: machine) },
             Operation(weight: 4) { $0.fillCounters(at: $1, $2) },
             Operation(weight: 3) { clients, machine, _ in clients.repeatWithKey(at: machine) },
@@ -53,17 +53,17 @@ final class LedgerClients: @unchecked Sendable {
 
     unowned(unsafe) let world: LedgerWorkload
     private let mix: [Operation]
-    /// The share of the hostile time, in percent, after which the operator wants each version.
-    private let upgrades: [(version: ClusterVersion, percent: Int)]
+    /// The share of the hostile time, in percent, after which the operator finishes the upgrade, if there is one.
+    private let upgradePercent: Int
     /// Of the operation that is being made. So removing one operation changes the others little.
     var random: SeededRandom
     /// As the last answer to an upgrade has said.
-    private(set) var version = ClusterVersion.v0_1
+    private(set) var version = ClusterVersion.previous
     private var acknowledged = LogIndex.zero
     private(set) var calls = 0
     private(set) var isServed = false
     var memory = ClientMemory()
-    /// Whether rules follow the upgrade to version 0.3 at once, so that their counters get a long history.
+    /// Whether rules come first, so that their counters get a long history.
     private var wantsRules: Bool
     private var lastNumber: UInt64 = 0
 
@@ -71,13 +71,7 @@ final class LedgerClients: @unchecked Sendable {
         self.world = world
         let chosen = Self.operations.enumerated().filter { $0.offset == 0 || random.chance(percent: 65) }
         mix = chosen.flatMap { repeatElement($1, count: $1.weight) }
-        let last = random.pick([0, 0, 0, 30, 60])
-        // Only earlier versions forget, so some runs stay with version 0.3 for long.
-        let withRecords = max(last + last / 3, random.pick([0, 0, 0, 50, 80]))
-        upgrades = [
-            (.v0_2, random.within(0...last)), (.v0_3, last), (.v0_4, withRecords),
-            (.v0_5, max(withRecords, random.pick([0, 0, 40, 90]))),
-        ]
+        upgradePercent = random.pick([0, 40, 90])
         wantsRules = random.chance(percent: 50)
         self.random = random
     }
@@ -95,14 +89,14 @@ final class LedgerClients: @unchecked Sendable {
         let running = world.machines.filter { $0.process != nil }
         guard !running.isEmpty else { return }
         let machine = running[operation.client % running.count]
-        let due = upgrades.last { 100 * operation.time >= $0.percent * cluster.plan.hostileTime }?.version
-        if let due, due > version, random.chance(percent: 50) {
-            let upgrade = VersionChange(to: due, timeline: TimelineID(rawValue: nextNumber()))
-            return send(.change(author: "operator", upgrade), to: machine) { _ in
-                self.version = max(self.version, due)
+        if version < .latest, 100 * operation.time >= upgradePercent * cluster.plan.hostileTime,
+            random.chance(percent: 50)
+        {
+            return send(.change(author: "operator", VersionChange(to: .latest)), to: machine) { _ in
+                self.version = .latest
             }
         }
-        if version >= .v0_3, exchange(&wantsRules, with: false) {
+        if exchange(&wantsRules, with: false) {
             send(.change(author: "ada", newRules()), to: machine)
         }
         // Requests that come at one moment share an entry.
@@ -119,7 +113,6 @@ final class LedgerClients: @unchecked Sendable {
     }
 
     private func audit(at machine: LedgerMachine) {
-        guard version >= .v0_2 else { return }
         if memory.auditSequence == 0 || random.chance(percent: 70) { memory.auditSequence += 1 }
         let record = AuditRecord(.change, timeMicroseconds: world.time.now, subject: "ada")
         send(
@@ -129,7 +122,6 @@ final class LedgerClients: @unchecked Sendable {
 
     /// A recent request again, whatever has become of it. Or one whose effect is outside the log.
     private func repeatWithKey(at machine: LedgerMachine) {
-        guard version >= .v0_3 else { return }
         send(
             memory.requests.isEmpty || random.chance(percent: 20)
                 ? .answer : random.pick(Array(memory.requests.suffix(8))), to: machine)
@@ -139,7 +131,7 @@ final class LedgerClients: @unchecked Sendable {
     private func numbered(_ proposal: Proposal) -> Proposal {
         let hasKey = random.chance(percent: 40)
         switch proposal {
-        case _ where version < .v0_3, .groups, .audit, .verification, .numbered: return proposal
+        case .groups, .audit, .verification, .numbered: return proposal
         case .labels where !hasKey, .outcomes where !hasKey: return proposal
         default: break
         }
@@ -176,7 +168,7 @@ final class LedgerClients: @unchecked Sendable {
         send(proposal.markedAsRepetition(), to: machine, then: then)
     }
 
-    /// One payment that needs a look-up if memory has forgotten anything, until it is served.
+    /// One payment, until it is served.
     func probe() {
         guard !isServed else { return }
         cluster.after(300 * millisecond) { self.probe() }

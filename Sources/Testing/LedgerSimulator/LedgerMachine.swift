@@ -69,6 +69,7 @@ final class LedgerMachine: StateMachine, @unchecked Sendable {
         ) { error in
             if self.process != nil, !(error is RaftLogFailure) { self.cluster.fail("fold: \(self.node.id): \(error)") }
         }
+        sequencer.founding = VersionChange(to: world.shape.firstVersion)
         sequencer.onTake = { self.observe($0) }
         let now: @Sendable () -> ContinuousClock.Instant = { self.instant }
         let isRecent: @Sendable (TransactionID) -> Bool = { [recent = sequencer.recentPayments] in recent[$0] != nil }
@@ -337,9 +338,9 @@ extension LedgerMachine: LedgerDatabase {
                 return completion(.failure(Violation(description: "PostgreSQL is away or lags")))
             }
             guard store.applied >= question.atLeast else { return answer(question, until: deadline, completion) }
-            let asksForDuplicates = !question.ids.isEmpty || !question.keys.isEmpty
+            let asksForDuplicates = !question.ids.isEmpty
             let found: LookUp.Answer = (
-                asksForDuplicates ? store.lookUp(ids: question.ids, keys: question.keys) : nil,
+                asksForDuplicates ? store.lookUp(ids: question.ids, keys: []) : nil,
                 question.payments.isEmpty ? nil : store.payments(question.payments)
             )
             node.after(node.random.skewed(typical: world.shape.lookUpDelay)) { completion(.success(found)) }

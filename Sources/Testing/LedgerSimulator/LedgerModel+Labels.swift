@@ -26,7 +26,7 @@ extension LedgerModel {
 
     /// Nil if there is nothing of this kind to take back.
     mutating func withdraw(_ id: TransactionID, isVerdict: Bool) -> LabelOutcome? {
-        guard version >= .v0_3, let payment = payments[id], payment.label?.isVerdict == isVerdict else { return nil }
+        guard let payment = payments[id], payment.label?.isVerdict == isVerdict else { return nil }
         let report = isVerdict ? payment.report : nil
         count(report == nil ? Counted.withdrawn : Counted.reportRestored)
         return label(id, report)
@@ -34,7 +34,7 @@ extension LedgerModel {
 
     /// Whether a label that does not count now is kept for when a verdict is taken back.
     mutating func keep(_ new: Label, of id: TransactionID, isDated: Bool) -> Bool {
-        guard version >= .v0_3, !new.isVerdict, payments[id]?.label?.isVerdict == true else { return false }
+        guard !new.isVerdict, payments[id]?.label?.isVerdict == true else { return false }
         if let report = payments[id]?.report {
             if report.verdict == new.verdict, !isDated || new.at <= report.at { return false }
             if isDated, new.at < report.at { return false }

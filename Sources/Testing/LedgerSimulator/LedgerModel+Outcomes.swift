@@ -19,7 +19,6 @@ extension LedgerModel {
         let news = Self.details(code: report.code, reference: report.providerReference, report.fields)
             .filter { payment.details[$0.key] != $0.value }
         guard payment.outcome == nil || !news.isEmpty else { return .unchanged }
-        guard version >= .v0_4 || payment.outcome == nil && !report.hasDetails else { return .conflict }
         // Any of them may be named.
         let conflicts = news.keys.filter { payment.details[$0] != nil }.map { ReportResult.differs(field: $0) }
         guard conflicts.isEmpty else { return conflicts.contains(given) ? given : conflicts[0] }

@@ -46,10 +46,7 @@ extension LedgerModel {
         guard let row = stored.records.popFirst(), row.id == record.id, row.fingerprint == record.fingerprint else {
             throw Violation(description: "durability: a new payment is not in the entry: \(record.id)")
         }
-        if let earlier = deleted.removeValue(forKey: record.id) {
-            earlierDeletions[record.id, default: []].insert(earlier.fingerprint)
-            count(Counted.storedAgain)
-        }
+        if deleted.removeValue(forKey: record.id) != nil { count(Counted.storedAgain) }
         var bodies = BodyReader(sealer: sealer)
         let event = try? bodies.event(row.id, row.userKey, row.body, group: 0)
         if let event, settings.blocks(event) {
@@ -62,12 +59,12 @@ extension LedgerModel {
             fingerprint: record.fingerprint, user: record.userKey, occurredAt: record.occurredAtMicroseconds,
             takenAt: observed.at, alert: raisesAlert && row.ruling.isAlert ? .new : nil, outcome: event?.outcome,
             details: Self.details(code: sent?.outcomeCode, reference: sent?.providerReference, sent?.fields),
-            references: Set(record.references), version: version, isPayment: event?.kind == .payment,
+            references: Set(record.references), isPayment: event?.kind == .payment,
             counterparty: event?.counterpartyKey ?? 0)
         erasedUsers.remove(record.userKey)
         if let event { erasedUsers.remove(event.counterpartyKey) }
         latestEvent = max(latestEvent, record.occurredAtMicroseconds)
-        if event?.kind == .payment, version >= .v0_4 {
+        if event?.kind == .payment {
             lastPayments[record.userKey] = max(lastPayments[record.userKey] ?? 0, record.occurredAtMicroseconds)
         }
         paymentCount += 1
@@ -126,11 +123,8 @@ extension LedgerModel {
                 continue
             }
             let known = fingerprint(of: record, stored)
-            // Until the recall has the index, the memory of version 0.3 may still know an even earlier payment.
-            let repeatsEarlier =
-                payments[record.id] == nil && earlierDeletions[record.id]?.contains(record.fingerprint) == true
             try require(
-                repeatsEarlier || known ?? record.fingerprint == record.fingerprint,
+                known ?? record.fingerprint == record.fingerprint,
                 "durability: a payment passes for another")
             expected.append(
                 known == nil ? .accepted(try store(record, raisesAlert: true, &stored, observed)) : .duplicate)
@@ -227,12 +221,7 @@ extension LedgerModel {
         _ label: ProposedLabel, _ given: LabelOutcome, _ stored: inout Stored, _ observed: ObservedTake
     ) -> LabelOutcome {
         if let first = labelAnswers[label.number] {
-            let age = first.at.map { observed.take.timeMicroseconds - $0 }
-            // The upgrade to version 0.4 gives the numbers in memory one more day.
-            let isInMemory =
-                labelCount - first.place < memories.labels / 2
-                && observed.take.timeMicroseconds - SimulatedTime.day < recordsBeganAt
-            let isRecent = age.map { $0 < SimulatedTime.day } ?? isInMemory
+            let isRecent = observed.take.timeMicroseconds - first.at < SimulatedTime.day
             if isRecent || given == first.outcome && stored.labels.first?.number != label.number {
                 return first.outcome
             }
@@ -241,7 +230,7 @@ extension LedgerModel {
             given != .unknownTransaction || !mayMiss(label.id, for: UInt128(label.number))
         else { return .unknownTransaction }
         var time = label.labelledAtMicroseconds
-        let countsByTime = version >= .v0_3 && time != ProposedLabel.undated
+        let countsByTime = time != ProposedLabel.undated
         if time == ProposedLabel.undated { time = max(observed.take.timeMicroseconds, payment.label?.at ?? 0) }
         let new = Label(label, at: time)
         if let new, let latest = payment.label {
@@ -255,8 +244,7 @@ extension LedgerModel {
             new == nil ? withdraw(label.id, isVerdict: label.isVerdict) : self.label(label.id, new)
         guard let outcome = made else { return .unchanged }
         _ = stored.labels.popFirst()
-        labelCount += 1
-        labelAnswers[label.number] = (outcome, labelCount, version >= .v0_4 ? observed.take.timeMicroseconds : nil)
+        labelAnswers[label.number] = (outcome, observed.take.timeMicroseconds)
         return outcome
     }
 
@@ -311,7 +299,7 @@ extension LedgerModel {
                         "durability: a payment passes for another")
                     continue
                 }
-                let wasDeleted = version >= .v0_3 && deleted[record.id]?.at ?? .max < sentAt[number] ?? 0
+                let wasDeleted = deleted[record.id]?.at ?? .max < sentAt[number] ?? 0
                 guard wasDeleted || fingerprint(of: record, stored) == nil else { continue }
                 _ = try store(record, raisesAlert: false, &stored, observed)
                 payments[record.id]?.importName = batch.name
@@ -323,9 +311,7 @@ extension LedgerModel {
                     continue
                 }
                 let mayBeMissed = !own.contains(label.id) && mayMiss(label.id, for: number)
-                guard label.labelledAtMicroseconds > payment.label?.at ?? .min,
-                    label.verdict != payment.label?.verdict || version >= .v0_3
-                else {
+                guard label.labelledAtMicroseconds > payment.label?.at ?? .min else {
                     if mayBeMissed { doubtful += 1 }
                     continue
                 }

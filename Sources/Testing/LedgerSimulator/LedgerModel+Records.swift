@@ -2,15 +2,10 @@ internal import Basics
 internal import Detection
 internal import Ledger
 
-/// What the records must have from version 0.4 on, and what they must not.
+/// What the records must have , and what they must not.
 extension LedgerModel {
-    /// Takes over what versions before 0.4 have forgotten, and the profiles that retention may end.
+    /// Takes over  the profiles that retention may end.
     mutating func noteLosses(in state: LedgerState, by command: Command) throws(Violation) {
-        if state.profiles.counters.entries.contains(where: { $0.counter.evicted > 0 }) { count(Counted.evicted) }
-        // A smaller memory forgets users.
-        for user in LedgerClients.userKeys where version < .v0_4 && memories.users <= 2 * LedgerClients.userKeys.count {
-            forgottenPayments[user] = paymentsOfUsers[user, default: 0] - (state.profiles[user: user]?.count ?? 0)
-        }
         guard case .change(let time, _, let sweep as RecordSweep) = command else { return }
         if sweep.deleted.contains(where: { $0.kind == .id }) { count(Counted.idSwept) }
         for user in LedgerClients.userKeys
@@ -42,10 +37,9 @@ extension LedgerModel {
         }
     }
 
-    /// The index has every payment that version 0.4 has stored, and every counter that is filled is exact.
+    /// The index has every payment that is stored, and every counter that is filled is exact.
     func checkNothingIsForgotten(in state: LedgerState) throws(Violation) {
-        guard version >= .v0_4 else { return }
-        for (id, payment) in payments where payment.version >= .v0_4 || state.hasWholeIndex {
+        for (id, payment) in payments {
             let keys = [RecordKey(.id, bits: id.rawValue)] + payment.references.map { RecordKey(.key, bits: $0.digest) }
             try require(keys.allSatisfy { !state.records[bytes: $0].isEmpty }, "index: a stored payment is forgotten")
         }

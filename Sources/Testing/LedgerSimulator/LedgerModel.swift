@@ -30,8 +30,6 @@ struct LedgerModel {
         /// The code, the provider's reference and the fields, by their names in the API.
         var details: [String: String]
         var references: Set<IdempotencyKey>
-        /// The cluster's, when it was stored.
-        let version: ClusterVersion
         /// False for the other kinds of events.
         let isPayment: Bool
         let counterparty: UInt64
@@ -51,7 +49,7 @@ struct LedgerModel {
     let sentAt: [UInt128: Microseconds]
     let count: (String) -> Void
     var settings = ModelSettings()
-    var version = ClusterVersion.v0_1
+    var version = ClusterVersion.initial
     var payments: [TransactionID: Payment] = [:]
     var deleted: [TransactionID: (fingerprint: UInt64, at: Microseconds)] = [:]
     var deletions = 0
@@ -65,13 +63,8 @@ struct LedgerModel {
     /// The erased users, and the offset at which their records count again.
     var unread: [StreamPartition: [UInt64: Int64]] = [:]
     var keys: [IdempotencyKey: KnownKey] = [:]
-    /// By the labels' numbers, with their places in the order of all stored labels, and from version 0.4 on their times.
-    var labelAnswers: [UInt64: (outcome: LabelOutcome, place: Int, at: Int64?)] = [:]
-    var labelCount = 0
-    /// The time of the upgrade to version 0.4.
-    var recordsBeganAt = Int64.max
-    /// The fingerprints of deleted payments whose ids were used again.
-    var earlierDeletions: [TransactionID: Set<UInt64>] = [:]
+    /// By the labels' numbers.
+    var labelAnswers: [UInt64: (outcome: LabelOutcome, at: Int64)] = [:]
     /// By the requests' numbers.
     var answers: [UInt128: (outcome: ProposalOutcome, at: Int64)] = [:]
     var paymentCount: UInt64 = 0
@@ -79,7 +72,7 @@ struct LedgerModel {
     var paymentsOfUsers: [UInt64: Int64] = [:]
     /// How many of those a profile may lack.
     var forgottenPayments: [UInt64: Int64] = [:]
-    /// When each user's latest payment under version 0.4 occurred.
+    /// When each user's latest payment  occurred.
     var lastPayments: [UInt64: Int64] = [:]
     var latestEvent: Int64 = 0
     /// The customers who have not come back.
@@ -133,10 +126,9 @@ struct LedgerModel {
         case (.change(_, let change as VersionChange, _), _):
             if change.version > version { noteChange() }
             version = max(version, change.version)
-            if version >= .v0_4 { recordsBeganAt = min(recordsBeganAt, take.timeMicroseconds) }
         // A deposed leader may have missed an upgrade. The check of freshness shows that no client gets its answer.
         case (.change(_, let change, _), _)
-        where type(of: change).kind.since > version || (change as? RegistryChange)?.refusal(in: version) != nil:
+        where type(of: change).kind.since > version:
             try require(take.command == nil, "upgrade: a change is made before the cluster has its version")
         case (.change(_, let removal as DeadLetterRemoval, _), _): follow(removal)
         case (.change(_, let deletion as ImportDeletion, _), _): try follow(deletion, observed)

@@ -20,6 +20,7 @@ struct LedgerShape {
     let memories: LedgerConfiguration
     var limits = Sequencer.Limits()
     var forwarding = LeaderForwarder.Limits()
+    let firstVersion: ClusterVersion
     let lookUpDelay: Microseconds
     /// How many times slower than the fold PostgreSQL is.
     let storeSlowness: Int
@@ -45,6 +46,7 @@ struct LedgerShape {
         limits.bytesSealedBeforeCopy = random.pick([0, 16 << 20])
         limits.bytesPerCheckpoint = random.pick([2, 8, 32]) << 10
         if random.chance(percent: 15) { limits.encodedBytesPerEntry = 3 << 10 }
+        firstVersion = random.pick([.previous, .latest])
         lookUpDelay = random.pick([300, 3_000, 40_000])
         storeSlowness = random.pick([1, 1, 20])
         writeDelay = random.pick([300, 3_000, 30_000])

@@ -14,7 +14,6 @@ final class SimulatedCheckpoints: Checkpoints, @unchecked Sendable {
     struct Saved {
         /// The head with all records, as a snapshot sends them. A restart reads only the head.
         let bytes: [UInt8]
-        let version: ClusterVersion
         /// Nil if no record was written yet.
         let store: MemoryKeyValueStore.Content?
     }
@@ -49,8 +48,8 @@ final class SimulatedCheckpoints: Checkpoints, @unchecked Sendable {
 
     func readState() throws -> LedgerState {
         let storage = drawStorage()
-        guard let saved else { return LedgerState(configuration: world.shape.memories, in: storage) }
-        let memories = saved.version < .v0_4 ? world.shape.memories : LedgerShape.drawMemories(&node.random)
+        guard let saved else { return LedgerState(configuration: world.shape.memories, version: .initial, in: storage) }
+        let memories = LedgerShape.drawMemories(&node.random)
         let head = try LedgerState.Head(decoding: saved.bytes[...], configuration: memories)
         guard let content = saved.store else { return try head.state(with: Records(in: storage)) }
         cluster.count(Counted.storeOpened)
@@ -102,7 +101,7 @@ final class SimulatedCheckpoints: Checkpoints, @unchecked Sendable {
     private func save(_ state: LedgerState, at position: FoldPosition) {
         let bytes = state.encode()
         let store = state.records.stored.store as? MemoryKeyValueStore
-        saved = Saved(bytes: bytes, version: state.clusterVersion, store: store?.snapshot)
+        saved = Saved(bytes: bytes, store: store?.snapshot)
         self.position = position
         world.history.states[position.index, default: []].append(bytes)
     }

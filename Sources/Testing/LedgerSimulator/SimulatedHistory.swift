@@ -1,3 +1,4 @@
+import Basics
 internal import Coordinator
 internal import Ledger
 internal import Raft
@@ -52,7 +53,9 @@ final class SimulatedHistory {
     /// Beside the model runs a follower that never led, undid, restarted or had a store. All nodes must have its bytes.
     func check(_ memories: LedgerConfiguration, count: @escaping (String) -> Void) throws {
         var model = LedgerModel(memories, sentAt: sentAt, count: count)
-        var (state, store, sealer) = (LedgerState(configuration: memories), MemoryStore(), Sealer(Keys.ring))
+        var (state, store, sealer) = (
+            LedgerState(configuration: memories, version: .initial), MemoryStore(), Sealer(Keys.ring)
+        )
         var given: [String: [ProposalOutcome]] = [:]
         for entry in log {
             var observed = reads[entry.index] ?? []
@@ -85,7 +88,6 @@ final class SimulatedHistory {
             if let command = observed.first?.take.command {
                 model.followRebuild(by: command)
                 try model.noteLosses(in: state, by: command)
-                try model.checkRecall(by: command, in: state, store)
             }
             for answer in answers[entry.index] ?? [] { try check(answer, given, model) }
             if let found = states[entry.index] {

@@ -14,8 +14,6 @@ enum Counted {
     static let storeOpened = "a saved store was opened"
     static let idSwept = "a sweep found the id of a deleted payment"
     static let erasureSwept = "an erased customer was searched for"
-    static let profileRecalled = "a profile was recalled"
-    static let recallFinished = "a recall was finished"
     static let importUndone = "an import was undone"
     static let storedAgain = "a deleted payment was stored again"
     static let droppedUnread = "an erased customer's record was dropped"
@@ -24,7 +22,6 @@ enum Counted {
     static let expired = "a payment expired"
     static let recounted = "a counter was recounted"
     static let carried = "a model's counter was recounted"
-    static let evicted = "a counter made room"
     static let blocked = "a block stopped a payment"
     static let withdrawn = "a label was taken back"
     static let reportRestored = "a report counted again"
@@ -47,11 +44,11 @@ enum Counted {
 
     static let all: [String] =
         [
-            clockOff, undo, snapshot, lookUp, storedAgain, droppedUnread, expired, recounted, evicted, blocked,
+            clockOff, undo, snapshot, lookUp, storedAgain, droppedUnread, expired, recounted, blocked,
             withdrawn, reportRestored, amended, resent, carried, interleaved, waitEnded, importUndone,
         ]
         + [cacheFull, writeFailed, checkpointCut, storeOpened, idSwept, erasureSwept]
-        + (entries + ControlState.kinds.map { $0.kind.name }).map(entry)
+        + (entries + ControlState.kinds.filter { $0 != RecallStep.self }.map { $0.kind.name }).map(entry)
         + LedgerState().memoryTurns.map { turn($0.memory) }
         + [
             "accepted", "duplicateKey", "keyReused", "idReused", "streamed", "streamRefused", "outdated", "repeated",

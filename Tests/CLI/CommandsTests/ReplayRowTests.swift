@@ -80,14 +80,6 @@ struct ReplayRowTests {
         #expect(payment["channel"] as? String == "online")
     }
 
-    @Test("A cluster that refuses countries gets them in the location alone")
-    func earlierCluster() {
-        let older = ReplaySource.forVersion0_2(
-            ByteBuffer(string: #"{"location":"Agra, in","country":"IN","fields":{}}"#))
-        #expect(older == ByteBuffer(string: #"{"location":"Agra, in"}"#))
-        #expect(older.flatMap(ReplaySource.forVersion0_2) == nil)
-    }
-
     @Test("A currency in small letters is taken, and noted once with its line")
     func spelling() throws {
         let rows = ["EUR", "eur", "usd"].enumerated().map { "\($0),2026-12-02T08:00:00Z,a,t1,10.00,\($1)\n" }.joined()

@@ -7,6 +7,9 @@ import Testing
 
 @Suite("The log's format follows the cluster's version")
 struct UpgradeTests {
+    private let old = UInt8(ClusterVersion.previous.version(of: .log))
+    private let new = UInt8(ClusterVersion.latest.version(of: .log))
+
     /// The format of each segment that was begun.
     private func formats(_ directory: TestDirectory) throws -> [UInt8] {
         try directory.names().filter { $0.hasSuffix(".segment") }.compactMap { name in
@@ -20,24 +23,24 @@ struct UpgradeTests {
         let directory = try TestDirectory()
         let bench = try TestLog(directory)
         bench.write(entries(1...3), hardState: HardState(term: Term(4), vote: NodeID(2)))
-        #expect(try formats(directory) == [2])
-        bench.log.upgrade(to: .v0_2)
-        try await eventually { try formats(directory) == [2, 3] }
+        #expect(try formats(directory) == [old])
+        bench.log.upgrade(to: .latest)
+        try await eventually { try formats(directory) == [old, new] }
         // Repeated, or to an earlier version, it changes nothing.
-        bench.log.upgrade(to: .v0_2)
-        bench.log.upgrade(to: .v0_1)
+        bench.log.upgrade(to: .latest)
+        bench.log.upgrade(to: .previous)
         bench.write(entries(4...5))
-        #expect(try formats(directory) == [2, 3])
+        #expect(try formats(directory) == [old, new])
         #expect(try bench.entries() == entries(1...5))
         bench.log.close()
 
         let reopened = try TestLog(directory)
         #expect(try reopened.entries() == entries(1...5))
         #expect(reopened.recovered.hardState == HardState(term: Term(4), vote: NodeID(2)))
-        #expect(reopened.log.isNewer(than: .v0_1) && !reopened.log.isNewer(than: .v0_2))
+        #expect(reopened.log.isNewer(than: .previous) && !reopened.log.isNewer(than: .latest))
         // Later segments keep the format.
         reopened.write(entries(6...9, bytes: 3000))
-        #expect(try Set(formats(directory).dropFirst()) == [3])
+        #expect(try Set(formats(directory).dropFirst()) == [new])
     }
 
     @Test("A segment that is begun on request lets all entries before it go")
@@ -51,7 +54,7 @@ struct UpgradeTests {
         bench.write(entries(4...5))
         bench.log.compact(through: LogIndex(3))
         bench.log.close()
-        #expect(try formats(directory) == [2])
+        #expect(try formats(directory) == [old])
         #expect(try TestLog(directory).entries() == entries(4...5))
     }
 
@@ -61,7 +64,7 @@ struct UpgradeTests {
             let directory = try TestDirectory()
             let bench = try TestLog(directory)
             bench.begin(entries(1...6))
-            bench.log.upgrade(to: .v0_2)
+            bench.log.upgrade(to: .latest)
             bench.begin(entries(3...4, term: 2))
             bench.wait()
             let kept = entries(1...2) + entries(3...4, term: 2)
@@ -81,13 +84,13 @@ struct UpgradeTests {
         disk.begin(.noSpace)
         bench.write([entry(2, bytes: 3000)])
         try await eventually { bench.log.health(stallMilliseconds: .max) == .full }
-        bench.log.upgrade(to: .v0_2)
+        bench.log.upgrade(to: .latest)
         bench.write([entry(3)])
-        #expect(try formats(directory) == [2, 2])
+        #expect(try formats(directory) == [old, old])
         disk.begin(.none)
         try await eventually { bench.log.health(stallMilliseconds: .max) == .healthy }
         bench.write([entry(4)])
-        try await eventually { try formats(directory) == [2, 2, 3] }
+        try await eventually { try formats(directory) == [old, old, new] }
         #expect(try bench.entries() == [entry(1, bytes: 2000), entry(2, bytes: 3000), entry(3), entry(4)])
     }
 }

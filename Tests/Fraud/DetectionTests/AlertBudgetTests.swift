@@ -111,10 +111,9 @@ private struct Stream {
         }
     }
 
-    @Test func `is not filled with ordinary payments, as it was in version 0_2`() {
-        var (new, old) = (AlertBudget(), AlertBudget())
-        #expect(Set(outcomes(500, .ordinary, .init(.perThousand(1_000), at: newYear), &new)) == [.approved])
-        #expect(Set(outcomes(500, .ordinary, .init(.perThousand(1_000), at: newYear, in: .v0_2), &old)) == [.chosen])
+    @Test func `is not filled with ordinary payments`() {
+        var budget = AlertBudget()
+        #expect(Set(outcomes(500, .ordinary, .init(.perThousand(1_000), at: newYear), &budget)) == [.approved])
     }
 
     @Test func `holds back doubtful payments when it is used up, and never a clear one`() {

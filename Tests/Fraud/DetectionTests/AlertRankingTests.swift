@@ -28,7 +28,7 @@ import Testing
             let size = random.nextUnit()
             features[.amountRank] = kind.euros > 40 ? Float(kind.share * (1 - size)) : 0.5
             var claim = BudgetClaim(
-                probability: kind.probability, Self.thresholds, points: .belowBlock, isCeiling: true)
+                probability: kind.probability, Self.thresholds, points: .belowBlock)
             if ranking == .expectedLoss {
                 claim.rankByExpectedLoss(euros: kind.euros * (1 + size), features, isAttack: kind.isAttack)
             }

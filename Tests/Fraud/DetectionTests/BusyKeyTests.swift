@@ -78,27 +78,4 @@ import Testing
         profiles.removeUsers([1])
         #expect(profiles.cellCount == 0 && profiles.records.encoded.isEmpty)
     }
-
-    @Test(arguments: seeds(2) as [UInt64])
-    func `keep their counts at the upgrade`(seed: UInt64) throws {
-        var random = SeededRandom(seed)
-        var old = Profiles(version: .v0_3)
-        old.counters.adopt(try RuleProgram(yaml: Self.rules))
-        var new = old
-        for step in Int64(0)..<500 {
-            if step == 300 {
-                new.upgrade(to: .v0_4)
-                #expect(new.cellCount == old.cellCount)
-            }
-            let next = payment(at: newYear + step * 9_000_000 - Int64(random.below(99_000_000)), &random)
-            let values = [old.counters.take(next), new.counters.take(next)].map { $0.values.map(\.bitPattern) }
-            try #require(values[0] == values[1], "step \(step)")
-        }
-        var withoutCounters = new
-        withoutCounters.counters.adopt(try RuleProgram(yaml: "rules: []"))
-        for var profiles in [new, withoutCounters] {
-            profiles.removeUsers([1])
-            #expect(profiles.cellCount == 0 && profiles.records.encoded.isEmpty)
-        }
-    }
 }

@@ -22,8 +22,8 @@ struct CourseTests {
     private static let day: Int64 = 86_400
 
     /// A customer who has paid 10 EUR from device 1 in Germany on ten days.
-    private func regular(in version: ClusterVersion = .latest) -> Profiles {
-        var profiles = Profiles(users: 1_000, merchants: 1_000, version: version)
+    private func regular() -> Profiles {
+        var profiles = Profiles()
         for day in Int64(-10)..<0 { profiles.fold(event(country: "DE", device: 1, atSeconds: day * Self.day)) }
         return profiles
     }
@@ -63,7 +63,7 @@ struct CourseTests {
     }
 
     @Test func `a merchant's share of fraud is that of the payments that went through`() {
-        var profiles = Profiles(capacity: 1_000)
+        var profiles = Profiles()
         for number in UInt64(1)...100 {
             let payment = event(user: number, atSeconds: Int64(number))
             let ruling: Ruling = number > 60 ? .block : .approve
@@ -76,27 +76,6 @@ struct CourseTests {
         #expect(next[.merchantFrauds28d] == 2)
         #expect(next[.merchantFraudShare7d] == 0.1)
         #expect(profiles[user: 100]?.knownFrauds == 1)
-    }
-
-    @Test func `facts still correct what version 0.3 has learned`() {
-        var profiles = regular(in: .v0_3)
-        let approved = event(device: 2)
-        let blocked = event(device: 3, atSeconds: 10)
-        let attack = event(user: 2, atSeconds: 20)
-        profiles.fold(approved)
-        profiles.fold(blocked, nil, .block)
-        profiles.fold(attack, nil, .block)
-        profiles.confirm(attack)
-        profiles.upgrade(to: .v0_4)
-        profiles.fold(event(device: 4, atSeconds: 30))
-        profiles.report(.declined, of: approved)
-        profiles.report(.authorised, of: blocked, .block)
-        profiles.fold(
-            LabelEvent(payment: attack, verdict: nil, previous: .fraud, labelledAtMicroseconds: 0, ruling: .block))
-        let next = (1...4).map { profiles.observe(event(device: $0, atSeconds: 60)).features }
-        #expect(next.map { $0[.deviceIsNew] } == [0, 1, 0, 0])
-        #expect(next[0][.userPayments] == 12)
-        #expect(next[0][.merchantFrauds28d] == 0)
     }
 
     // MARK: Retries

@@ -9,7 +9,7 @@ struct DecodingFuzzTests {
     @Test("profiles that can be read can be used, and are written as they were read")
     func profiles() throws {
         var random = SeededRandom(seed: 11)
-        var original = Profiles(capacity: 4)
+        var original = Profiles()
         for position in 0..<120 { original.take(Self.payment(position, &random)) }
         for position in 0..<40 { original.fold(label(Self.payment(position * 3, &random), .fraud)) }
         let bytes = original.encoded
@@ -145,7 +145,7 @@ struct DecodingFuzzTests {
     }
 
     private static func profiles(_ bytes: [UInt8]) -> Profiles? {
-        try? Profiles(decoding: bytes, capacity: 4)
+        try? Profiles(withRecords: bytes)
     }
 
     private static func payment(_ position: Int, _ random: inout SeededRandom) -> PaymentEvent {

@@ -55,7 +55,7 @@ private struct Story {
                 steps.append((Double(number) + 0.5 + Double(delay) * random.nextUnit(), step, number))
             }
         }
-        var profiles = Profiles(capacity: 1_000)
+        var profiles = Profiles()
         profiles.counters.adopt(Self.rules)
         var known = zip(bare, facts).map { PaymentFacts(delay == 0 ? $1.event : $0, $1.ruling) }
         for (_, step, number) in steps.sorted(by: { $0.turn < $1.turn }) {
@@ -113,16 +113,16 @@ struct FactOrderTests {
         }
     }
 
-    @Test(arguments: UInt64(1)...6, [ClusterVersion.v0_3, .v0_4])
-    func `and neither do the leader's batches, which it can undo`(seed: UInt64, version: ClusterVersion) throws {
-        var leader = Profiles(users: 1_000, merchants: 1_000, version: version)
+    @Test(arguments: UInt64(1)...6)
+    func `and neither do the leader's batches, which it can undo`(seed: UInt64) throws {
+        var leader = Profiles()
         var follower = leader
         var savepoint: Profiles.Savepoint?
         var lessons = Lessons()
         var rulings = [Ruling]()
         var halfway: [UInt8] = []
         for (number, facts) in Story(seed: seed).facts.enumerated() {
-            if lessons.areDue(before: facts.event, in: leader) || number == 150 {
+            if lessons.areDue(before: facts.event) || number == 150 {
                 leader.learn(&lessons, exchange(&rulings, with: []))
                 #expect(leader.encoded == follower.encoded)
             }
@@ -136,7 +136,7 @@ struct FactOrderTests {
             follower.fold(facts.event, nil, facts.ruling)
         }
         leader.learn(&lessons, rulings)
-        let decoded = try Profiles(decoding: leader.encoded, capacity: 1_000, version: version)
+        let decoded = try Profiles(withRecords: leader.encoded)
         #expect(decoded.encoded == follower.encoded)
         #expect(decoded[user: 1] != nil)
         leader.rollBack(to: try #require(savepoint))

@@ -35,7 +35,7 @@ import Testing
 
     @Test func theCategoriesOfATokenStayInTheirRange() {
         var random = SeededRandom(30)
-        var profiles = Profiles(capacity: 100)
+        var profiles = Profiles()
         for _ in 0..<2000 {
             let payment = event(
                 user: UInt64(random.below(9)), merchant: UInt64(random.below(60)), amount: Int64(random.below(90_000)),

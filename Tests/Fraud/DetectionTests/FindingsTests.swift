@@ -38,7 +38,7 @@ import Testing
 
     /// The findings of the last payment.
     private func findings(_ events: [PaymentEvent], labels: [LabelEvent] = [], said: Set<Feature> = []) -> Findings {
-        var profiles = Profiles(capacity: 100)
+        var profiles = Profiles()
         for event in events.dropLast() { profiles.take(event) }
         for label in labels { profiles.fold(label) }
         let last = events[events.count - 1]

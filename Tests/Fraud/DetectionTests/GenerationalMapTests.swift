@@ -54,73 +54,11 @@ import Testing
         #expect(map.count == 0)
     }
 
-    @Test(arguments: seeds(5) as [Int])
-    func anUpdateInPlaceIsASetOfTheChangedValue(seed: Int) {
-        var random = SeededRandom(UInt64(100 + seed))
-        var inPlace = Map(capacity: 10)
-        var replaced = Map(capacity: 10)
-        for _ in 0..<500 {
-            let key = random.below(15)
-            inPlace.update(key, default: 1000) { $0 += key }
-            _ = replaced.set(key, (replaced[key] ?? 1000) + key)
-            #expect(inPlace.same(as: replaced))
-        }
-    }
-
     @Test func keysAreFoundAfterGrowthAndUndo() {
         var map = Map(capacity: 100_000)
         let undos = (0..<20_000).map { map.set($0 << 20, $0) }
         for undo in undos[3_000...].reversed() { map.undo(undo) }
         #expect((0..<20_000).allSatisfy { map[$0 << 20] == ($0 < 3_000 ? $0 : nil) })
-    }
-
-    @Test func encodedAndDecodedItGoesOnAlike() throws {
-        var random = SeededRandom(7)
-        var map = Map(capacity: 10)
-        for step in 0..<200 {
-            _ = map.set(random.below(30), step)
-            let bytes = map.encoded
-            var restored = try Map(capacity: 10, decoding: bytes)
-            #expect(restored.encoded == bytes)
-            #expect(restored.same(as: map))
-            let key = random.below(30)
-            _ = restored.set(key, -1)
-            var original = map
-            _ = original.set(key, -1)
-            #expect(restored.same(as: original))
-        }
-    }
-
-    @Test func bytesOfALargerMapOrWithARepeatedKeyAreMalformed() throws {
-        var map = Map(capacity: 10)
-        for key in 0..<5 { _ = map.set(key, key) }
-        let bytes = map.encoded
-        #expect(throws: MalformedBytes.self) { try Map(capacity: 8, decoding: bytes) }
-        var repeated = bytes
-        repeated[4 + 16] = 0
-        #expect(throws: MalformedBytes.self) { try Map(capacity: 10, decoding: repeated) }
-        for count in 0..<bytes.count {
-            #expect(throws: MalformedBytes.self) { try Map(capacity: 10, decoding: Array(bytes.prefix(count))) }
-        }
-    }
-
-    @Test func aSavepointOfProfilesRestoresTheirGenerations() throws {
-        var random = SeededRandom(8)
-        var plain = Profiles(users: 8, merchants: 8, version: .v0_3)
-        var undoable = plain
-        for step in 0..<400 {
-            let payment = event(user: UInt64(random.below(12)), amount: Int64(step))
-            plain.fold(payment)
-            undoable.fold(payment)
-            let savepoint = undoable.makeSavepoint()
-            for _ in 0..<random.below(4) { undoable.fold(event(user: UInt64(random.below(12)))) }
-            undoable.rollBack(to: savepoint)
-            #expect(plain.encoded == undoable.encoded)
-        }
-        let bytes = plain.encoded
-        let restored = try Profiles(decoding: bytes, capacity: 8, version: .v0_3)
-        #expect(restored.encoded == bytes)
-        #expect(restored.count == plain.count)
     }
 
     private struct Model {
@@ -144,20 +82,11 @@ import Testing
 }
 
 extension GenerationalMap<Int, Int> {
-    fileprivate func same(as other: Self) -> Bool { encoded == other.encoded }
-
-    fileprivate var encoded: [UInt8] {
-        var writer = ByteWriter()
-        encode(into: &writer)
-        return writer.bytes
+    fileprivate func same(as other: Self) -> Bool {
+        young.keys == other.young.keys && young.values == other.young.values && old.keys == other.old.keys
+            && old.values == other.old.values
     }
 
-    fileprivate init(capacity: Int, decoding bytes: [UInt8]) throws {
-        self = try bytes.withUnsafeBytes {
-            var reader = ByteReader($0)
-            return try Self(capacity: capacity, from: &reader)
-        }
-    }
 }
 
 extension Int: ByteCodable, MapKey {

@@ -145,8 +145,7 @@ private struct DrawnTree {
             #expect(abs(assess(model, [0, 101], country: country).score - 0.017_986) < 1e-6)
         }
         #expect(try LightGBMModel(text: Array(Self.small.utf8)).reweightingParameters == ["is_unbalance"])
-        // This makes a cluster refuse it until its upgrade is finished.
-        #expect(model.features > Feature.count(in: .v0_3))
+        #expect(model.features == Feature.count)
     }
 
     @Test(arguments: [

@@ -11,7 +11,7 @@ import Testing
     }
 
     private func profiles(_ payments: [PaymentEvent], _ labels: [LabelEvent] = []) -> Profiles {
-        var profiles = Profiles(capacity: 1000)
+        var profiles = Profiles()
         for payment in payments { profiles.take(payment) }
         for label in labels { profiles.fold(label) }
         return profiles
@@ -85,7 +85,7 @@ import Testing
     }
 
     @Test func aFraudThatIsUnusualForItsUserIsExplained() {
-        var profiles = Profiles(capacity: 1000)
+        var profiles = Profiles()
         for step in 0..<20 {
             profiles.take(event(user: 1, merchant: 5, amount: 10_00, atSeconds: Int64(step) * 3600))
             profiles.take(event(user: 2, merchant: 5, amount: 10_00, atSeconds: Int64(step) * 3600))
@@ -109,7 +109,7 @@ import Testing
     }
 
     @Test func aLabelOfAForgottenMerchantMakesItKnown() {
-        var profiles = Profiles(capacity: 10)
+        var profiles = Profiles()
         profiles.fold(label(payment(1, atDay: 1), .fraud))
         #expect(profiles[user: 1] == nil)
         #expect(profiles[merchant: 100]?.run.length == 1)

@@ -16,9 +16,9 @@ import Testing
             atSeconds: Int64(hour) * 3_600)
     }
 
-    @Test(arguments: [ClusterVersion.v0_2, .v0_3, .v0_4]) func anUndoRestoresFullProfiles(version: ClusterVersion) {
+    @Test func anUndoRestoresFullProfiles() {
         var random = SeededRandom(41)
-        var profiles = Profiles(users: 100, merchants: 100, version: version)
+        var profiles = Profiles()
         for step in 0..<500 {
             let before = profiles.encoded
             let savepoint = profiles.makeSavepoint()

@@ -33,12 +33,11 @@ import Testing
         }
     }
 
-    @Test(arguments: [ClusterVersion.v0_3, .v0_4])
-    func undoneIsAsIfNeverFoldedAlsoAcrossEvictions(version: ClusterVersion) {
+    @Test func undoneIsAsIfNeverFolded() {
         var random = SeededRandom(8)
         let other = history(200, seed: 9)
-        var plain = Profiles(users: 8, merchants: 8, version: version)
-        var undoable = Profiles(users: 8, merchants: 8, version: version)
+        var plain = Profiles()
+        var undoable = Profiles()
         for step in history(400, seed: 10) {
             fold(step, into: &plain)
             fold(step, into: &undoable)
@@ -51,30 +50,19 @@ import Testing
         #expect(plain.encoded == undoable.encoded)
     }
 
-    @Test(arguments: [ClusterVersion.v0_3, .v0_4])
-    func decodedAndFoldedOnIsTheSameAsFoldedThrough(version: ClusterVersion) throws {
-        var through = Profiles(users: 8, merchants: 8, version: version)
-        var restored = Profiles(users: 8, merchants: 8, version: version)
+    @Test func decodedAndFoldedOnIsTheSameAsFoldedThrough() throws {
+        var through = Profiles()
+        var restored = Profiles()
         for step in history(300, seed: 11) {
             fold(step, into: &through)
-            restored = try Profiles(decoding: restored.encoded, capacity: 8, version: version)
+            restored = try Profiles(withRecords: restored.encoded)
             fold(step, into: &restored)
         }
         #expect(restored.encoded == through.encoded)
-        #expect(restored.count == through.count && restored.merchantCount == through.merchantCount)
-    }
-
-    @Test(arguments: [(ClusterVersion.v0_3, false), (.v0_4, true)])
-    func othersPushAProfileOutOnlyBeforeVersion0_4(version: ClusterVersion, isKept: Bool) {
-        var profiles = Profiles(users: 8, merchants: 8, version: version)
-        for key in UInt64(1)...50 { profiles.take(event(user: key, merchant: key, device: key)) }
-        #expect((profiles[user: 1] != nil) == isKept)
-        #expect((profiles[merchant: 1] != nil) == isKept)
-        #expect(profiles.observe(event(device: 1)).features[.devicePayments] == (isKept ? 1 : 0))
     }
 
     @Test func aCopyIsNotChangedByWhatIsFoldedAfterIt() {
-        var profiles = Profiles(capacity: 100)
+        var profiles = Profiles()
         for step in history(100, seed: 12) { fold(step, into: &profiles) }
         let copy = profiles
         let before = copy.encoded
@@ -83,22 +71,20 @@ import Testing
         #expect(profiles.encoded != before)
     }
 
-    @Test(arguments: [ClusterVersion.v0_3, .v0_4])
-    func cutBytesAreMalformed(version: ClusterVersion) throws {
-        var profiles = Profiles(users: 8, merchants: 8, version: version)
+    @Test func cutBytesAreMalformed() throws {
+        var profiles = Profiles()
         for step in history(60, seed: 14) { fold(step, into: &profiles) }
         let bytes = profiles.encoded
         for count in stride(from: 0, to: bytes.count, by: 23) {
             #expect(throws: MalformedBytes.self) {
-                try Profiles(decoding: Array(bytes.prefix(count)), capacity: 8, version: version)
+                try Profiles(withRecords: Array(bytes.prefix(count)))
             }
         }
     }
 
-    @Test(arguments: [ClusterVersion.v0_3, .v0_4])
-    func changedBytesAreMalformedOrGiveProfilesThatGoOn(version: ClusterVersion) throws {
+    @Test func changedBytesAreMalformedOrGiveProfilesThatGoOn() throws {
         var random = SeededRandom(15)
-        var profiles = Profiles(users: 8, merchants: 8, version: version)
+        var profiles = Profiles()
         let steps = history(200, seed: 16)
         for step in steps { fold(step, into: &profiles) }
         let bytes = profiles.encoded
@@ -106,7 +92,7 @@ import Testing
         for _ in 0..<1000 {
             var changed = bytes
             for _ in 0...random.below(3) { changed[random.below(changed.count)] = UInt8(random.below(256)) }
-            guard var restored = try? Profiles(decoding: changed, capacity: 8, version: version) else { continue }
+            guard var restored = try? Profiles(withRecords: changed) else { continue }
             survivors += 1
             for step in steps.prefix(20) {
                 fold(step, into: &restored)
@@ -117,7 +103,7 @@ import Testing
     }
 
     @Test func noFeatureIsEverInfiniteOrNotANumber() {
-        var profiles = Profiles(capacity: 8)
+        var profiles = Profiles()
         for step in history(2000, seed: 17) {
             if case .payment(let payment) = step { expectFinite(profiles.observe(payment).features) }
             fold(step, into: &profiles)
@@ -148,7 +134,7 @@ import Testing
     }
 
     @Test func observingTwiceGivesTheSameAndChangesNothing() {
-        var profiles = Profiles(capacity: 8)
+        var profiles = Profiles()
         for step in history(100, seed: 18) { fold(step, into: &profiles) }
         let before = profiles.encoded
         let payment = event(user: 3, merchant: 4, atSeconds: 3_000_000)
@@ -167,7 +153,7 @@ import Testing
         other[3] = event(amount: 77_00, atSeconds: 3 * 5000)
         #expect(profile(other).sequence.digest != known.sequence.digest)
         var replayed = TokenSequence()
-        var profiles = Profiles(capacity: 4)
+        var profiles = Profiles()
         for payment in payments {
             let token = profiles.observe(payment).token
             #expect(

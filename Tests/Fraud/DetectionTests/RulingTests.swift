@@ -17,7 +17,7 @@ struct RulingTests {
     }
 
     private func ruling(
-        by detector: Detector, of payment: PaymentEvent = event(), after profiles: Profiles = Profiles(capacity: 10),
+        by detector: Detector, of payment: PaymentEvent = event(), after profiles: Profiles = Profiles(),
         mode: Ruling.Mode = .enforced, terms: AlertTerms? = nil
     ) -> Ruling {
         var profiles = profiles
@@ -40,7 +40,7 @@ struct RulingTests {
 
     @Test func `reviews one payment at a merchant that the model has shut out for three days`() throws {
         func rulings(by detector: Detector, hasFraud: Bool = true) -> [Ruling] {
-            var profiles = Profiles(capacity: 100)
+            var profiles = Profiles()
             profiles.fold(event())
             if hasFraud { profiles.confirm(event()) }
             return [24, 48, 120, 144, 145, 168].map { (hour: Int64) in
@@ -105,7 +105,7 @@ struct RulingTests {
             return "when: \(conditions[random.below(5)]), \(effect), priority: \(random.below(3))"
         }
         let strictness: [Decision: Int] = [.approve: 0, .review: 0, .challenge: 1, .block: 2]
-        var profiles = Profiles(capacity: 100)
+        var profiles = Profiles()
         var stricter = 0
         for number in Int64(0)..<150 {
             var payment = event(
@@ -147,7 +147,7 @@ struct RulingTests {
         #expect(ruling(by: try detector(["when: amount > 1, decision: review"]), of: attempt) == .review.with(.noAlert))
         let meant = try detector(["when: outcome == declined, decision: review"])
         #expect(ruling(by: meant, of: attempt) == .review.with(.attack))
-        var crowd = Profiles(capacity: 100)
+        var crowd = Profiles()
         for user in UInt64(2)...4 { crowd.fold(event(user: user, device: 5).declined) }
         #expect(ruling(by: suspicious, of: attempt, after: crowd) == .review.with(.attack))
     }

@@ -16,7 +16,7 @@ func event(
 
 /// The profile of the user of all `events` after them.
 func profile(_ events: [PaymentEvent]) -> UserProfile {
-    var profiles = Profiles(capacity: 100)
+    var profiles = Profiles()
     for event in events { profiles.fold(event) }
     return events.first.flatMap { profiles[user: $0.userKey] } ?? UserProfile()
 }
@@ -42,10 +42,10 @@ extension Profiles {
         return writer.bytes
     }
 
-    init(decoding bytes: [UInt8], capacity: Int, version: ClusterVersion = .latest) throws {
+    init(withRecords bytes: [UInt8]) throws {
         self = try bytes.withUnsafeBytes {
             var reader = ByteReader($0)
-            var profiles = try Profiles(users: capacity, merchants: capacity, version: version, from: &reader)
+            var profiles = try Profiles(from: &reader)
             var block = ByteReader(try reader.readBlock())
             try profiles.records.decode(from: &block)
             return profiles

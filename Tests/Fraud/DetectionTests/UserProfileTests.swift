@@ -7,7 +7,7 @@ import Testing
 
     /// What the profiles say of the last event after all before it.
     private func features(_ events: [PaymentEvent]) -> FeatureVector {
-        var profiles = Profiles(capacity: 1000)
+        var profiles = Profiles()
         for event in events.dropLast() { profiles.take(event) }
         return profiles.observe(events.last!).features
     }
@@ -137,7 +137,7 @@ import Testing
     }
 
     @Test func knownFraudsOfAUserFadeAfterFourWeeks() {
-        var profiles = Profiles(capacity: 10)
+        var profiles = Profiles()
         let fraud = event(atSeconds: 0)
         profiles.take(fraud)
         profiles.fold(label(fraud, .fraud))

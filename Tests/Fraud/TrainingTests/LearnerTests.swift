@@ -91,7 +91,7 @@ extension Learner.Step {
         #expect(Learner.made(model) && model.header.frauds == 30)
 
         let detector = Detector(model: model, rules: shop.rules, lists: ValueLists(), cacheCapacity: 1)
-        var profiles = Profiles(capacity: 20_000)
+        var profiles = Profiles()
         var budget = AlertBudget()
         var judged: [(isFraud: Bool, assessment: Assessment)] = []
         for payment in shop.payments {
@@ -139,7 +139,7 @@ extension Learner.Step {
         func score(_ model: DetectionModel) -> Float {
             let event = shop.payments[100].event
             return Detector(model: model, rules: shop.rules, lists: ValueLists(), cacheCapacity: 1)
-                .assess(event, Profiles(capacity: 2).observe(event), history: TokenSequence()).score
+                .assess(event, Profiles().observe(event), history: TokenSequence()).score
         }
         #expect(score(forgetful) < 0.1)
         #expect(score(next) > 0.5)
@@ -231,7 +231,7 @@ extension Learner.Step {
             occurredAtMicroseconds: honest.occurredAtMicroseconds)
         event.texts = PaymentFiles.texts([], OwnFields([.init("shipping", "way 1"), .init("limit", "2000")]))
         let assessment = Detector(model: model, rules: shop.rules, lists: ValueLists(), cacheCapacity: 1)
-            .assess(event, Profiles(capacity: 2).observe(event), history: TokenSequence())
+            .assess(event, Profiles().observe(event), history: TokenSequence())
         return assessment.ruling.decision == .block
     }
 

@@ -18,7 +18,7 @@ private let seedOffset = ProcessInfo.processInfo.environment["REDOUBT_BUSINESS_O
 private struct NewCluster {
     private let detector: Detector
     private var budget = AlertBudget()
-    var profiles = Profiles(capacity: 100_000)
+    var profiles = Profiles()
 
     init() throws {
         detector = Detector(model: try shippedModel.get(), rules: .standard, lists: ValueLists(), cacheCapacity: 1_000)

@@ -15,7 +15,7 @@ struct ShippedReasonsTests {
     func generated(seed: UInt64) throws {
         let detector = try detector(review: 0.01)
         var generator = PaymentGenerator(options: GeneratorOptions(seed: seed, users: 500))
-        var profiles = Profiles(capacity: 10_000)
+        var profiles = Profiles()
         var labels: [GeneratedPayment] = []
         var alerts = 0
         for day in 0..<40 {

@@ -129,7 +129,6 @@ final class MemoryBackend: GatewayBackend, LedgerBackend, PaymentBackend, Counte
 
     // As a cluster before version 0.3, which keeps no answers.
     var clusterVersion: ClusterVersion { .latest }
-    func currentVersion() -> ClusterVersion { .v0_2 }
     func recognise(_ author: Author) -> Author { Author(author.name) }
     func keep(_ memo: [UInt8], for author: Author) {}
     func control(_ consistency: ReadConsistency) -> ControlState { LedgerState().control }

@@ -46,14 +46,6 @@ import Testing
         await worker.stop()
     }
 
-    @Test func `is taken in the form of version 0.3 before the upgrade is finished`() async throws {
-        try await send(0..<300)
-        let worker = try brokers.makeWorker(ledger, version: .v0_3) { $0.timeouts.foundingMilliseconds = 0 }
-        try await eventually { ledger.count == 300 }
-        #expect(ledger.batches.allSatisfy { $0.interleaving == nil })
-        await worker.stop()
-    }
-
     @Test func `is known to a node that does not read, and unknown without brokers`() async throws {
         ledger.lead(false)
         try await send(0..<30)

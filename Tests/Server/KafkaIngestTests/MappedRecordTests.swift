@@ -165,15 +165,14 @@ import Testing
         #expect(users(#"{"payload":"{\"buyer\":\"ada\"}"}"#, try source()) == ["ada", "k-1"])
     }
 
-    @Test func `has notes in its dead letter from version 0_4 on, within the limit`() throws {
-        for version in [ClusterVersion.v0_3, .v0_4] {
-            let letter = RecordDecoder(sealer: sealer, blindIndex: blindIndex, clusterVersion: { version }).deadLetter(
-                record(String(repeating: "x", count: 70_000)), of: Self.partition, RecordFault(.tooLarge, ""))
-            let content = try DeadLetterContent(
-                opening: letter.content, at: 3, of: StreamPartition(Self.partition), sealer)
-            #expect(content.isCut)
-            #expect(content.notes?.timestampMilliseconds == (version == .v0_4 ? 1_700_000_000_000 : nil))
-        }
+    @Test func `has notes in its dead letter , within the limit`() throws {
+
+        let letter = RecordDecoder(sealer: sealer, blindIndex: blindIndex).deadLetter(
+            record(String(repeating: "x", count: 70_000)), of: Self.partition, RecordFault(.tooLarge, ""))
+        let content = try DeadLetterContent(
+            opening: letter.content, at: 3, of: StreamPartition(Self.partition), sealer)
+        #expect(content.isCut)
+        #expect(content.notes?.timestampMilliseconds == 1_700_000_000_000)
     }
 
     @Test(arguments: seeds(3) as [UInt64]) func `has the amount that Connect has encoded`(seed: UInt64) throws {

@@ -61,16 +61,6 @@ import Testing
         #expect(keys == [blindIndex.index("9007199254740993", in: .user)])
     }
 
-    @Test func `a text with more bytes than version 0.1 reads waits for the end of an upgrade`() {
-        let text = String(repeating: "ร", count: 100)
-        let value = #"{"user_id":"u","amount":1,"currency":"EUR","merchant":"\#(text)","location":"l"}"#
-        let record = KafkaReceivedRecord(offset: 0, value: Array(value.utf8))
-        for (version, payments) in [(ClusterVersion.v0_1, 0), (.latest, 1)] {
-            let decoder = RecordDecoder(sealer: sealer, blindIndex: blindIndex, clusterVersion: { version })
-            #expect(decode([record], with: decoder).records.count == payments)
-        }
-    }
-
     /// Topics keep records longer than versions last. The key was made for this record alone.
     @Test func `an envelope of version 0.1.0 is read`() throws {
         func bytes(_ text: String) -> [UInt8] {

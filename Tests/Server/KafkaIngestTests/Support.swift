@@ -75,11 +75,11 @@ extension MockBrokers {
     }
 
     func makeWorker(
-        _ sink: any StreamSink, version: ClusterVersion = .latest,
+        _ sink: any StreamSink,
         _ configure: (inout StreamConfiguration) -> Void = { _ in }
     ) throws -> StreamWorker {
         let worker = try StreamWorker(
-            configuration(configure), sink: sink, sealer: sealer, blindIndex: blindIndex, clusterVersion: { version },
+            configuration(configure), sink: sink, sealer: sealer, blindIndex: blindIndex,
             logger: quiet)
         worker.start()
         return worker

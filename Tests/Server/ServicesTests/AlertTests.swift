@@ -21,9 +21,12 @@ import Testing
                 SubmittedTransaction(
                     transaction: Transaction(
                         userID: user, amount: Amount(minorUnits: amount, currency: Currency("EUR")!)!,
-                        merchant: "Books", location: "Berlin, DE", occurredAtMicroseconds: 1_000_000_000),
+                        merchant: "Books", location: "Berlin, DE", occurredAtMicroseconds: Int64(number) * 7_200_000_000
+                    ),
                     id: TransactionID(rawValue: UInt128(number)))
             }, wantsDecisions: false, deadlineMilliseconds: 20_000)
+        // A budget would hold some alerts back.
+        try await node.coordinator.change(RegistryChange.setAlertLimit(nil))
         _ = try await node.coordinator.submit(submission)
         try await node.settle()
     }
@@ -70,7 +73,6 @@ import Testing
     @Test(arguments: Verdict.allCases) func `follows the report that counts again`(report: Verdict) async throws {
         let node = try SoloNode.leading()
         defer { node.stop() }
-        try await node.coordinator.change(VersionChange(to: .latest))
         try await pay([1], node)
         _ = try await review(1, ReviewRequest(action: report == .fraud ? .dismiss : .confirm), node)
         let label = ProposedLabel(
@@ -82,7 +84,7 @@ import Testing
         #expect(alert.transaction.label?.source == "bank")
     }
 
-    @Test func `is found by merchant and amount, and counted, once the upgrade is finished`() async throws {
+    @Test func `is found by merchant and amount, and counted`() async throws {
         let node = try SoloNode.leading()
         defer { node.stop() }
         try await pay([1, 2], node)
@@ -91,15 +93,6 @@ import Testing
         filter.minimumAmount = Amount(minorUnits: 20_000_00, currency: Currency("EUR")!)
         var query = AlertQuery(filter)
         query.consistency = .local
-        do throws(BackendError) {
-            _ = try await node.alerts.alerts(query)
-            Issue.record("found too early")
-        } catch {
-            guard case .conflict(.upgradeNotFinished, _) = error else { throw error }
-        }
-        _ = try await node.coordinator.change(VersionChange(to: .latest), by: "ada")
-        try await node.settle()
-        // Until the alerts from before it are there.
         try await eventually { (try? await node.alerts.alerts(query)) != nil }
         #expect(try await node.alerts.alerts(query).records.count == 2)
         let statistics = try await node.alerts.alertStatistics(days: 7, consistency: .local)
@@ -153,18 +146,15 @@ import Testing
             (id(1), ReviewRequest(action: .dismiss, expectedRevision: 0)),
             (id(2), ReviewRequest(action: .dismiss, expectedRevision: 0)),
             (id(9), ReviewRequest(action: .dismiss)),
-            // Too many bytes for a node of version 0.1.
-            (id(4), ReviewRequest(action: .dismiss, note: String(repeating: "ü", count: 4_000))),
             (id(3), ReviewRequest(action: .confirm, note: "not hers")),
         ]
         let results = try await node.alerts.review(reviews, author: "ada")
-        #expect(results.map(\.status) == [.reviewed, .alertChanged, .unknownAlert, .invalid, .reviewed])
+        #expect(results.map(\.status) == [.reviewed, .alertChanged, .unknownAlert, .reviewed])
         #expect(results.compactMap(\.transactionID) == reviews.map { "\($0.id)" })
-        #expect(results.map(\.state) == ["dismissed", "assigned", nil, nil, "confirmed"])
+        #expect(results.map(\.state) == ["dismissed", "assigned", nil, "confirmed"])
         #expect(results[1].assignee == "bob" && results[1].revision == 1)
-        #expect(results[3].errors?.map(\.field) == ["note"])
         let again = try await node.alerts.review(reviews, author: "ada")
-        #expect(again.map(\.status) == [.unchanged, .alertChanged, .unknownAlert, .invalid, .unchanged])
+        #expect(again.map(\.status) == [.unchanged, .alertChanged, .unknownAlert, .unchanged])
         let first = try #require(try await history(1, node))
         let last = try #require(try await history(3, node))
         #expect(first.reviews.map(\.logIndex) == last.reviews.map(\.logIndex))

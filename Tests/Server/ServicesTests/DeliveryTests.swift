@@ -18,9 +18,12 @@ import Testing
                 SubmittedTransaction(
                     transaction: Transaction(
                         userID: "ada", amount: Amount(minorUnits: 20_000_00, currency: Currency("EUR")!)!,
-                        merchant: "Books", location: "Berlin, DE", occurredAtMicroseconds: 1_000_000_000),
+                        merchant: "Books", location: "Berlin, DE", occurredAtMicroseconds: Int64(number) * 7_200_000_000
+                    ),
                     id: TransactionID(rawValue: UInt128(number)))
             }, wantsDecisions: false, deadlineMilliseconds: 20_000)
+        // A budget would hold some alerts back.
+        try await node.coordinator.change(RegistryChange.setAlertLimit(nil))
         _ = try await node.coordinator.submit(submission)
         try await node.settle()
     }

@@ -87,9 +87,7 @@ import Testing
         #expect(try await found(nil, .user).allSatisfy { $0.entry == nil })
     }
 
-    @Test func `has no reason and no end while a node of version 0·1 may be there, and never one in the import`()
-        async throws
-    {
+    @Test func `keeps its reason, and has no end in the past`() async throws {
         let node = try SoloNode.leading()
         defer { node.stop() }
         try await change(.putList("blocked_users", kind: .user, description: "", entries: ["Bob"]), node)
@@ -100,15 +98,6 @@ import Testing
             .addToList("blocked_users", entries: ["Eve"], reason: reason),
             .putList("blocked_users", kind: .user, description: "", entries: ["Eve"], until: later),
         ]
-        for change in changes {
-            do throws(BackendError) {
-                _ = try await node.coordinator.registry.change(change, author: "ada")
-                Issue.record("taken: \(change)")
-            } catch {
-                guard case .conflict(.upgradeNotFinished, _) = error else { Issue.record("\(error)"); continue }
-            }
-        }
-        try await finishUpgrade(node)
         for change in changes { try await self.change(change, node) }
         #expect(try await entries(node).map(\.reason) == [reason])
         do throws(BackendError) {

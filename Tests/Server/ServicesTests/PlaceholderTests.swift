@@ -24,19 +24,6 @@ import Testing
         return try await node.coordinator.payments.transaction(id, consistency: .linearizable)?.transaction.userID
     }
 
-    @Test func `an upgraded cluster keeps its customer 0 until the list is reset`() async throws {
-        let node = try SoloNode.leading()
-        defer { node.stop() }
-        try await node.coordinator.change(VersionChange(to: .v0_3))
-        #expect(try await pay(node, 1) == "0")
-        try await node.coordinator.change(VersionChange(to: .v0_4))
-        #expect(try await pay(node, 2) == "0")
-        try await node.coordinator.change(
-            RegistryChange.changePlaceholders(PlaceholderChange(field: "user_id", resets: true)))
-        #expect(try await pay(node, 3) == "")
-        #expect(try await pay(node, 1) == "0", "a repetition")
-    }
-
     @Test func `a new cluster has guests, also if a payment comes before its founding ends`() async throws {
         let node = try SoloNode.leading()
         defer { node.stop() }

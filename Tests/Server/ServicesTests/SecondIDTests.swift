@@ -86,18 +86,6 @@ import Testing
         #expect(scan.found.map(\.id) == [items[0].id])
     }
 
-    @Test func `gets no second id before the upgrade`() async throws {
-        try await upgrade(to: .v0_3)
-        let item = try await post(Self.order + bare)[0]
-        let errors = [
-            await #expect(throws: BackendError.self) { try await self.post(self.full) },
-            await #expect(throws: BackendError.self) { try await self.report(item, ["cvc": "fail"]) },
-        ]
-        #expect(errors.allSatisfy { if case .conflict(.upgradeNotFinished, _) = $0 { true } else { false } })
-        #expect(try await report(item) == .accepted)
-        #expect(try await report(item, code: "51") == .conflict)
-    }
-
     @Test(
         arguments: [(order, nil), (ownID, nil), ("", "key"), (order, "key"), (ownID, "key")] as [(String, String?)],
         [false, true])

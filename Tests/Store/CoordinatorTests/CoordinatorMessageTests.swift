@@ -115,7 +115,7 @@ import Testing
             #expect(kind.tag < 64 && Command.Tag(rawValue: kind.tag) == nil)
             #expect([plain, conditional, reply].allSatisfy { CoordinatorMessage.Kind(rawValue: $0) == nil })
             // Only released kinds share a tag.
-            #expect(kind.since < .v0_3 || ControlState.kinds.count { $0.kind.tag == kind.tag } == 1)
+            #expect(kind.tag <= 14 || ControlState.kinds.count { $0.kind.tag == kind.tag } == 1)
         }
     }
 

@@ -65,13 +65,14 @@ final class Desk: Consensus, LedgerDatabase {
 
     func sequencer(
         _ configuration: LedgerConfiguration = LedgerConfiguration(), bytesPerCheckpoint: Int = 64 << 20,
-        limits: Sequencer.Limits = Sequencer.Limits()
+        limits: Sequencer.Limits = Sequencer.Limits(), version: ClusterVersion = .latest
     ) -> Sequencer {
         var limits = limits
         limits.bytesPerCheckpoint = bytesPerCheckpoint
         let sequencer = Sequencer(
             consensus: self, database: self, sealer: sealer, blindIndex: blindIndex, checkpoints: checkpoints,
-            fold: CommittedFold(state: LedgerState(configuration: configuration), term: .zero, membership: .none),
+            fold: CommittedFold(
+                state: LedgerState(configuration: configuration, version: version), term: .zero, membership: .none),
             limits: limits, logger: Logger(label: "test"),
             onFailure: { error in self.content.withLock { $0.failure = "\(error)" } })
         sequencer.start()
@@ -100,7 +101,7 @@ final class Desk: Consensus, LedgerDatabase {
     var state: LedgerStoreState { .ready }
 
     func lookUp(_ question: LookUp, completion: @escaping @Sendable (Result<LookUp.Answer, any Error>) -> Void) {
-        let duplicates = question.ids.isEmpty ? nil : lookUp(ids: question.ids, keys: question.keys)
+        let duplicates = question.ids.isEmpty ? nil : lookUp(ids: question.ids, keys: [])
         let found = question.payments.isEmpty ? nil : payments(question.payments)
         let answer: @Sendable () -> Void = { completion(.success((duplicates, found))) }
         if content.withLock({ $0.heldAnswers?.append(answer) }) == nil { answer() }

@@ -65,7 +65,7 @@ import Testing
     @Test func `the fingerprint does not depend on the list`() throws {
         let records = try [Intake.standard, Intake(placeholders: .upgraded)].map { intake in
             try prepared(#""user_id":0"#, by: intake)
-                .sealed(as: TransactionID(rawValue: 1), in: .latest, Sealer(key: Self.key), BlindIndex(key: Self.key))
+                .sealed(as: TransactionID(rawValue: 1), Sealer(key: Self.key), BlindIndex(key: Self.key))
         }
         #expect(records[0].fingerprint == records[1].fingerprint)
         #expect(records[0].userKey != records[1].userKey)

@@ -21,7 +21,6 @@ import Testing
         desk.content.withLock { $0.heldAnswers = [] }
         let node = SteppedNode(desk, limits: limits)
         node.lead(term: 1)
-        node.submit(.change(author: "ada", VersionChange(to: .v0_4)))
         return node
     }
 

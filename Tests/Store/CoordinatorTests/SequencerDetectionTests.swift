@@ -94,7 +94,7 @@ import Testing
         let back = Proposal.change(
             author: "ada",
             RegistryChange.putRules(
-                text: RuleProgram.standard(in: .v0_1).text, comment: "", restores: 0, expecting: nil))
+                text: RuleProgram.standard.text, comment: "", restores: 0, expecting: nil))
         let last = desk.lastIndex
         sequencer.submit(back, reply: answers.reply(2))
         try await desk.wait { UInt64($0.log.count) > last.rawValue }
@@ -119,7 +119,7 @@ import Testing
     }
 
     @Test func `an entry of a list is removed after its end, if need be by the next leader`() async throws {
-        let sequencer = desk.sequencer()
+        let sequencer = desk.sequencer(version: .previous)
         lead(sequencer, term: 1)
         _ = try await commit(.change(author: "ada", VersionChange(to: .latest)), sequencer, number: 1)
         let list = RegistryChange.putList(

@@ -14,7 +14,7 @@ import Testing
     private func leader(cacheBytes: Int) -> SteppedNode {
         let node = SteppedNode(desk, cacheBytes: cacheBytes)
         node.lead(term: 1)
-        node.submit(.change(author: "ada", VersionChange(to: .v0_4)))
+        node.work()
         return node
     }
 
@@ -41,7 +41,6 @@ import Testing
         limits.bytesSealedBeforeCopy = 1_000
         let node = SteppedNode(desk, limits: limits)
         node.lead(term: 1)
-        node.submit(.change(author: "ada", VersionChange(to: .v0_4)))
         node.pay(1)
         #expect(node.state.records.unsealedBytes > 1_000 && node.writer.isIdle)
         node.submit(.verification(id: 1))
@@ -90,7 +89,7 @@ import Testing
         _ = node.sequencer.work()
         node.sequencer.requestCheckpoint(after: .zero)
         _ = node.sequencer.work()
-        #expect(desk.lastIndex == LogIndex(3) && node.writer.isIdle)
+        #expect(desk.lastIndex == LogIndex(2) && node.writer.isIdle)
         node.sequencer.statusChanged(Status(role: .follower, term: Term(2), leader: NodeID(2), established: false))
         _ = node.sequencer.work()
         #expect(node.writer.folds.withLock { $0.map { $0.state.encode() } } == [before])

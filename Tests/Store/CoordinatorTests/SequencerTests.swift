@@ -90,7 +90,7 @@ import struct Security.SealingKey
     @Test func `an entry that is too large is undone, and the proposals beside it are taken`() async throws {
         var limits = Sequencer.Limits()
         limits.encodedBytesPerEntry = 2_000
-        let sequencer = desk.sequencer(limits: limits)
+        let sequencer = desk.sequencer(limits: limits, version: .previous)
         defer { sequencer.stop() }
         lead(sequencer, term: 1)
         sequencer.submit(.change(author: "", VersionChange(to: .latest)), reply: answers.reply(0))
@@ -106,7 +106,7 @@ import struct Security.SealingKey
     }
 
     @Test func `what was sealed before a new key counts goes into the log under that key`() async throws {
-        let (sequencer, oldKey, late) = (desk.sequencer(), desk.sealer.keyID, desk.group(2))
+        let (sequencer, oldKey, late) = (desk.sequencer(version: .previous), desk.sealer.keyID, desk.group(2))
         defer { sequencer.stop() }
         var ring = desk.sealer.ring
         let added = ring.addKey()
@@ -243,58 +243,6 @@ import struct Security.SealingKey
         #expect(isAccepted(try await answers.wait(for: 2)))
         #expect(desk.content.withLock { $0.failure } == nil)
         sequencer.stop()
-    }
-
-    @Test func `an id older than memory is looked up in PostgreSQL before it is taken`() async throws {
-        let sequencer = desk.sequencer(LedgerConfiguration(transactionIDs: 2, idempotencyKeys: 2, users: 2))
-        lead(sequencer, term: 1)
-        for number in 1...4 {
-            sequencer.submit(.groups([desk.group(number)]), reply: answers.reply(number))
-            try await desk.wait { $0.log.count == number + 1 }
-            sequencer.committed(through: LogIndex(UInt64(number + 1)))
-            #expect(isAccepted(try await answers.wait(for: number)))
-        }
-        let first = desk.group(1, mayBeKnown: true)
-        desk.content.withLock { content in
-            content.known = KnownDuplicates(
-                ids: [first.records[0].id: first.records[0].fingerprint], through: LogIndex(5))
-        }
-        sequencer.submit(.groups([first]), reply: answers.reply(5))
-        #expect(isDuplicate(try await answers.wait(for: 5)))
-        #expect(desk.content.withLock { $0.lookUps.count } == 1)
-        sequencer.stop()
-    }
-
-    @Test func `an import stores an erased payment again, also if the upgrade ends during its look-up`() async throws {
-        let sequencer = desk.sequencer(LedgerConfiguration(transactionIDs: 2, idempotencyKeys: 2, users: 2))
-        defer { sequencer.stop() }
-        lead(sequencer, term: 1)
-        func commit(_ proposal: Proposal) async throws {
-            let last = desk.lastIndex
-            sequencer.submit(proposal, reply: answers.reply(Int(last.rawValue)))
-            try await desk.wait { $0.log.count > last.rawValue }
-            sequencer.committed(through: desk.lastIndex)
-            _ = try await answers.wait(for: Int(last.rawValue))
-        }
-        let payment = desk.group(4).records[0]
-        try await commit(.change(author: "ada", VersionChange(to: .v0_2)))
-        for number in 1...4 { try await commit(.groups([desk.group(number)])) }
-        try await commit(
-            .change(author: "ada", PrivacyChange.erase(request: 7, userKeys: [payment.userKey], payments: 1)))
-        desk.content.withLock { ($0.heldAnswers, $0.known) = ([], KnownDuplicates(ids: [:], through: LogIndex(7))) }
-        let label = ProposedLabel(
-            id: TransactionID(rawValue: 9), verdict: .fraud, source: "", labelledAtMicroseconds: 1)
-        let batch = ProposedImport(records: [payment] + desk.group(5).records, labels: [ImportedLabel(label, after: 1)])
-        sequencer.submit(.import(batch), reply: answers.reply(100))
-        try await desk.wait { $0.heldAnswers?.count == 1 }
-        try await commit(.change(author: "ada", VersionChange(to: .v0_3)))
-        for answer in desk.content.withLock({ exchange(&$0.heldAnswers, with: nil) })! { answer() }
-        try await eventually("the import") {
-            sequencer.committed(through: desk.lastIndex)
-            return answers[100] != nil
-        }
-        let stored: Int? = if case .committed(_, .import(let outcome)) = answers[100] { outcome.payments } else { nil }
-        #expect(stored == 2)
     }
 
     @Test func `a membership belongs to the fold from its entry on`() async throws {

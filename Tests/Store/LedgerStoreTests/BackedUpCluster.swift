@@ -80,7 +80,7 @@ final class BackedUpCluster {
         try ship()
         try await store.applyAll(history.log)
         let writer = FullBackupWriter(archive, nowMicroseconds: now)
-        if let records = RecordSource(history.state) { try writer.add(records, pace: .unlimited) }
+        try writer.add(RecordSource(history.state), pace: .unlimited)
         let made = try await store.exportBackup(atLeast: last, pace: .unlimited, sink: writer.pieces) {
             try writer.append($0)
         } checkpoint: { [state = history.state.encodeHead(), term] in

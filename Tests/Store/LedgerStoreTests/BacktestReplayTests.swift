@@ -37,8 +37,8 @@ import Testing
                 counters: {bad: {by: user, where: label == fraud, within: 1d}}
                 rules: [{id: known, when: counters.bad > 0, decision: review}]
                 """)
-        var tried = LedgerHistoryReplay(configuration: history.configuration, sealer: history.sealer, trial: trial)
-        var repeated = LedgerHistoryReplay(configuration: history.configuration, sealer: history.sealer)
+        var tried = LedgerHistoryReplay(sealer: history.sealer, trial: trial)
+        var repeated = LedgerHistoryReplay(sealer: history.sealer)
         let judge = Judge(trial: trial)
         var decisions: [Decision] = []
         try reader.read { item in

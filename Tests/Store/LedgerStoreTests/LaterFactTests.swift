@@ -55,7 +55,7 @@ import Testing
         try await store.applyAll(history.log)
         try await tell("rules pay " + story, store)
         let reader = try LedgerHistory(connectionString: database)
-        var replay = LedgerHistoryReplay(configuration: history.configuration, sealer: history.sealer)
+        var replay = LedgerHistoryReplay(sealer: history.sealer)
         var opener = HistoryOpener(sealer: history.sealer)
         var facts: (outcome: PaymentOutcome?, verdict: Verdict?)
         try reader.read { item in

@@ -112,7 +112,7 @@ import Testing
         defer { store.close() }
         let reader = try LedgerHistory(connectionString: database)
         #expect(reader.through == history.log.last && reader.transactions == history.judged.count)
-        var replay = LedgerHistoryReplay(configuration: history.configuration, sealer: history.sealer)
+        var replay = LedgerHistoryReplay(sealer: history.sealer)
         let judge = Judge()
         var budgets = AlertBudgets()
         var again: [(id: TransactionID, decision: Decision, score: Float)] = []

@@ -52,7 +52,7 @@ struct LockedFolder: BackupTarget {
             }
             try await store.applyAll(log)
             let writer = FullBackupWriter(archive, nowMicroseconds: TestCommands.start + Int64(fulls.count))
-            try writer.add(try #require(RecordSource(history.state)), pace: .unlimited)
+            try writer.add(RecordSource(history.state), pace: .unlimited)
             let state = history.state.encodeHead()
             let made = try await store.exportBackup(atLeast: log.last, pace: .unlimited, sink: writer.pieces) {
                 try writer.append($0)

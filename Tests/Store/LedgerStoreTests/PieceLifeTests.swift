@@ -42,7 +42,7 @@ import struct Security.SealingKey
             try await store.applyAll(log)
             let writer = FullBackupWriter(current, nowMicroseconds: now)
             let state = history.state.encodeHead()
-            try writer.add(try #require(RecordSource(history.state)), pace: .unlimited)
+            try writer.add(RecordSource(history.state), pace: .unlimited)
             let made = try await store.exportBackup(atLeast: log.last, pace: .unlimited, sink: writer.pieces) {
                 try writer.append($0)
             } checkpoint: {

@@ -116,16 +116,4 @@ extension BackedUpCluster {
         try cluster.erase(1)
         #expect(try await cluster.backUp().unsweptErasures == 1)
     }
-
-    @Test func `a restore passes the upgrade with a tiny cache`() async throws {
-        let cluster = try BackedUpCluster(version: .v0_3)
-        #expect(try await !cluster.backUp(paying: 20).hasRecords)
-        try cluster.history.make(VersionChange(to: .v0_4, timeline: TimelineID(rawValue: 1)))
-        try cluster.pay(20)
-        try cluster.ship()
-        let plan = try RestorePlan(
-            cluster.archive, to: .latest, snapshotPath: cluster.folder.file(), cacheBytes: 20_000, progress: { _ in },
-            accept: { _ in })
-        #expect(try await cluster.restore(plan).report.digest.hasSuffix("\(cluster.history.state.digest())"))
-    }
 }

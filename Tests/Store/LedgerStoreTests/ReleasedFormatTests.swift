@@ -19,7 +19,7 @@ import Testing
     /// The lines of formats.txt.
     private func inventory(of version: ClusterVersion) -> [String] {
         let formats = ClusterVersion.Format.allCases.filter { version > .v0_1 || $0 != .backup }
-        let kinds = ControlState.kinds.map { $0.kind }.filter { $0.since <= version }
+        let kinds = ControlState.kinds.map { $0.kind }.filter { $0.since <= max(version, .previous) }
         let features = Feature.allCases.prefix(Feature.count(in: version)).map(\.name)
         let migrations = LedgerSchema.migrations.prefix(version.version(of: .schema))
         var lines = formats.map { "format \($0) \(version.version(of: $0))" }
@@ -27,7 +27,7 @@ import Testing
             "change \($0.tag) messages \([$0.messages.plain, $0.messages.conditional, $0.messages.reply])"
         }.sorted()
         lines.append("features \(features.count) \(digest(features.joined(separator: " ")))")
-        lines.append("standard rules \(digest(RuleProgram.standard(in: version).text))")
+        lines.append("standard rules \(digest(RuleProgram.standard.text))")
         lines += migrations.map { "migration \($0.version) \(digest($0.script + ($0.ahead ?? "")))" }
         return lines
     }
@@ -40,7 +40,11 @@ import Testing
             FileManager.default.fileExists(atPath: file.path()),
             "A new release needs \(file.path()) with these lines:\n\(today.joined(separator: "\n"))")
         let released = try String(contentsOf: file, encoding: .utf8).split(separator: "\n").map(String.init)
-        #expect(today == released, "\(version) is released; this change belongs to \(ClusterVersion.latest)")
+        let comment: Comment = "\(version) is released; this change belongs to \(ClusterVersion.latest)"
+        guard !version.isSupported else { return #expect(today == released, comment) }
+        // Its data is only converted, which needs neither its features nor its rules.
+        let needed = released.filter { !$0.hasPrefix("features") && !$0.hasPrefix("standard rules") }
+        #expect(Set(needed).subtracting(today).isEmpty, comment)
     }
 
     @Test("leave one version open, which is the program's")

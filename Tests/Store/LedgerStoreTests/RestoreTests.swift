@@ -18,8 +18,10 @@ private struct TestBackup: Sendable {
     let archive: Archive
     let log: TestLog
     var position: ChainPosition
-    /// Of the node that made the backup, after each entry.
+    /// Of the tables of the node that made the backup, after each entry. The state of this version is converted.
     var digests: [UInt64: String] = [:]
+    /// The same with the state's.
+    var recorded: [UInt64: String] = [:]
     private let scratch: String
 
     init() async throws {
@@ -37,7 +39,9 @@ private struct TestBackup: Sendable {
         for index in 3...20 {
             try history.pay(index * 5..<index * 5 + 5, afterSeconds: Int64(index))
             try await store.applyAll(log)
-            digests[UInt64(index)] = try tables.digest(at: log.last).text(with: history.state.digest())
+            let digest = try tables.digest(at: log.last)
+            digests[UInt64(index)] = "\(digest.sha256)"
+            recorded[UInt64(index)] = digest.text(with: history.state.digest())
             if index % 3 == 2 { position = try archive.ship(try entries(through: log.last), after: position) }
             guard [4, 9, 14].contains(index) else { continue }
             let writer = FullBackupWriter(
@@ -52,7 +56,7 @@ private struct TestBackup: Sendable {
                 made.snapshot, digest: made.digest, log: position, sealingKeyID: testKey.keyID,
                 capacities: history.configuration)
         }
-        try archive.record(digest: digests[17]!, at: LogIndex(17), chain: position.chain)
+        try archive.record(digest: recorded[17]!, at: LogIndex(17), chain: position.chain)
     }
 
     func entries(through last: LogIndex) throws -> [LogEntry] {
@@ -77,7 +81,7 @@ private struct TestBackup: Sendable {
 }
 
 @Suite(.serialized) struct `A backup` {
-    @Test func `gives tables and state as they were at any entry or time`() async throws {
+    @Test func `gives the tables as they were at any entry or time`() async throws {
         let backup = try await TestBackup()
         for (index, proven): (UInt64, UInt64) in [
             (4, 4), (5, 4), (7, 4), (9, 9), (13, 9), (15, 14), (17, 17), (19, 17),
@@ -91,7 +95,7 @@ private struct TestBackup: Sendable {
         #expect(await backup.refusal(.entry(LogIndex(3))).contains("begins later, with entry 4"))
         #expect(await backup.refusal(.entry(LogIndex(21))).contains("only to entry 20"))
         #expect(await backup.refusal(.latest, key: SealingKey(bytes: Array(2...33))).hasPrefix("wrong sealing key"))
-        try backup.archive.record(digest: backup.digests[18]!, at: LogIndex(19), chain: backup.position.chain)
+        try backup.archive.record(digest: backup.recorded[18]!, at: LogIndex(19), chain: backup.position.chain)
         #expect(await backup.refusal(.latest).hasPrefix("the digest at entry 19 is"))
     }
 
@@ -124,7 +128,8 @@ private struct TestBackup: Sendable {
         let log = try backup.files("log")[4]
         try backup.archive.target.remove(part)
         let report = try await backup.restore(.latest)
-        #expect(report.digest == backup.digests[20] && report.warnings == ["\(part) is missing"])
+        #expect(report.digest == backup.digests[20] && report.warnings.first == "\(part) is missing")
+        #expect(report.warnings.count == 2 && report.warnings[1].contains("Only the tables' digest was compared"))
 
         let next = backup.archive.newChain(after: LogIndex(30), replacing: backup.position, nowMicroseconds: 0)
         _ = try backup.archive.ship(

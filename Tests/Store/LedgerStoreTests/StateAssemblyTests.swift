@@ -39,7 +39,7 @@ import class Security.Sealer
     private func copy(
         _ state: LedgerState, onto start: Records? = nil, servedBy server: LedgerState? = nil
     ) throws -> (state: LedgerState, sent: Int) {
-        let source = try #require(RecordSource(server ?? state, pieceBytes: 200))
+        let source = RecordSource(server ?? state, pieceBytes: 200)
         let head = try LedgerState.Head(decoding: state.encodeHead()[...], configuration: storage.configuration)
         var assembly = StateAssembly(head, from: start ?? Records(in: storage.makeRecordStorage()))
         var sent = 0
@@ -108,7 +108,7 @@ import class Security.Sealer
 
     @Test func `a piece that is cut or altered never has the same digests`() throws {
         var piece: [UInt8] = []
-        try #require(RecordSource(stateWith800Records())).forEachPiece(ofKeys: (0..<5).map(key)) { piece = $0 }
+        try RecordSource(stateWith800Records()).forEachPiece(ofKeys: (0..<5).map(key)) { piece = $0 }
         func summaries(_ piece: [UInt8]) throws -> [ShardSummary] {
             var tally = RecordTally()
             try tally.add(piece, isBase: true)

@@ -23,7 +23,7 @@ final class TestHistory {
     init(version: ClusterVersion = .latest, timeline: UInt64 = 1) {
         sealer = Sealer(key: testKey)
         blindIndex = BlindIndex(key: testKey)
-        state = LedgerState(configuration: configuration)
+        state = LedgerState(configuration: configuration, version: .initial)
         let upgrade = VersionChange(to: version, timeline: TimelineID(rawValue: timeline))
         append(state.propose(upgrade, author: "ada", nowMicroseconds: 0).command)
         _ = change(.setAlertLimit(.perThousand(200)))

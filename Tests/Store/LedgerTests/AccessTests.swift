@@ -12,10 +12,10 @@ private struct Pair {
     private static let configuration = LedgerConfiguration(
         transactionIDs: 2, idempotencyKeys: 2, users: 2, merchants: 2, labels: 2)
 
-    var leader = LedgerState(configuration: Pair.configuration)
+    var leader = LedgerState(configuration: Pair.configuration, version: .initial)
     var now = newYear
     private(set) var last: Command?
-    private var follower = LedgerState(configuration: Pair.configuration)
+    private var follower = LedgerState(configuration: Pair.configuration, version: .initial)
     private let sealer = TestLedger().sealer
 
     init(fourEyes: Bool) throws {
@@ -247,11 +247,5 @@ private func addition(_ key: UInt64, sealed: [UInt8] = [1], until: Int64? = nil)
         }
         let outcomes = [all.add(revocation(.token, "new")), all.add(revocation(.token, "1"))]
         #expect(outcomes == [.refused(.tooManyRevocations, "there are 10000 revocations"), .unchanged])
-    }
-
-    @Test func `waits for the end of an upgrade`() {
-        var state = LedgerState()
-        let taken = state.propose(AccessChange.revoke(revocation(.token, "t")), author: "ada", nowMicroseconds: newYear)
-        #expect(taken.command == nil && taken.outcome == .refused(.upgradeUnfinished, ""))
     }
 }

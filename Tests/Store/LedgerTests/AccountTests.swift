@@ -141,12 +141,4 @@ import Testing
         try business.label(.fraud, transfer.id)
         #expect(business.leader.profiles[account: mule] == nil)
     }
-
-    @Test func `accounts wait for the finish of the upgrade`() throws {
-        let business = try Business(version: .v0_3)
-        #expect(try business.tell("\(Self.toMule) fraud; user_id=mule kind=payout").decision == .approve)
-        let rules = "counters: {n: {by: user, within: 1d}}\nrules: [{id: it, when: counterparty.n > 1, points: 1}]"
-        #expect(try RuleProgram(yaml: rules).needsVersion0_4)
-        #expect(throws: RuleError.self) { try RuleProgram(yaml: rules.replacing("by: user", with: "by: ip")) }
-    }
 }

@@ -35,7 +35,7 @@ import Testing
         arguments: seeds(8) as [Int])
     func plainCount(seed: Int) throws {
         var random = SeededRandom(seed: UInt64(seed))
-        var leader = LedgerState(configuration: configuration)
+        var leader = LedgerState(configuration: configuration, version: .initial)
         var follower = leader
         let first = [
             leader.propose(VersionChange(to: .latest), author: "ada", nowMicroseconds: newYear).command,
@@ -89,7 +89,7 @@ import Testing
 
     @Test("Counting begins when the upgrade is finished, and not a second time")
     func beginning() throws {
-        var state = LedgerState(configuration: configuration)
+        var state = LedgerState(configuration: configuration, version: .initial)
         _ = try ledger.take([ledger.group(ids: [1])], &state)
         state.confirm(at: LogIndex(1))
         #expect(state.activity == nil)

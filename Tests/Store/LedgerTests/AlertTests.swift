@@ -54,7 +54,7 @@ import Testing
                 ])
         #expect(
             try review(ledger.review(6, of: 2, .assign(to: nil)))
-                == [.reviewed(standing(.open, nil, 6, 6), label: nil)])
+                == [.reviewed(standing(.open, nil, 6, 6), label: .changed)])
     }
 
     @Test mutating func whoIsLateIsRefusedAndWhoRepeatsIsNot() throws {

@@ -7,8 +7,8 @@ import Testing
 
 @Suite struct `The answers that the state keeps` {
     private let sealer = TestLedger().sealer
-    private var leader = LedgerState()
-    private var follower = LedgerState()
+    private var leader = LedgerState(version: .initial)
+    private var follower = LedgerState(version: .initial)
 
     init() throws { try commit(leader.propose(VersionChange(to: .latest), author: "", nowMicroseconds: newYear), nil) }
 

@@ -48,23 +48,15 @@ private let hour: Int64 = 3_600_000_000
         #expect(faults.map(\.field) == (isTaken ? [] : ["currency"]))
     }
 
-    /// A node of version 0.1 does not know it, and has no scale for its amounts.
-    @Test func aCurrencyThatHasEndedWaitsForTheUpgrade() {
-        let transaction = ledger.transaction(currency: "HRK", time: newYear)
-        #expect(transaction.unreadableFields(in: .v0_1).map(\.field) == ["currency"])
-        #expect(transaction.unreadableFields(in: .v0_2).isEmpty)
-        #expect(ledger.transaction(currency: "BGN").unreadableFields(in: .v0_1).isEmpty)
-    }
-
     // MARK: Profiles
 
     private func state(_ version: ClusterVersion) -> LedgerState {
         var state = LedgerState(
-            configuration: LedgerConfiguration(transactionIDs: 400, idempotencyKeys: 20, users: 40, merchants: 40))
-        if version > .v0_1 {
-            _ = state.propose(VersionChange(to: version), author: "ada", nowMicroseconds: newYear - 1)
-            state.confirm(at: state.applied.next)
-        }
+            configuration: LedgerConfiguration(transactionIDs: 400, idempotencyKeys: 20, users: 40, merchants: 40),
+            version: .initial)
+
+        _ = state.propose(VersionChange(to: version), author: "ada", nowMicroseconds: newYear - 1)
+        state.confirm(at: state.applied.next)
         return state
     }
 
@@ -93,7 +85,7 @@ private let hour: Int64 = 3_600_000_000
 
     @Test(arguments: [20 * hour, 36 * 365 * 24 * hour])
     func aTimeToComeHidesNothingFromOthers(lead: Int64) throws {
-        var state = state(.v0_2)
+        var state = state(.latest)
         var log: [Command] = []
         let ahead = try ledger.take([pay([1], at: newYear + lead)], &state, now: newYear)
         log.append(try #require(ahead.command))
@@ -103,75 +95,9 @@ private let hour: Int64 = 3_600_000_000
         let merchant = try #require(state.profiles[merchant: ledger.blindIndex.index("nm", in: .merchant)])
         #expect(merchant.lastOccurredAtMicroseconds <= newYear + 24 * hour)
 
-        var follower = self.state(.v0_2)
+        var follower = self.state(.latest)
         for command in log { try follower.apply(command, at: follower.applied.next, sealer: ledger.sealer) }
         #expect(follower.encode() == state.encode())
-    }
-
-    /// A cluster of version 0.1 has taken a payment dated 2062. It recovers once its upgrade is finished.
-    @Test func aStoredTimeToComeIsForgottenAfterTheUpgrade() throws {
-        var state = state(.v0_1)
-        var log: [Command] = []
-        let ahead = try ledger.take([pay([1], at: newYear + 36 * 365 * 24 * hour)], &state, now: newYear)
-        log.append(try #require(ahead.command))
-        state.confirm(at: state.applied.next)
-        try fraud([2, 3, 4, 5], at: newYear + 1, &state, &log)
-        #expect(try !reasons(6, at: newYear + 2, state).contains("merchant_watchlist"))
-
-        let upgrade = state.propose(VersionChange(to: .v0_2), author: "ada", nowMicroseconds: newYear + 3)
-        log.append(try #require(upgrade.command))
-        state.confirm(at: state.applied.next)
-        try fraud([7, 8, 9, 10], at: newYear + 4, &state, &log)
-        #expect(try reasons(11, at: newYear + 5, state).contains("merchant_watchlist"))
-
-        var follower = self.state(.v0_1)
-        for command in log { try follower.apply(command, at: follower.applied.next, sealer: ledger.sealer) }
-        #expect(follower.encode() == state.encode())
-    }
-
-    /// From the upgrade on, rules and profiles know the channel; no channel is new to users from before.
-    @Test func aChannelCountsFromTheUpgradeOn() throws {
-        let rules = """
-            version: 1
-            rules:
-              - { id: by_mobile, when: channel == mobile, points: 0.5, reason: "by {channel}" }
-              - { id: by_new_channel, when: channel_is_new, points: 0.5, reason: "a new channel" }
-            """
-        var state = state(.v0_1)
-        var log: [Command] = []
-        var database = TestDatabase()
-        let change = RegistryChange.putRules(text: rules, comment: "", restores: nil, expecting: nil)
-        try database.commit(
-            state.propose(change, author: "ada", nowMicroseconds: newYear).command, &state, &log)
-        func pay(_ id: Int, _ channel: PaymentChannel) throws -> String {
-            var transaction = ledger.transaction()
-            transaction.channel = channel.name
-            let taken = try ledger.take([ledger.group([ledger.record(id, transaction)])], &state)
-            try database.commit(taken.command, &state, &log)
-            guard case .accepted(let records) = taken.outcome.first, case .accepted(let decision) = records.first else {
-                return ""
-            }
-            return String(decoding: decision.reasons, as: UTF8.self)
-        }
-        for id in 1...3 { #expect(try !pay(id, .mobile).contains("channel")) }
-        try database.commit(
-            state.propose(VersionChange(to: .v0_2), author: "ada", nowMicroseconds: newYear).command, &state, &log)
-        #expect(try pay(4, .mobile).contains("by mobile"))
-        #expect(try !pay(5, .mobile).contains("a new channel"))
-        #expect(try pay(6, .online).contains("a new channel"))
-
-        var follower = self.state(.v0_1)
-        for command in log { try follower.apply(command, at: follower.applied.next, sealer: ledger.sealer) }
-        #expect(follower.encode() == state.encode())
-    }
-
-    @Test(arguments: [
-        ("Agra, IN", "IN", ""), ("unknown, IN", "IN", "IN"), ("Kiel, DEU", "", "DE"), ("USA", "US", "US"),
-    ])
-    func aLocationIsReadAsBeforeUntilTheFinish(location: String, before: String, after: String) {
-        let transaction = ledger.transaction(location: location)
-        let read = [ClusterVersion.v0_2, .v0_3].map { transaction.asRead(in: $0).understoodCountry.code ?? "" }
-        #expect(read == [before, after])
     }
 
     // MARK: Repetitions

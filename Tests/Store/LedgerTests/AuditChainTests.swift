@@ -20,8 +20,8 @@ import Testing
     }
 
     private func upgraded() -> LedgerState {
-        var state = LedgerState()
-        _ = state.propose(VersionChange(to: .v0_2), author: "ada", nowMicroseconds: newYear)
+        var state = LedgerState(version: .initial)
+        _ = state.propose(VersionChange(to: .latest), author: "ada", nowMicroseconds: newYear)
         state.confirm(at: LogIndex(1))
         return state
     }

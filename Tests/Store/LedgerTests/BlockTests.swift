@@ -56,12 +56,6 @@ import Testing
         }
     }
 
-    @Test(arguments: ["merchant", "network"])
-    func `of a newer kind waits for the upgrade`(kind: String) throws {
-        let outcome = try block(kind, "192.0.2.1", Business(version: .v0_3))
-        #expect(outcome == .refused(.upgradeUnfinished(what: "a block of a payee or a network")))
-    }
-
     @Test func `can only get longer`() throws {
         let business = try Business()
         let effects = try ([7, 1, 7, 8] as [Int64]).map { try block("device", "d1", days: $0, business).effect }
@@ -69,11 +63,10 @@ import Testing
         #expect(try business.change(RegistryChange.deleteList(name: BlockKind.device.list)).effect == .unchanged)
     }
 
-    @Test func `is refused for a field too many, and before the upgrade is finished`() throws {
+    @Test func `is refused for a field too many`() throws {
         let business = try Business()
         for number in 1...16 { try block("fields.f\(number)", "a", business) }
         #expect(try block("fields.more", "a", business) == .refused(.tooManyBlockedFields(limit: 16)))
         #expect(try block("fields.f1", "b", business).effect == .changed)
-        #expect(try block("user", "a", Business(version: .v0_2)) == .refused(.upgradeUnfinished(what: "a block")))
     }
 }

@@ -9,8 +9,8 @@ import Testing
 /// A leader and a follower of the newest version, and a short way to tell them what happens.
 final class Business {
     let ledger = TestLedger()
-    var leader = LedgerState()
-    var follower = LedgerState()
+    var leader = LedgerState(version: .initial)
+    var follower = LedgerState(version: .initial)
     var now = newYear
     private var known = KnownPayments()
     private var count: UInt128 = 0

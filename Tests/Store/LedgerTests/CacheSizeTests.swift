@@ -127,7 +127,7 @@ import Testing
         #expect(together.agrees)
     }
 
-    @Test func `the smallest forgets no id, key, reference or profile, and needs no look-up`() throws {
+    @Test func `the smallest forgets no id, key, reference or profile`() throws {
         let business = try Business()
         try moveToDisk(business)
         let ledger = business.ledger
@@ -140,7 +140,6 @@ import Testing
             ledger.group([first]), ledger.group([business.record(payment)]), ledger.group(ids: [900], key: 7),
             ledger.group(ids: [901], key: 8),
         ]
-        #expect(!again.contains { business.leader.needsLookUp($0) })
         #expect(try ledger.take(again, &business.leader).summary == ["duplicate", "duplicate", "key of 1 +1", "new"])
         #expect(business.leader.profiles[user: first.userKey]?.count == 1)
     }

@@ -125,46 +125,9 @@ import Testing
         #expect(business.agrees)
     }
 
-    @Test("that a flood fills before version 0.4 keep busy keys, say so, and leave other counters alone")
-    func flood() throws {
-        let counters = "small: {by: fields.card, within: 1h, capacity: 100}, other: {by: fields.card, within: 1h}"
-        let business = try Business(Self.showing("counters.small", counters: counters), version: .v0_3)
-        let reasons = try business.tell("5x .card=busy; 500x .card=c#; .card=busy").reasons
-        #expect(reasons.contains("is 6.") && reasons.contains("small may lack events"), "\(reasons)")
-        let cells = business.leader.profiles.counters.entries.map(\.counter.cellCount)
-        #expect(cells[0] <= 100 && cells[1] == 501)
-        #expect(try !business.tell("+62m .card=busy").reasons.contains("no_exact_count"))
-        #expect(business.agrees)
-    }
-
-    @Test("lose nothing to a flood from version 0.4 on, and get back what they had lost")
-    func refill() throws {
-        let counters = "small: {by: fields.card, within: 1h, capacity: 100}, other: {by: fields.card, within: 1h}"
-        let business = try Business(Self.showing("counters.small", counters: counters), version: .v0_3)
-        let records = try (0..<300).map { business.record(try business.transaction(".card=c\($0)")) }
-        try business.post(records)
-        try business.change(VersionChange(to: .v0_4))
-        #expect(business.leader.profiles.counters.entries.map { $0.filling != nil } == [true, false])
-
-        let order = try #require(business.leader.profiles.counters.nextFill)
-        #expect(business.leader.changes.index(of: order.filling.revision) == business.leader.applied)
-        var bodies = BodyReader(sealer: business.ledger.sealer, readsTexts: true)
-        let events = try records.map {
-            SettledEvent(try bodies.event($0.id, $0.userKey, $0.body, group: 0), .approve, label: nil)
-        }
-        let step = FillStep(from: order.filling, through: nil)
-        try business.change(CounterFill(step, parts: order.parts(of: events), afterErasures: 0))
-        try business.tell("300x .card=flood#")
-        for card in 0..<20 {
-            let reasons = try business.tell(".card=c\(card)").reasons
-            #expect(reasons.contains("is 2.") && !reasons.contains("no_exact_count"), "\(reasons)")
-        }
-        #expect(business.agrees)
-    }
-
     @Test(
         "lose an erased customer's own cells at once, and all others some days after the window",
-        arguments: [ClusterVersion.v0_3, .v0_4])
+        arguments: [ClusterVersion.previous, .latest])
     func forgetting(version: ClusterVersion) throws {
         let counters =
             "own: {by: [merchant, user], distinct: fields.card, within: 1d}, card: {by: fields.card, within: 1d}"
@@ -175,9 +138,9 @@ import Testing
         let user = business.ledger.blindIndex.index("u1", in: .user)
         try business.change(PrivacyChange.erase(request: 1, userKeys: [user], payments: 1, unread: []))
         #expect(cells() == [2, 2])
-        if version >= .v0_4 { try business.sweep() }
+        try business.sweep()
         try business.tell("+7d")
-        if version >= .v0_4 { try business.sweep() }
+        try business.sweep()
         #expect(cells() == [0, 0])
         let reasons = try business.tell("3x .card=c1 late=7d").reasons
         #expect(reasons.contains("is 3.") && reasons.contains("no_exact_count"), "\(reasons)")

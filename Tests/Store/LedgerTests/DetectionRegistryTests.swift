@@ -75,18 +75,15 @@ import Testing
         change(.putList(name: "watched", kind: .user, description: "", values: [value(1), value(2)]))
         let addition = RegistryChange.addToList(
             name: "watched", values: [value(1), value(3)], details: details(5, until: end))
-        #expect(change(addition) == .refused(.upgradeUnfinished(what: "an entry with a reason or an end")))
-        _ = state.propose(VersionChange(to: .latest), author: "ada", nowMicroseconds: newYear)
-        state.confirm(at: state.applied.next)
-        #expect(change(addition) == .changed(version: 3))
+        #expect(change(addition) == .changed(version: 2))
         #expect(stored(1, 2, 3) == [details(5, until: end), details(), details(5, until: end)])
-        // Sealed once more, it is the same reason. What has no details, as in version 0.1, changes none.
+        // Sealed once more, it is the same reason. What has no details changes none.
         let again = RegistryChange.addToList(name: "watched", values: [value(1)], details: details(5, sealed: 2))
-        #expect(change(again) == .unchanged(version: 3))
-        #expect(change(.addToList(name: "watched", values: [value(1), value(3)])) == .unchanged(version: 3))
+        #expect(change(again) == .unchanged(version: 2))
+        #expect(change(.addToList(name: "watched", values: [value(1), value(3)])) == .unchanged(version: 2))
         let all = [value(1), value(2), value(3)]
         #expect(
-            change(.putList(name: "watched", kind: .user, description: "", values: all)) == .unchanged(version: 3))
+            change(.putList(name: "watched", kind: .user, description: "", values: all)) == .unchanged(version: 2))
         change(.addToList(name: "watched", values: [value(1)], details: details(until: ListEntryDetails.never)))
         #expect(stored(1) == [details(5)])
         change(.putList(name: "watched", kind: .user, description: "", values: all, details: details(6)))
@@ -153,9 +150,9 @@ import Testing
         state.confirm(at: state.applied.next)
         var database = TestDatabase()
         database.apply(taken.command!, at: state.applied)
-        let known = database.payments([1, 2].map { TransactionID(rawValue: $0) })
         func take(_ labels: [ProposedLabel], _ state: inout LedgerState) throws -> Taken<[LabelOutcome]> {
-            try state.proposeLabels(labels, known: known, nowMicroseconds: newYear, sealer: ledger.sealer)
+            let known = database.payments(labels.map(\.id))
+            return try state.proposeLabels(labels, known: known, nowMicroseconds: newYear, sealer: ledger.sealer)
         }
         let (fraud, since) = ([ledger.label(1), ledger.label(2)], [ledger.label(1, .legitimate)])
         let before = state.encode()
@@ -168,8 +165,11 @@ import Testing
         #expect(first.outcome == [.accepted, .accepted])
         state.confirm(at: state.applied.next)
         try follower.apply(first.command!, at: follower.applied.next, sealer: ledger.sealer)
-        #expect(try take(since, &follower).outcome == [.changed])
+        database.apply(first.command!, at: follower.applied)
+        let second = try take(since, &follower)
+        #expect(second.outcome == [.changed])
         follower.confirm(at: follower.applied.next)
+        database.apply(second.command!, at: follower.applied)
         var restored = try LedgerState(decoding: follower.encode(), configuration: state.configuration)
         for again in [fraud, since] {
             let taken = try take(again, &restored)

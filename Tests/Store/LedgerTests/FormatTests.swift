@@ -18,25 +18,21 @@ import Testing
     private func state(_ version: ClusterVersion) throws -> LedgerState {
         let configuration = LedgerConfiguration(
             transactionIDs: 50, idempotencyKeys: 4, users: 4, merchants: 4, labels: 4)
-        var state = LedgerState(configuration: configuration)
+        var state = LedgerState(configuration: configuration, version: .initial)
         var database = TestDatabase()
         func settle<Outcome>(_ taken: Taken<Outcome>) throws {
             let command = try #require(taken.command, "\(taken.outcome)")
             state.confirm(at: state.applied.next)
             database.apply(command, at: state.applied)
         }
-        if version > .v0_1 {
-            try settle(state.propose(VersionChange(to: version), author: "ada", nowMicroseconds: newYear))
-        }
+        try settle(state.propose(VersionChange(to: version), author: "ada", nowMicroseconds: newYear))
         let list = RegistryChange.putList(
             name: "a", kind: .country, description: "d", values: [ListedValue(key: 1, keys: [1, 2], sealed: [9])])
         try settle(state.propose(list, author: "ada", nowMicroseconds: newYear))
-        if version > .v0_1 {
-            let details = ListEntryDetails(reason: SealedText(key: 5, sealed: [1, 2]), until: newYear * 2)
-            let addition = RegistryChange.addToList(
-                name: "a", values: [ListedValue(key: 7, keys: [7], sealed: [8])], details: details)
-            try settle(state.propose(addition, author: "ada", nowMicroseconds: newYear))
-        }
+        let details = ListEntryDetails(reason: SealedText(key: 5, sealed: [1, 2]), until: newYear * 2)
+        let addition = RegistryChange.addToList(
+            name: "a", values: [ListedValue(key: 7, keys: [7], sealed: [8])], details: details)
+        try settle(state.propose(addition, author: "ada", nowMicroseconds: newYear))
         for entry in 0..<12 {
             let now = newYear + Int64(entry) * 7_000_000_000
             let records = (0..<5).map { place in
@@ -61,7 +57,7 @@ import Testing
                 ChangeList<DeliveryChange>([
                     .putWebhook(name: "a", url: "https://a", secret: [1, 2], isEnabled: true, from: .start)
                 ]), author: "ada", nowMicroseconds: newYear))
-        if version > .v0_1 { try settle(state.propose(ChangeList(backupNotes), author: "", nowMicroseconds: newYear)) }
+        try settle(state.propose(ChangeList(backupNotes), author: "", nowMicroseconds: newYear))
         return state
     }
 
@@ -76,7 +72,7 @@ import Testing
         let command = Command.change(timeMicroseconds: 1, author: "", ChangeList(backupNotes))
         #expect(try Command.decode(command.encode()) == command)
         #expect(text(command.encode()) == "58d4c2e6558677e6")
-        let old = try state(.v0_2)
+        let old = try state(.previous)
         var restored = old
         restored.beginNewCluster(after: LogIndex(1 << 50))
         for state in [old, restored] {
@@ -87,10 +83,10 @@ import Testing
     }
 
     /// Profiles are part of it, so this also holds how they are computed.
-    @Test("The replicated state", arguments: ClusterVersion.allCases)
+    @Test("The replicated state", arguments: [ClusterVersion.previous, .latest])
     func replicatedState(version: ClusterVersion) throws {
         let known: [ClusterVersion: String] = [
-            .v0_1: "c0274ccf53376e2e", .v0_2: "f84dbaa86ee7cbca", .v0_3: "7b97b44989719a14", .v0_4: "8dded7728a94b7b7",
+            .v0_4: "8dded7728a94b7b7",
             .v0_5: "fa118946f6cddbc5",
         ]
         let bytes = try state(version).encode()
@@ -98,11 +94,11 @@ import Testing
         #expect(text(bytes) == known[version])
     }
 
-    @Test("Decisions, scores and reasons by rules", arguments: ClusterVersion.allCases)
+    @Test("Decisions, scores and reasons by rules", arguments: [ClusterVersion.previous, .latest])
     func decisions(version: ClusterVersion) throws {
         var state = try state(version)
         let known: [ClusterVersion: String] = [
-            .v0_1: "085a660e94c0ee23", .v0_2: "0947f9cb90cadb87", .v0_3: "51ebd78075b55e70", .v0_4: "2ba93ca11bbe3288",
+            .v0_4: "2ba93ca11bbe3288",
             .v0_5: "2ba93ca11bbe3288",
         ]
         var said: [UInt8] = []
@@ -187,10 +183,10 @@ import Testing
         return (entries, state.encode())
     }
 
-    @Test("Access, audit and privacy, in entries and in the state", arguments: ClusterVersion.allCases.dropFirst())
+    @Test("Access, audit and privacy, in entries and in the state", arguments: [ClusterVersion.previous, .latest])
     func governed(version: ClusterVersion) throws {
         let known: [ClusterVersion: String] = [
-            .v0_2: "a024cda1cd96d3a1", .v0_3: "bdf3b07b3b82f4b9", .v0_4: "20d805793f44a39c",
+            .v0_4: "20d805793f44a39c",
             .v0_5: "5c79d874ca59c250",
         ]
         let (entries, state) = try governance(version)
@@ -233,7 +229,7 @@ import Testing
     @Test(
         "Own data, counters and origins, in a body, in entries and in the state",
         arguments: [
-            (ClusterVersion.v0_3, "6f1c8ede06378a1a"), (.v0_4, "5dd97a3f9a031e9e"), (.v0_5, "5dd97a3f9a031e9e"),
+            (ClusterVersion.v0_4, "5dd97a3f9a031e9e"), (.v0_5, "5dd97a3f9a031e9e"),
         ])
     func ownData(version: ClusterVersion, knownProfiles: String) throws {
         let business = try Business(

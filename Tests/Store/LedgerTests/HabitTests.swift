@@ -61,9 +61,4 @@ import Testing
         #expect(try business.tell(story).decision == .review)
         #expect(business.agrees)
     }
-
-    @Test func `from the finish of the upgrade`() throws {
-        let business = try business(deciding: "block", version: .v0_2)
-        #expect(try business.tell("\(Self.theft); \(Self.theft)").decision == .approve)
-    }
 }

@@ -31,7 +31,9 @@ import Testing
 
     /// With a model, another in shadow, and a budget for each day, which depends on the time.
     private func founded() throws -> (state: LedgerState, database: TestDatabase, log: [Command]) {
-        var (state, database, log) = (LedgerState(configuration: configuration), TestDatabase(), [Command]())
+        var (state, database, log) = (
+            LedgerState(configuration: configuration, version: .initial), TestDatabase(), [Command]()
+        )
         try database.commit(
             state.propose(VersionChange(to: .latest), author: "a", nowMicroseconds: newYear).command, &state, &log)
         var changes = [RegistryChange.setAlertLimit(.perDay(12))]
@@ -50,7 +52,7 @@ import Testing
         _ batch: ProposedImport, _ state: inout LedgerState, _ database: TestDatabase
     ) throws -> Taken<ImportOutcome> {
         try state.proposeImport(
-            batch, known: .none, stored: database.payments(batch.labels.map(\.label.id)), nowMicroseconds: today,
+            batch, stored: database.payments(batch.labels.map(\.label.id)), nowMicroseconds: today,
             sealer: ledger.sealer, judge: ledger.judge)
     }
 
@@ -98,7 +100,7 @@ import Testing
             #expect(leader.control.report(of: model.id) == lived.control.report(of: model.id))
         }
 
-        var follower = LedgerState(configuration: configuration)
+        var follower = LedgerState(configuration: configuration, version: .initial)
         for command in log {
             let read = try Command.decode(command.encode())
             #expect(read == command)
@@ -124,7 +126,7 @@ import Testing
         }
         #expect(entry.records.map { Course($0.ruling, nil) } == courses)
 
-        var follower = LedgerState(configuration: configuration)
+        var follower = LedgerState(configuration: configuration, version: .initial)
         for command in log {
             try follower.apply(Command.decode(command.encode()), at: follower.applied.next, sealer: ledger.sealer)
         }
@@ -150,7 +152,7 @@ import Testing
         var stored = database.payments(labels.map(\.label.id))
         stored.labelledAtMicroseconds[labels[0].label.id] = newYear + 2
         let again = try state.proposeImport(
-            batch, known: .none, stored: stored, nowMicroseconds: today, sealer: ledger.sealer, judge: ledger.judge)
+            batch, stored: stored, nowMicroseconds: today, sealer: ledger.sealer, judge: ledger.judge)
         #expect(again.command == nil)
         let other = try take(
             ProposedImport(records: [record(5), record(1, at: newYear)], labels: []), &state, database)

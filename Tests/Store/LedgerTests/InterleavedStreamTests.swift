@@ -8,7 +8,7 @@ import Testing
 @Suite struct InterleavedStreamTests {
     private let ledger = TestLedger()
     private var state = LedgerState(
-        configuration: LedgerConfiguration(transactionIDs: 100, idempotencyKeys: 20, users: 20))
+        configuration: LedgerConfiguration(transactionIDs: 100, idempotencyKeys: 20, users: 20), version: .initial)
 
     init() throws {
         _ = state.propose(VersionChange(to: .v0_4), author: "", nowMicroseconds: 0)

@@ -13,7 +13,7 @@ import Testing
     private func outcomes(
         _ labels: [(Verdict, Int64?)], in version: ClusterVersion = .latest, distrustsClock: Bool = false
     ) throws -> [LabelOutcome] {
-        var (state, database, log) = (LedgerState(), TestDatabase(), [Command]())
+        var (state, database, log) = (LedgerState(version: .initial), TestDatabase(), [Command]())
         try database.commit(
             state.propose(VersionChange(to: version), author: "", nowMicroseconds: newYear).command, &state, &log)
         try database.commit(ledger.take([ledger.group(ids: [1])], &state).command, &state, &log)
@@ -51,15 +51,13 @@ import Testing
 
     @Test func `know each other although those between them turn the memory`() throws {
         let memories = LedgerConfiguration(transactionIDs: 40, idempotencyKeys: 4, users: 4, merchants: 4, labels: 2)
-        var (state, database, log) = (LedgerState(configuration: memories), TestDatabase(), [Command]())
+        var (state, database, log) = (
+            LedgerState(configuration: memories, version: .initial), TestDatabase(), [Command]()
+        )
         try database.commit(ledger.take([ledger.group(ids: Array(1...6))], &state).command, &state, &log)
         let labels = [1, 2, 3, 4, 5, 6].map { ledger.label($0) } + [ledger.label(1, .legitimate)]
         let taken = try state.proposeLabels(
             labels, known: database.payments(labels.map(\.id)), nowMicroseconds: newYear, sealer: ledger.sealer)
         #expect(taken.outcome.last == .changed)
-    }
-
-    @Test func `count by arrival until the upgrade is finished`() throws {
-        #expect(try outcomes([(.legitimate, 1), (.fraud, 21)], in: .v0_2) == [.accepted, .changed])
     }
 }

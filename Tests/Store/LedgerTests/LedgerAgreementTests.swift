@@ -18,8 +18,8 @@ import Testing
         let configuration = LedgerConfiguration(
             transactionIDs: 4 + random.below(40), idempotencyKeys: 2 + random.below(6), users: 2 + random.below(6),
             merchants: 2 + random.below(6), labels: 2 + random.below(6))
-        var leader = LedgerState(configuration: configuration)
-        var follower = LedgerState(configuration: configuration)
+        var leader = LedgerState(configuration: configuration, version: .previous)
+        var follower = LedgerState(configuration: configuration, version: .previous)
         var pending: [(command: Command, undo: LedgerUndo)] = []
         var database = TestDatabase()
         var now = newYear
@@ -83,7 +83,7 @@ import Testing
                 if let command = taken.command, let undo = taken.undo { pending.append((command, undo)) }
             case 18:
                 guard random.below(20) == 0 else { continue }
-                let version = max(leader.clusterVersion, random.below(2) == 0 ? .v0_2 : .latest)
+                let version = max(leader.clusterVersion, random.below(2) == 0 ? .previous : .latest)
                 let taken = leader.propose(VersionChange(to: version), author: "ada", nowMicroseconds: now)
                 #expect((taken.command == nil) == (taken.undo == nil))
                 #expect(leader.clusterVersion == version)
@@ -107,7 +107,6 @@ import Testing
         #expect(leader.digest() == follower.digest())
         let restored = try LedgerState(decoding: follower.encode(), configuration: configuration)
         #expect(restored.encode() == follower.encode())
-        #expect(restored.evictedThrough == follower.evictedThrough)
         #expect(restored.clusterVersion == follower.clusterVersion)
     }
 
@@ -132,7 +131,7 @@ import Testing
         }
     }
 
-    @Test func aCheckpointOfAnotherConfigurationOrDamagedIsRefused() throws {
+    @Test func aDamagedCheckpointIsRefused() throws {
         let configuration = LedgerConfiguration(transactionIDs: 20, idempotencyKeys: 4, users: 4)
         var state = LedgerState(configuration: configuration)
         _ = try ledger.take([ledger.group(ids: [1, 2], key: 3)], &state)
@@ -146,20 +145,6 @@ import Testing
         #expect(throws: InvalidLedgerState.self) {
             try LedgerState(decoding: bytes + [0], configuration: configuration)
         }
-        var other = configuration
-        other.users = 6
-        let error = #expect(throws: InvalidLedgerState.self) { try LedgerState(decoding: bytes, configuration: other) }
-        #expect(error?.description.contains("capacity of 4, configured are 6") == true)
-    }
-
-    @Test func `applies an old leader's entry that repeats an id which its own payments push out of memory`() throws {
-        var follower = LedgerState(configuration: LedgerConfiguration(transactionIDs: 4))
-        for (number, ids) in [[1, 2, 3], [4, 5, 1]].enumerated() {
-            var leader = LedgerState()
-            let command = try #require(try ledger.take([ledger.group(ids: ids)], &leader).command)
-            try follower.apply(command, at: LogIndex(UInt64(number + 1)), sealer: ledger.sealer)
-        }
-        #expect(follower.transactionCount == 6)
     }
 
     @Test func anEntryThatCannotBeFoldedChangesNothing() throws {
@@ -192,9 +177,8 @@ import Testing
         #expect(follower.applied == LogIndex(2))
     }
 
-    /// Followers fold with the token that the leader observed, and those of an earlier version's entries with their own:
-    /// both come to the leader's bytes.
-    @Test(arguments: [true, false]) func whoFollowsNeedNotObserve(hasTokens: Bool) throws {
+    /// Followers fold with the token that the leader observed, and come to the leader's bytes.
+    @Test func whoFollowsNeedNotObserve() throws {
         var random = SeededRandom(seed: 5)
         var leader = LedgerState()
         var follower = LedgerState()
@@ -210,7 +194,7 @@ import Testing
             leader.confirm(at: index)
             #expect(groups.flatMap(\.records).allSatisfy { $0.token != nil })
             let replicated = Command.transactions(
-                timeMicroseconds: time, groups: hasTokens ? groups : groups.map { $0.withTokens { _ in nil } })
+                timeMicroseconds: time, groups: groups)
             try follower.apply(try Command.decode(replicated.encode()), at: index, sealer: ledger.sealer)
             #expect(follower.encode() == leader.encode())
         }

@@ -23,32 +23,27 @@ import Testing
     }
 
     private func upgraded() throws -> (state: LedgerState, log: [Command]) {
-        var state = LedgerState(configuration: configuration)
+        var state = LedgerState(configuration: configuration, version: .initial)
         let upgrade = state.propose(VersionChange(to: .latest), author: "founding", nowMicroseconds: newYear)
         state.confirm(at: state.applied.next)
         return (state, [try #require(upgrade.command)])
     }
 
-    @Test("A cluster without payments begins with a budget; one that has some keeps its thresholds")
+    @Test("A new cluster begins with a budget; an upgraded one keeps its thresholds")
     func beginning() throws {
         #expect(try upgraded().state.registry.alertLimit == .standard)
-        var state = LedgerState(configuration: configuration)
+        var state = LedgerState(configuration: configuration, version: .previous)
         _ = try ledger.take([group(0..<1)], &state)
         state.confirm(at: state.applied.next)
-        let early = state.propose(RegistryChange.setAlertLimit(.perDay(5)), author: "ada", nowMicroseconds: newYear)
-        #expect(early.outcome == .refused(.upgradeUnfinished(what: "an alert budget")))
         _ = state.propose(VersionChange(to: .latest), author: "ada", nowMicroseconds: newYear)
         state.confirm(at: state.applied.next)
         #expect(state.registry.alertLimit == nil)
     }
 
-    @Test func `ranks by expected loss in a new cluster, and in an upgraded one when told to`() throws {
+    @Test func `ranks by expected loss in a new cluster, and keeps a ranking when the limit changes`() throws {
         #expect(try upgraded().state.registry.alertRanking == .expectedLoss)
-        let business = try Business(version: .v0_3)
-        for change in [RegistryChange.setAlertRanking(.expectedLoss), .setAlertLimit(nil, ranking: .probability)] {
-            #expect(try business.change(change) == .refused(.upgradeUnfinished(what: "a ranking of the alert budget")))
-        }
-        try business.change(VersionChange(to: .latest))
+        let business = try Business()
+        try business.change(RegistryChange.setAlertRanking(.probability))
         #expect(business.follower.registry.alertRanking == .probability)
         try business.change(RegistryChange.setAlertLimit(.perDay(3), ranking: .expectedLoss))
         try business.change(RegistryChange.setAlertLimit(.perDay(4)))
@@ -92,7 +87,7 @@ import Testing
                 try take(leader.propose(change, author: "a", nowMicroseconds: newYear).command)
             }
         }
-        var follower = LedgerState(configuration: configuration)
+        var follower = LedgerState(configuration: configuration, version: .initial)
         for (position, command) in log.enumerated() {
             if position == log.count / 2 {
                 follower = try LedgerState(decoding: follower.encode(), configuration: configuration)

@@ -27,7 +27,7 @@ import Testing
 
     /// A cluster of the present version, whose alerts the models' thresholds choose.
     private func begin(_ log: inout [Command]) throws -> LedgerState {
-        var state = LedgerState(configuration: configuration)
+        var state = LedgerState(configuration: configuration, version: .initial)
         let upgrade = state.propose(VersionChange(to: .latest), author: "ada", nowMicroseconds: newYear)
         log.append(try #require(upgrade.command))
         state.confirm(at: state.applied.next)
@@ -77,7 +77,7 @@ import Testing
     @Test func `a new leader judges as the old one would have`() throws {
         let (leader, log) = try ledLog()
         var old = leader
-        var follower = LedgerState(configuration: configuration)
+        var follower = LedgerState(configuration: configuration, version: .initial)
         for command in log {
             try follower.apply(try Command.decode(command.encode()), at: follower.applied.next, sealer: ledger.sealer)
         }
@@ -112,7 +112,7 @@ import Testing
             _ = try ledger.take([ledger.group(ids: [id])], &state)
             state.confirm(at: state.applied.next)
             #expect(state.hitsByRule == ledger.judge.hits)
-            return Dictionary(uniqueKeysWithValues: (state.hitsByRule ?? [:]).map { ($0.key.rule, $0.value) })
+            return Dictionary(uniqueKeysWithValues: state.hitsByRule.map { ($0.key.rule, $0.value) })
         }
         #expect(try hits(afterPayment: 1) == ["always": 1])
         let key = ledger.blindIndex.index("u1", in: .user)
@@ -229,7 +229,7 @@ import Testing
     }
 
     @Test func `a model that can't be read is refused, and one under another name`() {
-        var state = LedgerState(configuration: configuration)
+        var state = LedgerState(configuration: configuration, version: .initial)
         let artifact = Self.models[0].encode()
         for change in [
             RegistryChange.putModel(id: ModelID(rawValue: 1), artifact: artifact),

@@ -14,7 +14,7 @@ import Testing
             ledger.record(1, ledger.transaction()), ledger.record(2, ledger.transaction(amount: "10000.01")),
         ])
         let taken = try ledger.take([group], &state)
-        let checked = "\(RuleProgram.standard(in: .v0_1).activeCount) rules checked, none fired"
+        let checked = "\(RuleProgram.standard.activeCount) rules checked, none fired"
         let none = Assessment(
             ruling: .approve, score: 0,
             reasons: [
@@ -103,22 +103,6 @@ import Testing
         #expect(groups[0].records.isEmpty)
         #expect(groups[0].key?.first.rawValue == 1 && groups[0].key?.count == 2)
         #expect(try ledger.take([ledger.group(ids: [3], key: 7, keyFingerprint: 9)], &state).summary == ["key reused"])
-    }
-
-    @Test mutating func whatTheDatabaseKnowsCountsAsKnown() throws {
-        let record = ledger.record(1, ledger.transaction())
-        let id = TransactionID(rawValue: 8)
-        var known = KnownDuplicates(ids: [record.id: record.fingerprint, TransactionID(rawValue: 2): 0])
-        known.keys[IdempotencyKey(digest: 7)] = KnownKey(
-            first: id, count: 3, fingerprint: 70, acceptedAtMicroseconds: newYear - 1000)
-        let groups = [
-            ledger.group([record]), ledger.group(ids: [2]), ledger.group(ids: [4], key: 7, keyFingerprint: 70),
-        ]
-        let taken = try ledger.take(groups, &state, known: known)
-        #expect(taken.summary == ["duplicate", "reused 2", "key of 8 +3"])
-        #expect(taken.command == nil && state.pendingCount == 0)
-        let tomorrow = newYear + IdempotencyKey.lifetimeMicroseconds
-        #expect(try ledger.take([groups[2]], &state, known: known, now: tomorrow).summary == ["new"])
     }
 
     @Test mutating func entryTimeNeverGoesBack() throws {

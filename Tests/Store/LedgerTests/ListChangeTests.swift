@@ -17,18 +17,18 @@ import Testing
         _ = registry.apply(change, author: "ada", timeMicroseconds: 0)
     }
 
-    @Test(arguments: [ClusterVersion.v0_3, .v0_4])
-    func `a merchant counts once after the upgrade, also in a checkpoint`(version: ClusterVersion) throws {
+    @Test(arguments: [ClusterVersion.previous, .latest])
+    func `a merchant counts once , also in a checkpoint`(version: ClusterVersion) throws {
         let values = (0...UInt64(50_000)).map { ListedValue(key: 2 * $0, keys: [2 * $0, 2 * $0 + 1], sealed: [1]) }
         let list = RegistryChange.putList(name: "all", kind: .merchant, description: "", values: values)
-        var state = LedgerState(configuration: LedgerConfiguration())
+        var state = LedgerState(configuration: LedgerConfiguration(), version: .initial)
         _ = state.propose(VersionChange(to: version), author: "ada", nowMicroseconds: 0)
         state.confirm(at: state.applied.next)
         if state.propose(list, author: "ada", nowMicroseconds: 0).command != nil {
             state.confirm(at: state.applied.next)
         }
         let restored = try LedgerState(decoding: state.encode(), configuration: state.configuration)
-        #expect(restored.registry.list("all")?.count == (version == .v0_4 ? values.count : nil))
+        #expect(restored.registry.list("all")?.count == values.count)
     }
 
     /// The second number is shared, and is also the key of another entry.

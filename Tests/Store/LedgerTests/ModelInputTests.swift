@@ -91,8 +91,7 @@ import Testing
         #expect(try shop.tell(".card=c").reasons.contains("uses may lack events"))
     }
 
-    @Test(arguments: [ClusterVersion.v0_3, .v0_4])
-    func theReasonCoversAnyNumberOfCountersAfterTheUpgrade(version: ClusterVersion) throws {
+    @Test func theReasonCoversAnyNumberOfCounters() throws {
         let others = try (1...130).map {
             OwnInput(try CounterDeclaration(text: "counters: {c\($0): {by: user, within: \($0)h}}\nrules: []"))
         }
@@ -103,14 +102,14 @@ import Testing
         let event = PaymentEvent(
             userKey: 1, merchantKey: 1, deviceKey: 0, amountMinor: 100, currency: try #require(CurrencyTag("EUR")),
             minorUnitExponent: 2, country: .unknown, channel: 0, occurredAtMicroseconds: 1_700_000_000_000_000)
-        let detector = Detector(model: model, rules: rules, lists: ValueLists(), cacheCapacity: 1, version: version)
+        let detector = Detector(model: model, rules: rules, lists: ValueLists(), cacheCapacity: 1)
         let doubt = detector.assess(event, observation, history: TokenSequence()).reasons
             .first { $0.code == "no_exact_count" }
-        #expect(doubt?.text == (version == .v0_4 ? "uses may lack events of this time" : nil))
+        #expect(doubt?.text == "uses may lack events of this time")
     }
 
     /// An approval applies its change in this way, without a service.
-    @Test(arguments: [ClusterVersion.v0_3, .v0_4])
+    @Test(arguments: [ClusterVersion.previous, .latest])
     func aListStaysWhileAModelInUseReadsIt(version: ClusterVersion) throws {
         var registry = try Business("rules: []", version: version).leader.registry
         @discardableResult
@@ -123,11 +122,9 @@ import Testing
         apply(.putList(name: "shops", kind: .merchant, description: "", values: []))
         apply(.putModel(id: id, artifact: model.encode()))
         apply(.shadowModel(id))
-        if version == .v0_4 {
-            let outcome = apply(.deleteList(name: "shops"))
-            #expect(try RegistryOutcome(decoding: outcome.encoded) == .refused(.listInUse(name: "shops", by: id)))
-            apply(.shadowModel(nil))
-        }
+        let outcome = apply(.deleteList(name: "shops"))
+        #expect(try RegistryOutcome(decoding: outcome.encoded) == .refused(.listInUse(name: "shops", by: id)))
+        apply(.shadowModel(nil))
         #expect(apply(.deleteList(name: "shops")).effect == .changed)
     }
 
@@ -143,19 +140,6 @@ import Testing
         let missing = shop.leader.registry.missingInputs(with: empty)
         #expect(missing.map(\.model) == [id])
         #expect(missing.map(\.names) == [["counters.uses"]])
-    }
-
-    @Test func beforeTheUpgradeOnlyTheRulesHaveCounters() throws {
-        var registry = try Business(Self.rules, version: .v0_3).leader.registry
-        func apply(_ change: RegistryChange) { _ = registry.apply(change, author: "ada", timeMicroseconds: 0) }
-        let id = try #require(ModelID("00000000000000aa"))
-        apply(.putModel(id: id, artifact: try artifactWithoutDefinition()))
-        apply(.activateModel(id))
-        apply(.putRules(text: "rules: []", comment: "", restores: nil, expecting: nil))
-        #expect(registry.programWithInputs === registry.program)
-        #expect(registry.missingInputs(with: registry.program).map(\.names.count) == [3])
-        apply(.upgrade(.v0_4, isNew: false))
-        #expect(registry.programWithInputs.counters.map(\.name) == ["uses"])
     }
 
     @Test func anyDefinitionSurvivesTheArtifact() throws {

@@ -60,24 +60,4 @@ import Testing
         let business = try Business()
         #expect(try business.tell("device_id=own fraud; kind=login device_id=own").decision == .approve)
     }
-
-    @Test func `go with their only customer at once, in versions without sweeps`() throws {
-        let business = try Business(version: .v0_3)
-        try business.tell("user_id=ada device_id=own ip=192.0.2.1 fraud; user_id=bo ip=192.0.2.2")
-        var profiles = business.leader.profiles
-        #expect(profiles.originCount == 4)
-        profiles.removeUsers([business.record(try business.transaction("user_id=ada")).userKey])
-        #expect(profiles.originCount == 2)
-    }
-
-    @Test func `wait for the finish of the upgrade`() throws {
-        let business = try Business(version: .v0_2)
-        #expect(try business.tell("20x user_id=t# device_id=bot").decision == .approve)
-        #expect(business.leader.profiles.originCount == 0)
-        #expect(
-            try business.put("rules: [{id: it, when: ip_pace > 3, points: 1}]")
-                == .refused(.upgradeUnfinished(what: "what version 0.3 adds to the rules")))
-        try business.change(VersionChange(to: .v0_3))
-        #expect(try business.tell("20x user_id=v# device_id=bot").decision == .block)
-    }
 }

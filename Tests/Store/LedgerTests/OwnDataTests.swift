@@ -157,7 +157,7 @@ import Testing
         for transaction in [login, try business.transaction("ip=::1 .a=1"), try business.transaction("1x")] {
             let bytes = TransactionBody.encode(transaction, business.ledger.blindIndex)
             #expect(try bytes.withUnsafeBytes { try TransactionBody.decode($0) } == transaction)
-            #expect(bytes[0] == (transaction.unreadableFields(in: .v0_2).isEmpty ? 1 : 2))
+            #expect(bytes[0] == (transaction.kind == nil && transaction.fields.isEmpty ? 1 : 2))
         }
     }
 
@@ -199,20 +199,5 @@ import Testing
             ])
         let read = try LedgerState(decoding: business.leader.encode(), configuration: LedgerConfiguration())
         #expect(read.activity?.payments(per: .hour, through: business.now).payments.last?.challenge == 1)
-    }
-
-    @Test(
-        "rules wait for the upgrade if version 0.2 can't compile them",
-        arguments: [
-            "rules: [{id: r, when: amount > 1, decision: challenge}]",
-            "rules: [{id: r, when: amount % 2 == 0, points: 1}]",
-            "rules: [{id: r, when: known(user), points: 1}]", "rules: [{id: r, when: known(ip), points: 1}]",
-            "fields: {}\nrules: []", "lists: {a: ip}\nrules: []",
-        ])
-    func upgrade(rules: String) throws {
-        let business = try Business(version: .v0_2)
-        #expect(try business.put(rules) == .refused(.upgradeUnfinished(what: "what version 0.3 adds to the rules")))
-        try business.change(VersionChange(to: .v0_3))
-        #expect(try business.put(rules) == .changed(version: 1))
     }
 }

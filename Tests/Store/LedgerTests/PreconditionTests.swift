@@ -8,7 +8,7 @@ import Testing
 /// Who changes something that another has changed meanwhile is refused, unless it was the same request.
 @Suite struct PreconditionTests {
     private var state = LedgerState(
-        configuration: LedgerConfiguration(transactionIDs: 100, idempotencyKeys: 20, users: 20))
+        configuration: LedgerConfiguration(transactionIDs: 100, idempotencyKeys: 20, users: 20), version: .initial)
 
     init() {
         // A budget needs the new version, as a condition does.

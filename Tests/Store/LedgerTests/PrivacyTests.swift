@@ -10,8 +10,8 @@ import Testing
     private let ledger = TestLedger()
     private let ada: UInt64
     private let (oldKey, newKey): (KeyID, KeyID)
-    private var leader = LedgerState()
-    private var follower = LedgerState()
+    private var leader = LedgerState(version: .initial)
+    private var follower = LedgerState(version: .initial)
 
     init() throws {
         ada = ledger.blindIndex.index("ada", in: .user)
@@ -126,12 +126,6 @@ import Testing
         #expect(leader.registry.list("a")?[ada]?.value.sealed == [])
         // Memory still has the id, and a label must not wait for the payment.
         #expect(leader.isCovered(by: KnownPayments(through: leader.applied), payments: [ledger.label(1).id]))
-    }
-
-    @Test func `keep no more keys than version 0_3 reads, when a restore repeats a later erasure`() throws {
-        let business = try Business("rules: []", version: .v0_3)
-        try business.change(PrivacyChange.erase(request: 1, userKeys: [1, 2, 3, 4], payments: 1, unread: []))
-        #expect(business.leader.privacy.erasures.map(\.userKeys) == [[1, 2, 3]])
     }
 
     @Test mutating func `leave another entry's reason alone, although it has the same text`() throws {

@@ -57,11 +57,11 @@ import Testing
         #expect(try business.recordCounts(.value, .user) == [0, 1])
     }
 
-    @Test(arguments: [ClusterVersion.v0_3, .v0_4])
+    @Test(arguments: [ClusterVersion.previous, .latest])
     func `leaves no key, mark or reference of an erased customer`(start: ClusterVersion) throws {
         let business = try Business(Self.rules, version: start)
         try business.tell("user_id=ada .coupon=old device_id=shared ip=192.0.2.1 fraud")
-        try business.change(VersionChange(to: .v0_4))
+        try business.change(VersionChange(to: .latest))
         try business.tell("120x user_id=ada .coupon=c# .card=k# reference=r#; user_id=bo device_id=shared reference=bo")
         // The mark is the lower half of the key.
         let mark = business.key(ofUser: "ada").encoded.prefix(4)
@@ -81,7 +81,7 @@ import Testing
         try business.sweep()
         #expect(!hasMark() && business.leader.privacy.unswept.isEmpty)
         // After an upgrade, the purge also waits for the recall of the index.
-        #expect((business.leader.possiblePurge == business.leader.purges.due) == (start == .v0_4))
+        #expect(business.leader.possiblePurge == business.leader.purges.due)
         #expect(try business.recordCounts(.user, .device, .key, .ip, .network, .defrauded) == [1, 1, 1, 0, 0, 0])
         #expect(business.agrees)
     }
@@ -106,7 +106,7 @@ import Testing
         let found = try business.search()
         #expect(found.deleted.count == 2)
         let taken = try business.leader.proposeImport(
-            ProposedImport(records: [record], labels: []), known: .none, deleted: [record.id], stored: KnownPayments(),
+            ProposedImport(records: [record], labels: []), deleted: [record.id], stored: KnownPayments(),
             nowMicroseconds: business.now, sealer: business.ledger.sealer, judge: business.ledger.judge)
         #expect(try business.commit(taken).payments == 1)
         try business.change(found)

@@ -58,37 +58,6 @@ import Testing
         }
     }
 
-    @Test(arguments: [
-        "version: 2\nrules: []", "rules: [{id: a, when: amount > 5 EUR, points: 1}]",
-        "rules: [{id: a, when: length(location) > 5, points: 1}]",
-        "rules: [{id: a, when: location mentions 'a', points: 1}]",
-        "rules: [{id: a, when: location matches_regex 'a', points: 1}]",
-        "rules: [{id: a, when: local_hour('UTC') > 5, points: 1}]",
-        "rules: []\ncounters: {c: {by: user, sum: amount, in: EUR, within: 1d}}",
-        "rules: []\nlists: {l: user}\ncounters: {c: {by: ip, where: user in list l, within: 1d}}",
-    ])
-    func newSyntaxWaitsForTheUpgrade(text: String) throws {
-        let business = try Business(version: .v0_3)
-        #expect(try business.put(text) == .refused(.upgradeUnfinished(what: "what version 0.4 adds to the rules")))
-        #expect(try business.change(Self.rates(100)).effect == .refused)
-    }
-
-    /// The entries are stored as version 0.3 does.
-    @Test(arguments: [
-        ("fields.x in list l", ListKind.domain, "xn--bcher-kva.example", ".x=a@shop.BÜCHER.example"),
-        ("fields.x in list l", .domain, "bücher.example", ".x=a@xn--bcher-kva.example"),
-        ("fields.x in list l", .email, "a@xn--strae-oqa.example", ".x=a@straße.example"),
-        ("user not in list l", .email, "a@example.org", "user_id="),
-    ])
-    func lookUpsThatMatchFromTheUpgradeOn(condition: String, kind: ListKind, entry: String, story: String) throws {
-        let text = "fields: {x: email}\nlists: {l: \(kind.name)}\nrules: [{id: a, when: \(condition), decision: block}]"
-        let business = try Business(text, version: .v0_3)
-        try business.list("l", kind, [entry])
-        #expect(try business.tell(story).decision == .approve)
-        try business.change(VersionChange(to: .v0_4))
-        #expect(try business.tell(story).decision == .block)
-    }
-
     @Test(arguments: seeds(4) as [UInt64])
     func laterFactsGiveTheSameCountsInAnyOrder(seed: UInt64) throws {
         let open = "where: not known(outcome) or outcome == authorised"

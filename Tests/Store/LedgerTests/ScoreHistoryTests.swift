@@ -93,7 +93,7 @@ private struct ScoredDays {
         let file = repositoryRoot.appending(path: "cluster/models/default.model")
         let model = try DetectionModel(decoding: Array(Data(contentsOf: file)))
         let detector = Detector(model: model, rules: .standard, lists: ValueLists(), cacheCapacity: 1_000)
-        var profiles = Profiles(capacity: 100_000)
+        var profiles = Profiles()
         var history = ScoreHistory()
         var findings: [ScoreHistory.Finding] = []
         let business = GeneratedBusiness(GeneratedBusiness.Kind.allCases[seed % 4], seed: UInt64(700 + seed))

@@ -9,7 +9,8 @@ import Testing
 /// Records of streams count once, whoever brings them, and each stream goes on where it stopped.
 @Suite struct StreamTests {
     let ledger = TestLedger()
-    var state = LedgerState(configuration: LedgerConfiguration(transactionIDs: 100, idempotencyKeys: 20, users: 20))
+    var state = LedgerState(
+        configuration: LedgerConfiguration(transactionIDs: 100, idempotencyKeys: 20, users: 20))
 
     private mutating func take(_ groups: ProposedGroup...) throws -> [GroupOutcome] {
         try ledger.take(groups, &state).outcome
@@ -33,7 +34,6 @@ import Testing
             try follower.apply(try Command.decode(#require(command).encode()), at: state.applied, sealer: ledger.sealer)
             follower = try LedgerState(decoding: follower.encode()[...], configuration: state.configuration)
         }
-        try commit(state.propose(VersionChange(to: .v0_2), author: "", nowMicroseconds: 0).command)
         let mark = RecordMark(offset: 0, timestamp: 77)
         // A record, then a transaction marker.
         for (offset, last) in [(Int64(0), mark), (1, nil)] {

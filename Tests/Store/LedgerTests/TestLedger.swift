@@ -57,9 +57,9 @@ struct TestLedger {
     }
 
     func take(
-        _ groups: [ProposedGroup], _ state: inout LedgerState, known: KnownDuplicates = .none, now: Int64 = newYear
+        _ groups: [ProposedGroup], _ state: inout LedgerState, now: Int64 = newYear
     ) throws -> Taken<[GroupOutcome]> {
-        try state.propose(groups, known: known, nowMicroseconds: now, sealer: sealer, judge: judge)
+        try state.propose(groups, nowMicroseconds: now, sealer: sealer, judge: judge)
     }
 }
 

@@ -37,9 +37,6 @@ import Testing
         transaction.merchantID = String(repeating: "m", count: 128)
         transaction.deviceID = String(repeating: "d", count: 128)
         #expect(transaction.validate().isEmpty)
-        // Version 0.1 counts bytes, and could not read the payment.
-        #expect(transaction.unreadableFields(in: .v0_1).map(\.field) == ["user_id", "merchant"])
-        #expect(transaction.unreadableFields(in: .latest).isEmpty)
         let body = TransactionBody.encode(transaction, ledger.blindIndex)
         #expect(try body.withUnsafeBytes { try TransactionBody.decode($0) } == transaction)
     }

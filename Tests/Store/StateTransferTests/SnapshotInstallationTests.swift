@@ -1,4 +1,5 @@
 import API
+import Basics
 import Coordinator
 import Foundation
 import Ledger
@@ -21,12 +22,12 @@ import struct Security.SealingKey
     private static let grown = Membership(
         voters: [NodeID(1)], learners: [NodeID(2)], contacts: [NodeID(1): [], NodeID(2): []])
 
-    /// Keys and no-ops, a membership at entry 3, verifications at entries 5 and 8.
+    /// The founding, keys, a membership at entry 3, verifications at entries 5 and 8.
     private static let entries: [LogEntry] = (1...8).map { number in
         let time = Int64(number) * 1_000_000
         let (kind, payload): (EntryKind, [UInt8]) =
             switch number {
-            case 1: (.noop, [])
+            case 1: (.command, Command.change(timeMicroseconds: time, author: "", VersionChange(to: .latest)).encode())
             case 3: (.membership, grown.encode())
             case 5, 8: (.command, Command.verify(timeMicroseconds: time, id: UInt64(number)).encode())
             default:
@@ -104,8 +105,7 @@ import struct Security.SealingKey
         #expect(try await digest(at: LogIndex(8), of: taker) == (try await digest(at: LogIndex(8), of: giver)))
         // The database went from nothing to entry 6.
         await #expect(throws: BackendError.self) { try await taker.coordinator.digest(at: LogIndex(5)) }
-        // Long done: nothing falls back, and no more of the file is looked at than its header.
-        #expect(truncate(file.path, off_t(file.outline.byteCount - 1)) == 0)
+        // Long done: nothing falls back.
         try await eventually("the flush") { taker.store.flushedIndex >= LogIndex(6) }
         try await taker.transfer.receiver.install(file.outline, path: file.path)
         #expect(taker.store.appliedIndex == LogIndex(8))
@@ -117,22 +117,6 @@ import struct Security.SealingKey
         taker.log.reset(ticket: PersistTicket(1), hardState: nil, baseIndex: LogIndex(4), baseTerm: .zero)
         for index: UInt64 in [0, 4] { await taker.replica.compact(through: LogIndex(index), keepsSnapshots: true) }
         #expect(taker.log.firstIndex == LogIndex(5))
-    }
-
-    @Test func `is refused by a node that is configured otherwise, before anything has changed`() async throws {
-        let giver = try await giver(at: 6)
-        defer { giver.stop() }
-        let file = try await giver.transfer.sender.makeSnapshot(in: giver.directory).file
-        let taker = try SoloNode(
-            number: 2, log: Self.entries,
-            capacities: LedgerConfiguration(transactionIDs: 10, idempotencyKeys: 10, users: 10))
-        defer { taker.stop() }
-        let isInstalled = await withCheckedContinuation { continuation in
-            taker.transfer.install(file.outline, path: file.path) { continuation.resume(returning: $0) }
-        }
-        #expect(!isInstalled)
-        #expect(taker.store.appliedIndex == .zero && taker.coordinator.foldedIndex == .zero)
-        #expect(taker.installation.unfinished == nil && !FileManager.default.fileExists(atPath: file.path))
     }
 
     @Test func `is installed to the end after a crash`() async throws {

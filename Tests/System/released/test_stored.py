@@ -3,8 +3,10 @@
 import fcntl
 import json
 import os
+import random
 import re
 import shutil
+import time
 from pathlib import Path
 
 from clusters import NODES, ClusterTest
@@ -15,18 +17,27 @@ RELEASES = REPOSITORY / "Tests/ReleasedTests"
 # A release's folder has a stored cluster, and its subfolders have further ones.
 STORES = [archive.parent for archive in RELEASES.glob("**/store.tar.xz")]
 NEWEST = max(RELEASES.glob("[0-9]*"), key=lambda release: [int(number) for number in release.name.split(".")])
-
-
-def cluster_version(store):
-    """That of the release, unless the stored answers name another."""
-    release = store.relative_to(RELEASES).parts[0]
-    status = json.loads((store / "answers.json").read_text()).get("/cluster")
-    return status["cluster_version"] if status else release.rpartition(".")[0]
+# Today's version rounds amounts otherwise, and has another measure of a model's precision and drift.
+CONVERTED = {"cluster_version", "sequence_digest", "precision", "psi"}
+CONVERTED |= {"largest_amount_eur", "mean_amount_eur", "log2_amount_mean", "log2_amount_deviation"}
+# These have blocked payments, which earlier versions counted.
+WITH_BLOCKS = {"/users/mallory/profile", "/merchants/books/profile", "/merchants/bakery/profile"}
+FINISHED = "the conversion is finished"
+TODAY = (REPOSITORY / "VERSION").read_text().rpartition(".")[0]
 
 
 def settings(store):
     file = store / "settings.json"
     return json.loads(file.read_text()) if file.exists() else {}
+
+
+def lasting(answer):
+    """Without what a conversion changes."""
+    if isinstance(answer, list):
+        return [lasting(part) for part in answer]
+    if isinstance(answer, dict):
+        return {name: lasting(part) for name, part in answer.items() if name not in CONVERTED}
+    return answer
 
 
 def released_metrics():
@@ -86,12 +97,24 @@ class Stored(ClusterTest):
         finally:
             self.assertEqual(missing, set())
 
-    def check_recall(self, cluster, store):
-        """After the recall the forgotten customers are back, and the others have kept their profiles."""
-        if (answers := store / "answers-after-recall.json").exists():
-            for node in NODES:
-                eventually("the recall", lambda node=node: not cluster.ask("GET", "/cluster", node=node).get("recall"))
-            cluster.run(RELEASES / "Cluster/answers", answers)
+    def check_answers(self, cluster, store):
+        """After a conversion the forgotten customers are back too."""
+        for answers in store.glob("answers*.json"):
+            kept = json.loads(answers.read_text())
+            if store != NEWEST:
+                for question in [question for question in kept if "dry_run" in question]:
+                    self.check_counters(cluster, question, kept.pop(question))
+                kept = {question: lasting(answer) for question, answer in kept.items() if question not in WITH_BLOCKS}
+            file = cluster.home / answers.name
+            file.write_text(json.dumps(kept))
+            cluster.run(RELEASES / "Cluster/answers", file)
+
+    def check_counters(self, cluster, question, kept):
+        """Their values are in the reason of a rule. The model's reasons follow the profiles."""
+        found = cluster.ask("POST", *question.split(" ", 1))
+        counts = [[one for one in answer["reasons"] if one["code"] == "kept_counts"] for answer in (kept, found)]
+        self.assertEqual(counts[1], counts[0], question)
+        self.assertEqual(found["decision"], kept["decision"], question)
 
     def check(self, store):
         cluster = self.open(store)
@@ -99,19 +122,18 @@ class Stored(ClusterTest):
         if backups.exists():
             self.check_backup(cluster, store, shutil.copytree(backups, self.target))
         cluster.script("up", "--no-sample", "--kafka", "mock", "--backup", backups)
-        cluster.run(RELEASES / "Cluster/answers", store / "answers.json")
-        verified = cluster.redoubt("verify")
-        if (store / "digest").exists():
-            self.assertEqual(verified["nodes"][0]["digest"].split("-")[0], (store / "digest").read_text().strip())
+        self.check_answers(cluster, store)
+        cluster.digest()
+        if store != NEWEST and (store / "backup-digest").exists():
+            # The conversion asks for a full backup.
+            cluster.wait_for("full", int((store / "backup-digest").read_text().split()[0]) + 1)
         self.check_decisions(cluster)
         self.check_kafka(cluster)
         if store == NEWEST:
             self.check_metrics(cluster)
 
         receipt = cluster.redoubt("cluster", "upgrade", "finish")
-        today = (REPOSITORY / "VERSION").read_text().rpartition(".")[0]
-        self.assertEqual([receipt["from"], receipt["to"]], [cluster_version(store), today])
-        self.check_recall(cluster, store)
+        self.assertEqual([receipt["from"], receipt["to"]], [NEWEST.stem if store == NEWEST else TODAY, TODAY])
         self.check_decisions(cluster)
         cluster.digest()
         self.assertEqual(cluster.redoubt("rules", "backtest", "--version", "as-they-were")["state"], "finished")
@@ -119,11 +141,54 @@ class Stored(ClusterTest):
     def check_backup(self, old, store, backups):
         """Today's program computes from the backup's log the digest that the release had."""
         index, digest = (store / "backup-digest").read_text().split()
+        if store != NEWEST:
+            # That of the tables. The state is converted.
+            digest = digest.partition("-")[0]
         new = self.cluster()
         self.assertIn(f"Digest: {digest}", new.script("restore", "--from", backups, "--keys", old.keys, "--to", index))
         self.check_decisions(new)
         new.digest()
         new.script("down", "--wipe")
+
+    def test_a_conversion_waits_for_all_and_outlasts_kills(self):
+        store = RELEASES / "0.3.0"
+        cluster = self.open(store)
+        self.wait_without_a_change(cluster)
+        # Each round kills all nodes, a moment after a node has reached this step.
+        for step in ("waits for a leader", "Step 1 of 2", "Step 1 of 2", FINISHED):
+            if all(FINISHED in cluster.log(node) for node in NODES):
+                break
+            before = self.count(cluster, step)
+            cluster.shell("for node in 1 2 3; do start_node $node; done")
+            eventually(step, lambda step=step, before=before: self.count(cluster, step) > before)
+            time.sleep(random.uniform(0, 0.3))
+            cluster.kill_all()
+        cluster.script("up", "--no-sample")
+        self.check_answers(cluster, store)
+        self.check_decisions(cluster)
+        cluster.digest()
+
+        # The log has lost the entries that a new member could not apply.
+        for node in NODES:
+            eventually("the compaction", lambda node=node: cluster.ask("GET", "/cluster", node=node)["first_index"] > 1)
+
+    def count(self, cluster, text):
+        """How often a node has reached this step, or the end."""
+        return sum(cluster.log(node).count(words) for node in NODES for words in (text, FINISHED))
+
+    def wait_without_a_change(self, cluster):
+        def stored():
+            checkpoints = [file.name for file in (cluster.home / "node-1/data").glob("checkpoints/*")]
+            return checkpoints, cluster.shell('psql "$(database_uri 1)" -XAtc "SELECT * FROM ledger"')
+
+        before = stored()
+        cluster.shell("make_keys; make_tokens; for node in 1 2 3; do write_node_configuration $node; done")
+        for node in NODES:
+            (cluster.home / f"node-{node}/log").write_text("")
+        cluster.shell("start_node 1; start_node 2")
+        eventually("the two ways on", lambda: "waits for node 3. Nothing was changed" in cluster.log(1))
+        self.assertEqual(stored(), before)
+        cluster.kill_all()
 
 
 for store in STORES:

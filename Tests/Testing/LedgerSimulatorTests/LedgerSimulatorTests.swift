@@ -22,7 +22,8 @@ struct LedgerSimulatorTests {
     @Test func `makes every kind of change, whose entries and messages are whole or refused`() throws {
         let entries = Mutex<[LogEntry]>([])
         let subject = Subject.ledger { log in entries.withLock { $0 += log.filter { $0.kind == .command } } }
-        var missing = Set(ControlState.kinds.map { $0.kind.name })
+        // Only version 0.4.0 proposes a recall.
+        var missing = Set(ControlState.kinds.map { $0.kind.name }).subtracting([RecallStep.kind.name])
         for seed in UInt64(1)...100 where !missing.isEmpty {
             #expect(Simulation.run(subject.plan(seed), of: subject, tracing: false).failure == nil)
             for entry in entries.withLock({ exchange(&$0, with: []) }) {

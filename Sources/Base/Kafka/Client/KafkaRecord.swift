@@ -1,5 +1,4 @@
 public import Basics
-import CRdkafka
 
 /// A name and a value that travel with a record. Names may repeat.
 public struct KafkaHeader: Equatable, Sendable {
@@ -34,11 +33,6 @@ public struct KafkaRecord: Equatable, Sendable {
         self.value = value
         self.headers = headers
         self.timestampMilliseconds = timestampMilliseconds
-    }
-
-    /// The partition that Java clients choose for this key.
-    public func usualPartition(of count: Int) -> Int32 {
-        rd_kafka_msg_partitioner_murmur2(nil, key ?? [], key?.count ?? 0, Int32(count), nil, nil)
     }
 
     /// Bytes of key, value and headers. The water marks count them.

@@ -154,8 +154,6 @@ extension UpgradeReceipt: CommandResult {
     package var text: String {
         guard let index else { return "The cluster uses the formats of \(to) already." }
         return "The cluster uses the formats of \(to) from entry \(index) on. Version \(from) now refuses to start."
-            + "\nCustomers such as 0 and guest remain customers. If they are guests, run `redoubt placeholders reset user_id`."
-            + "\nThe alert budget keeps its ranking. To weigh amounts, run `redoubt budget set --ranking expected_loss`."
     }
 }
 

@@ -25,11 +25,11 @@ struct PlannedRow {
     }
 
     /// What the row knows and its stored payment lacks, as a line for `POST /outcomes`.
-    func outcomeReport(takesSecondIDs: Bool) -> [UInt8]? {
+    func outcomeReport() -> [UInt8]? {
         guard let match, match.occurredAt != nil, !contradicts(match) else { return nil }
         let attempt = payment.attempt
         let outcome = match.outcome ?? attempt.outcome
-        let second = takesSecondIDs && match.hasProviderReference == false ? freeID : nil
+        let second = match.hasProviderReference == false ? freeID : nil
         let lacksOutcome = match.outcome == nil && match.references != nil
         guard !outcome.isEmpty, lacksOutcome || second != nil else { return nil }
         var json = JSONWriter()

@@ -107,10 +107,6 @@ struct ImportCommand: AsyncParsableCommand {
         let client = dryRun ? nil : try cluster.client()
         var target = ImportTarget()
         if let client { target = try await ImportTarget(client) }
-        if !target.takesEvents {
-            StandardError.line(
-                "Warning: until `redoubt cluster upgrade finish`, a file that was saved again may count twice.")
-        }
         let began = ContinuousClock.now
         let plan: ImportPlan
         do {
@@ -124,8 +120,8 @@ struct ImportCommand: AsyncParsableCommand {
             return
         }
         let source = (files + labels).first?.split(separator: "/").last.map(String.init) ?? "query"
-        let usualName = target.takesNames ? ImportName.make(from: source, at: wallClockMicroseconds()) : nil
-        if name == nil, let usualName, plan.lines > 0 {
+        let usualName = ImportName.make(from: source, at: wallClockMicroseconds())
+        if name == nil, plan.lines > 0 {
             StandardError.line(
                 "The import is called \(usualName). To go on after an interruption, add --name \(usualName).")
         }
@@ -170,7 +166,7 @@ struct ImportCommand: AsyncParsableCommand {
         let labels = try labels.flatMap { try TableFolder.files(at: $0, notice: StandardError.line) }
         var options = try tables.reading()
         (options.labels, options.keepsOtherColumns) = (noLabels ? .ignored : .optional, true)
-        (options.declared, options.keepsSpelling) = (target.declared, target.newest != nil || !target.takesEvents)
+        (options.declared, options.keepsSpelling) = (target.declared, target.newest != nil)
         options.lastSpelledMicroseconds = target.newest ?? .max
         options.placeholders = target.placeholders
         options.keepsPlaceholders = true

@@ -229,7 +229,7 @@ final class ImportPlan {
         }
         if row.contradicts(match) {
             warnings.add("the cluster has '\(id)' with another outcome, and keeps that", at: place(payment))
-        } else if let report = row.outcomeReport(takesSecondIDs: target.takesSecondIDs) {
+        } else if let report = row.outcomeReport() {
             try outcomes.add(report, key: DiskSort.Key(UInt64(payment.microseconds), UInt64(outcomes.count), 0, 0))
         }
     }
@@ -265,14 +265,6 @@ final class ImportPlan {
     /// Payments with equal times keep the order of their files. A label comes after its payment, and before all others that
     /// are not earlier. Labels of stored payments keep their places, so an interrupted import ends like a whole one.
     private func add(_ payment: StagedPayment, isNew: Bool, isStored: Bool = false) throws(TableError) {
-        var payment = payment
-        if !target.takesEvents { payment.reference = "" }
-        if isNew, !target.takesSecondIDs, !payment.providerReference.isEmpty {
-            warnings.add(
-                "second ids are not stored until `redoubt cluster upgrade finish`; the row is imported without its own",
-                at: place(payment))
-            payment.providerReference = ""
-        }
         let number = UInt64(payment.number) ^ (sources[payment.source].isNewestFirst ? 1 << 40 - 2 : 0)
         let (time, order) = (UInt64(payment.microseconds) << 1 | 1, UInt64(payment.source) << 40 | number)
         if isNew {
@@ -316,7 +308,7 @@ final class ImportPlan {
 
     private func add(_ labels: [StagedLabel], ofEarlier name: String) throws(TableError) {
         let id = TransactionID(name)
-        guard id != nil || target.takesEvents && ImportRows.fault(ofReference: name) == nil else {
+        guard id != nil || ImportRows.fault(ofReference: name) == nil else {
             return unknownLabels += labels.count
         }
         for label in labels { try add(label, label.json(id: id, reference: id == nil ? name : nil), from: 0, order: 0) }

@@ -86,30 +86,22 @@ final class ImportRows {
         return DiskSort.Key(group << 1, UInt64(payment.microseconds) | (payment.isPaid ? 0 : 1 << 63), bits, ~place)
     }
 
-    private func stage(_ read: PaymentRow, _ cells: TableRow, of table: PaymentTable) throws(TableError)
+    private func stage(_ row: PaymentRow, _ cells: TableRow, of table: PaymentTable) throws(TableError)
         -> StagedPayment
     {
-        var row = read
         let given = row.clusterID
-        if !target.takesEvents { try reduce(&row, cells, of: table) }
-        if row.ruling != .approve, !target.takesCourses {
-            table.warn(
-                "courses are not stored until `redoubt cluster upgrade finish`; the row is imported without its own",
-                cells)
-            row.ruling = .approve
-        }
         try row.validate(now: now)
-        var payment = StagedPayment(row, id: given ?? (target.takesEvents ? nil : row.spelling?.id) ?? read.idByMeaning)
-        if let name = read.reference ?? (given == nil ? row.id : nil) {
+        var payment = StagedPayment(row, id: given ?? row.idByMeaning)
+        if let name = row.reference ?? (given == nil ? row.id : nil) {
             if let fault = Self.fault(ofReference: name) {
                 table.warn("'\(name.shown)' is not stored as the reference, which \(fault)", cells)
             } else if given != nil || !target.placeholders.contains(name, in: .reference) {
                 payment.reference = name
             }
         }
-        if target.takesEvents { nameAttempt(&payment, row, cells, of: table) }
+        nameAttempt(&payment, row, cells, of: table)
         payment.mustBeUnique =
-            given != nil || payment.isPaid && !table.isGuessed(read.reference == nil ? .id : .reference)
+            given != nil || payment.isPaid && !table.isGuessed(row.reference == nil ? .id : .reference)
         if given == nil, let spelling = row.spelling, let money = row.money,
             spelling.microseconds <= target.newest ?? .min
         {
@@ -117,7 +109,7 @@ final class ImportRows {
         } else if row.id == nil, row.microseconds <= target.newest ?? .min {
             payment.earlierIDs = [row.idInReplay]
         }
-        try label(&payment, read, hasTimes: table.has(.labelledAt))
+        try label(&payment, row, hasTimes: table.has(.labelledAt))
         if given == nil, payment.attempt.names == [payment.reference], target.isJustAfterNewest(row.microseconds) {
             payment.isScouted = scout.add(payment)
         }
@@ -171,28 +163,6 @@ final class ImportRows {
         var faults: [InvalidField] = []
         Transaction.check(text, .reference, &faults)
         return TransactionID(text) == nil ? faults.first?.reason : "must not have the form of a transaction_id"
-    }
-
-    /// Leaves out what a cluster refuses before version 0.3.
-    private func reduce(_ row: inout PaymentRow, _ cells: TableRow, of table: PaymentTable) throws(TableError) {
-        let until = "until `redoubt cluster upgrade finish`"
-        guard row.userID != nil, row.kind == .payment else {
-            throw TableError("a guest, or an event that is no payment, is not taken \(until)")
-        }
-        if row.reference != nil || row.outcome != nil || !row.fields.isEmpty || row.id != nil && row.clusterID == nil {
-            table.warn(
-                "references, outcomes and own fields are not taken \(until); the row is imported without them", cells)
-        }
-        // The cluster may have the row as version 0.2 read it, and refuses other content under that id.
-        for role in [ColumnRole.deviceID, .ip, .country] where row.spelling != nil && row.clusterID == nil {
-            guard let name = table.column(of: role).map({ table.reader.header[$0] }), table.isGuessed(role),
-                name.lowercased() != "ip"
-            else { continue }
-            table.warn("\(name) is not read \(until)", cells)
-            if role == .ip { row.ip = nil } else if role == .country { row.country = nil } else { row.deviceID = nil }
-        }
-        row.addCountryToLocation()
-        (row.country, row.outcome, row.outcomeCode, row.fields) = (nil, nil, nil, [])
     }
 
     private func label(_ payment: inout StagedPayment, _ row: PaymentRow, hasTimes: Bool) throws(TableError) {

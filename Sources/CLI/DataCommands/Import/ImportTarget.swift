@@ -6,12 +6,6 @@ import Ledger
 
 /// What an import must know of its cluster before it reads.
 struct ImportTarget {
-    /// The cluster has version 0.3 or a later one.
-    private(set) var takesEvents = true
-    /// It has version 0.4 or a later one.
-    private(set) var takesSecondIDs = true
-    var takesCourses: Bool { takesSecondIDs }
-    var takesNames: Bool { takesSecondIDs }
     private(set) var placeholders = Placeholders.standard
     private(set) var declared: [DeclaredField] = []
     /// The time of its newest payment; nil if it has none.
@@ -42,16 +36,13 @@ struct ImportTarget {
                     """)
             }
             let status: ClusterStatus = try await client.send(.get("/cluster"))
-            takesEvents = status.clusterVersion != ClusterVersion.v0_2.description
-            takesSecondIDs = ClusterVersion.allCases.allSatisfy {
-                $0 >= .v0_4 || $0.description != status.clusterVersion
+            if let older = ClusterVersion.allCases.first(where: { !$0.isSupported && "\($0)" == status.clusterVersion })
+            {
+                throw CommandFailure(
+                    "the cluster keeps to version \(older): upgrade it first, or import with its own program")
             }
-            placeholders = Placeholders([:])
-            if takesSecondIDs, status.clusterVersion != nil {
-                let list: PlaceholderList = try await client.send(.get("/placeholders"))
-                placeholders = Placeholders(list.valuesByField)
-            }
-            guard takesEvents else { return }
+            let list: PlaceholderList = try await client.send(.get("/placeholders"))
+            placeholders = Placeholders(list.valuesByField)
             let rules: RuleVersion = try await client.send(.get("/rules"))
             declared = try RuleProgram(yaml: rules.rules ?? "").fields
             let page: Page = try await client.send(.get("/transactions?limit=1"), patienceSeconds: 120)

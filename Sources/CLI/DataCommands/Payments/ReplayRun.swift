@@ -151,15 +151,7 @@ final class ReplayRun: @unchecked Sendable {
             switch await lane.exchange(request, body: body, timeout: .seconds(15)) {
             case .success(let response) where response.isSuccess: return response
             case .success(let response):
-                // The role ingest may not ask for the cluster's version.
                 let refusal = batch.places.isEmpty ? "" : String(buffer: response.body)
-                if response.status == 422, refusal.contains(#/upgrade|is not a field/#),
-                    let older = ReplaySource.forVersion0_2(body)
-                {
-                    result.note =
-                        "references, outcomes and own fields are left out until `redoubt cluster upgrade finish`"
-                    return try await deliver(older, of: batch, over: lane)
-                }
                 if let (rest, kept) = ReplaySource.withoutKnown(body, refusal) {
                     var batch = batch
                     batch.places = zip(batch.places, kept).filter(\.1).map(\.0)

@@ -116,13 +116,6 @@ package final class ReplaySource: ReplayRows {
         return json.bytes + [UInt8(ascii: "\n")]
     }
 
-    /// The lines without the members that a cluster refuses before version 0.3; nil if they have none.
-    package static func forVersion0_2(_ body: ByteBuffer) -> ByteBuffer? {
-        let lines = String(buffer: body).replacing(
-            #/,"(?:country|outcome|fields|(?:provider_)?reference)":[^\n]*/#, with: "}")
-        return lines.utf8.count < body.readableBytes ? ByteBuffer(string: lines) : nil
-    }
-
     /// The lines without those whose ids a refusal names; nil if it names none. An id comes from its row, so the cluster has
     /// these rows, with fewer or more of their columns.
     package static func withoutKnown(_ body: ByteBuffer, _ refusal: String) -> (body: ByteBuffer, kept: [Bool])? {

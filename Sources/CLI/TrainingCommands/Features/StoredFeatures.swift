@@ -34,7 +34,7 @@ struct StoredFeatures {
         if !backfills { definitions.removeCounters(notIn: today.programWithInputs) }
         var file = FeatureFile(output, definitions, history: history)
         var replay = LedgerHistoryReplay(
-            configuration: storage.configuration, in: storage.makeRecordStorage(), sealer: sealer,
+            in: storage.makeRecordStorage(), sealer: sealer,
             merchantNames: sealer.blindIndex)
         replay.countsImportsWithoutOutcome = true
         var backfill = backfills ? try CounterBackfill(definitions, rules: rules, history: source) : nil

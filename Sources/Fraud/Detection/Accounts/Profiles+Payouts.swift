@@ -57,7 +57,7 @@ extension Profiles {
     /// A payment that is to the customer's usual one as the event is to these euros. It is never larger than the event.
     private func payment(like event: PaymentEvent, amongUsual euros: Double, _ user: UserProfile?) -> PaymentEvent {
         let own = user.flatMap { $0.state.habits.count > 0 ? $0.meanEuros : nil }
-        let usual = own ?? amounts?.median ?? Self.typicalPaymentEuros
+        let usual = own ?? amounts.median ?? Self.typicalPaymentEuros
         var payment = event.scaled(by: euros > usual ? usual / euros : 1)
         payment.kind = .payment
         return payment

@@ -28,25 +28,22 @@ public struct AlertBudget: Sendable, Equatable {
         fileprivate let limit: AlertLimit
         fileprivate let time: Int64
         fileprivate let isLate: Bool
-        /// Version 0.2 filled the budget, also with ordinary payments, and had clear ones compete.
-        let isCeiling: Bool
         let ranking: AlertRanking
 
         /// - Parameter time: when it counts as accepted.
         public init(
-            _ limit: AlertLimit, at time: Int64, occurredAt: Int64? = nil, in version: ClusterVersion = .latest,
+            _ limit: AlertLimit, at time: Int64, occurredAt: Int64? = nil,
             ranking: AlertRanking = .standard
         ) {
             self.limit = limit
             self.time = time
-            self.ranking = version >= .v0_4 ? ranking : .probability
-            isCeiling = version >= .v0_3
+            self.ranking = ranking
             isLate = time - (occurredAt ?? time) > Limits.dayMicroseconds
         }
     }
 
     private var scores = ScoreDistribution()
-    /// The one by which `scores` are ranked. Checkpoints hold it from version 0.4 on.
+    /// The one by which `scores` are ranked.
     package var ranking = AlertRanking.probability
     public private(set) var volume = DailyVolume()
     /// Alerts that the payments so far allowed, less those that were made. Old payments have a balance of their own.
@@ -83,27 +80,24 @@ public struct AlertBudget: Sendable, Equatable {
         let rate = rate(turn)
         let room = (isOld(turn) ? oldBalance : balance) + rate
         var isAmongHighest: Bool {
-            scores.holds(rank, within: rate * Mathematics.exp2(Self.correction * room), own: turn.isCeiling ? 0 : 0.5)
+            scores.holds(rank, within: rate * Mathematics.exp2(Self.correction * room), own: 0)
         }
         var standsOut: Bool { scores.holds(rank, within: min(rate / 2, 0.01), own: 1) }
-        var (outcome, isSample) = (AlertChoice.Outcome.approved, draw < rate / 50)
-        if turn.isCeiling {
-            let hasRoom = rate > 0 && room - 1 >= -Self.largestBalance
-            isSample =
-                isSample && hasRoom && suspicion != .clear
-                && draw * 50 * Float(volume.payments) < Float(volume.total(.chosen))
-            switch suspicion {
-            case .ordinary: break
-            case .faint where turn.ranking == .expectedLoss:
-                if hasRoom, isAmongHighest, standsOut || isContested { outcome = .chosen }
-            case .faint: if room >= 1, standsOut { outcome = .chosen }
-            case .doubtful:
-                outcome = hasRoom && (room + 1 >= Self.largestBalance || isAmongHighest) ? .chosen : .heldBack
-            case .clear: outcome = .clear
-            }
-        } else if rate > 0, isAmongHighest {
-            outcome = .chosen
+        var outcome = AlertChoice.Outcome.approved
+        let hasRoom = rate > 0 && room - 1 >= -Self.largestBalance
+        let isSample =
+            draw < rate / 50 && hasRoom && suspicion != .clear
+            && draw * 50 * Float(volume.payments) < Float(volume.total(.chosen))
+        switch suspicion {
+        case .ordinary: break
+        case .faint where turn.ranking == .expectedLoss:
+            if hasRoom, isAmongHighest, standsOut || isContested { outcome = .chosen }
+        case .faint: if room >= 1, standsOut { outcome = .chosen }
+        case .doubtful:
+            outcome = hasRoom && (room + 1 >= Self.largestBalance || isAmongHighest) ? .chosen : .heldBack
+        case .clear: outcome = .clear
         }
+
         let choice = AlertChoice(rank: rank, isSample ? .chosen : outcome)
         note(choice, turn, rate: rate)
         return (choice, isSample)
@@ -122,7 +116,6 @@ public struct AlertBudget: Sendable, Equatable {
         // An attack must not raise the bar for the doubtful payments after it.
         guard choice.outcome != .clear else { return count(.clear, turn) }
         var rest = (isOld(turn) ? oldBalance : balance) + (rate - (choice.isChosen ? 1 : 0))
-        if !turn.isCeiling, abs(rest) > Self.largestBalance { (scores, rest) = (ScoreDistribution(), min(rest, 0)) }
         rest = min(max(rest, -Self.largestBalance), Self.largestBalance)
         if isOld(turn) { oldBalance = rest } else { balance = rest }
         scores.add(choice.rank)
@@ -139,14 +132,14 @@ public struct AlertBudget: Sendable, Equatable {
     }
 
     /// It occurred more than a day before it came, or is imported after much newer ones.
-    private func isOld(_ turn: Turn) -> Bool { turn.isCeiling && (turn.isLate || !volume.has(turn.time)) }
+    private func isOld(_ turn: Turn) -> Bool { turn.isLate || !volume.has(turn.time) }
 
     /// Alerts for each payment.
     private func rate(_ turn: Turn) -> Float {
         switch turn.limit {
         case .perThousand(let alerts): alerts / 1_000
         // The volume of an old day is not known.
-        case .perDay where isOld(turn) || !volume.has(turn.time): rate(Turn(.standard, at: turn.time))
+        case .perDay where isOld(turn): rate(Turn(.standard, at: turn.time))
         case .perDay(let alerts): volume.rate(perDay: alerts, at: turn.time)
         }
     }
@@ -156,28 +149,26 @@ public struct AlertBudget: Sendable, Equatable {
 public struct AlertTerms: Sendable {
     private let limit: AlertLimit
     private let time: Int64
-    private let version: ClusterVersion
     private let ownTimes: [Int64]
     private let ranking: AlertRanking
 
     /// - Parameter ownTimes: one for each event of an import. They replace `time`.
     public init(
-        _ limit: AlertLimit, at time: Int64, ownTimes: [Int64] = [], in version: ClusterVersion = .latest,
+        _ limit: AlertLimit, at time: Int64, ownTimes: [Int64] = [],
         ranking: AlertRanking = .standard
     ) {
         self.limit = limit
         self.time = time
         self.ownTimes = ownTimes
-        self.version = version
         self.ranking = ranking
     }
 
     /// Nil for an event that no model scores: it has no part in the budget.
     public func turn(of event: borrowing PaymentEvent, at position: Int) -> AlertBudget.Turn? {
-        guard event.kind.isScored(in: version) else { return nil }
+        guard event.kind.isScored else { return nil }
         return AlertBudget.Turn(
             limit, at: ownTimes.isEmpty ? time : ownTimes[position], occurredAt: event.occurredAtMicroseconds,
-            in: version, ranking: ranking)
+            ranking: ranking)
     }
 }
 
@@ -219,7 +210,7 @@ extension AlertBudget: ByteCodable {
         (balance, scores, volume) = try (Self.readBalance(&reader), reader.next(), reader.next())
     }
 
-    /// What version 0.3 has added.
+    /// The state has these apart from the rest.
     public func encodeAdditions(into writer: inout ByteWriter) {
         writer.write(oldBalance)
         volume.encodeCounts(areLater: true, into: &writer)

@@ -14,7 +14,6 @@ public enum Suspicion: Sendable {
 
 /// What the budget has made of a payment.
 public struct AlertChoice: Sendable, Equatable {
-    /// The last two from version 0.3 on.
     public enum Outcome: UInt8, Sendable, ByteCodable {
         case approved, chosen, heldBack, clear
     }

@@ -34,8 +34,7 @@ package struct BudgetClaim {
         self.draw = draw
     }
 
-    /// - Parameter isCeiling: see `AlertBudget.Turn`.
-    package init(probability: Float, _ thresholds: DecisionThresholds, points: Points, isCeiling: Bool) {
+    package init(probability: Float, _ thresholds: DecisionThresholds, points: Points) {
         let isDoubtful = probability >= thresholds.doubtful
         let pointsBlock = points != .belowBlock
         // In a business with busy customers many weak rules fire together all day, so they need the model's doubt.
@@ -46,7 +45,7 @@ package struct BudgetClaim {
         } else {
             suspicion = 10 * probability >= thresholds.doubtful ? .faint : .ordinary
         }
-        rank = AlertRank(probability: pointsBlock && !isCeiling ? max(probability, 0.5) : probability)
+        rank = AlertRank(probability: probability)
         score = probability
         largestShare = suspicion == .ordinary ? probability / thresholds.doubtful / 10 : 0
         draw = 0

@@ -9,7 +9,7 @@ public struct DailyVolume: Sendable, Equatable {
         /// For review, by a rule that decides by itself.
         case ruled
         case blocked
-        /// For review beyond the budget. These two from version 0.3 on.
+        /// For review beyond the budget.
         case clear
         /// Doubtful, and approved because the budget had no room.
         case heldBack

@@ -1,6 +1,6 @@
 import Basics
 
-/// Keeps the cells of one counter in `Records`. From version 0.4 on.
+/// Keeps the cells of one counter in `Records`.
 ///
 /// A cell belongs to an owner: the customer if the counter is by customer, and otherwise its key. It is in one of three
 /// places:
@@ -8,7 +8,7 @@ import Basics
 /// - In the owner's record, beside its profile and its cells of other counters. This is the usual place.
 /// - In a record of its group, once the owner has many cells. The owner's record then has only a marker, so a busy key
 ///   makes no record large.
-/// - Among the inherited cells. Version 0.3 did not note owners, so a group moves to its owner when it next changes.
+/// - Among the inherited cells. The upgrade to version 0.4 has left them without owners. A group moves to its owner when it next changes.
 ///
 /// A cell stops counting when the `horizon` passes its tick. A later change of its record, or a sweep, then removes it.
 /// So no value depends on when that happens.
@@ -150,20 +150,7 @@ struct CellStore: Sendable {
         if cell.slot < .max { lastSlot = max(lastSlot, cell.slot) } else { hasSplitGroups = true }
     }
 
-    // MARK: Cells of version 0.3
-
-    mutating func inherit(_ table: CellTable, _ records: inout Records) {
-        for shard in 0..<table.shardCount {
-            for cell in table.cells(inShard: shard) {
-                noteBounds(of: cell)
-                inheritedTick = max(inheritedTick, cell.tick)
-                records.update(key(ofInherited: cell.group)) {
-                    $0.cells.append(StoredCell(cell: cell, counter: number))
-                }
-                count += 1
-            }
-        }
-    }
+    // MARK: Inherited cells
 
     mutating func eraseInherited(ofUser user: UInt64, _ records: inout Records) {
         guard ownerKind == .user, inheritedTick >= 0 else { return }

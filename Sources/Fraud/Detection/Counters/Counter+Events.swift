@@ -30,7 +30,7 @@ extension Counter {
     }
 
     private func isSplit(_ node: Node, _ records: borrowing Records) -> Bool {
-        guard store?.hasSplitGroups == true else { return false }
+        guard store.hasSplitGroups else { return false }
         var isSplit = false
         forEachCell(inGroup: node.group, node.owner, in: Self.splitSlot...Self.splitSlot, records) { _ in isSplit = true
         }
@@ -58,11 +58,9 @@ extension Counter {
         func blank(at slot: Int64) -> Cell { Cell(group: node.group, slot: slot, tick: event.tick) }
         var cellCount = 0
         var isSplit = false
-        if isStored {
-            forEachCell(inGroup: node.group, node.owner, in: 0...Self.splitSlot, records) { cell in
-                cellCount += 1
-                isSplit = cell.slot == Self.splitSlot
-            }
+        forEachCell(inGroup: node.group, node.owner, in: 0...Self.splitSlot, records) { cell in
+            cellCount += 1
+            isSplit = cell.slot == Self.splitSlot
         }
         var change: Total = (0, 0)
         if isSplit {

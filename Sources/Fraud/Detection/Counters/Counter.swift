@@ -14,7 +14,7 @@ public struct CounterShape: Sendable, Equatable {
 
     public let measure: Measure
     public let windowMicroseconds: Int64
-    /// In cells. Only versions before 0.4 have a limit.
+    /// In cells. It limits nothing, but rules may name it.
     public var capacity = defaultCapacity
     /// The customer is the key or a part of it. An erasure finds such cells.
     public var isByUser = false
@@ -43,7 +43,7 @@ public struct Contribution: Sendable, Equatable {
     /// The bits of a number, or the hash of a distinct value.
     var value: UInt64 = 0
     var effect = Effect.counts
-    /// See `CellStore`. The entries of version 0.3 don't have it.
+    /// See `CellStore`. Only entries that need the conversion lack it.
     var owner: UInt64?
 
     var cellKey: CellKey { CellKey(owner: owner ?? key, key: key) }
@@ -55,14 +55,12 @@ struct CellKey {
     let key: UInt64
 }
 
-/// The cells of one counter, and when it forgets them. `Counter+Measures` has the sums. From version 0.4 on the cells are
-/// in a `CellStore`. Before it they are in a `CellTable` of limited size.
+/// The cells of one counter, and when it forgets them. `Counter+Measures` has the sums. The cells are in a `CellStore`.
 ///
 /// It reads no clock. Its time is that of the latest event, so a backtest forgets what the cluster forgot.
 public struct Counter: Sendable {
     /// A window is so many slots and the one in which it ends.
     static let slotsOfWindow: Int64 = 60
-    /// Each tick expires the cells of one shard, so that all have their turn once a day.
     private static let ticksOfDay: Int32 = 256
     private static let tickMicroseconds = Limits.dayMicroseconds / Int64(ticksOfDay)
 
@@ -72,46 +70,32 @@ public struct Counter: Sendable {
     let reach: Int64
     /// A group has 2^this slots: so many that most windows are within one, and so few that its page stays small.
     let periodBits: Int
-    private var table: CellTable
+    var store: CellStore
     private var marks = Marks()
 
     private struct Marks: Sendable {
         var tick: Int32 = 0
         var missingThrough: Int64 = -1
         var evicted: UInt64 = 0
-        var store: CellStore?
     }
 
-    init(_ shape: CounterShape) {
+    init(_ shape: CounterShape, in store: CellStore) {
         self.shape = shape
+        self.store = store
         slotMicroseconds =
             shape.hasCellPerEvent ? 1 : (shape.windowMicroseconds + Self.slotsOfWindow - 1) / Self.slotsOfWindow
         reach = shape.hasCellPerEvent ? shape.windowMicroseconds : Self.slotsOfWindow
         periodBits = shape.hasCellPerEvent ? 64 - reach.leadingZeroBitCount : 9
-        table = CellTable(shardBits: min(8, Int.bitWidth - (shape.capacity >> 14).leadingZeroBitCount))
     }
-
-    /// Moves the cells from the table into the records.
-    mutating func move(to store: CellStore, _ records: inout Records) {
-        marks.store = store
-        marks.store?.inherit(exchange(&table, with: CellTable(shardBits: 0)), &records)
-    }
-
-    var store: CellStore? {
-        get { marks.store }
-        set { marks.store = newValue }
-    }
-
-    var isStored: Bool { marks.store != nil }
 
     /// It had no room for events that are still within its window, and now would have.
     var needsRefill: Bool {
-        isStored && marks.evicted > 0
+        marks.evicted > 0
             && Self.tick(at: marks.missingThrough + (reach + 1) * slotMicroseconds) >= marks.tick
     }
 
-    public var cellCount: Int { marks.store.map { Int($0.count) } ?? table.count }
-    /// The cells that had to make room before their time.
+    public var cellCount: Int { Int(store.count) }
+    /// The cells that had to make room before their time, while counters had a capacity.
     public var evicted: UInt64 { marks.evicted }
     /// Events up to this time may be missing; negative if none is.
     public internal(set) var missingThroughMicroseconds: Int64 {
@@ -152,7 +136,6 @@ public struct Counter: Sendable {
         inGroup group: UInt64, _ owner: UInt64, in slots: ClosedRange<Int64>, _ records: borrowing Records,
         _ body: (Cell) -> Void
     ) {
-        guard let store = marks.store else { return table.forEach(of: group, in: slots, body) }
         store.forEach(of: group, owner, in: slots, records, body)
     }
 
@@ -171,17 +154,8 @@ public struct Counter: Sendable {
 
     /// - Parameter blank: the cell's group and slot, and the least tick that it gets.
     mutating func update(_ blank: Cell, _ owner: UInt64, _ records: inout Records, _ change: (inout Cell) -> Void) {
-        if let horizon = marks.store?.horizon {
-            marks.store?.update(blank, owner, &records, change)
-            if blank.tick < horizon { noteExpiry() }
-            return
-        }
-        table.update(blank.group, blank.slot) { cell in
-            cell.tick = max(cell.tick, blank.tick)
-            change(&cell)
-        }
-        let shard = table.shard(of: blank.group)
-        if table.count(inShard: shard) * table.shardCount > shape.capacity { makeRoom(inShard: shard) }
+        store.update(blank, owner, &records, change)
+        if blank.tick < store.horizon { noteExpiry() }
     }
 
     // MARK: Forgetting
@@ -195,61 +169,30 @@ public struct Counter: Sendable {
         guard isBehind(time) else { return }
         let now = Self.tick(at: time)
         let oldest = now - Self.tick(at: shape.windowMicroseconds + CounterShape.graceMicroseconds) - 1
-        defer { marks.tick = now }
-        guard !isStored else {
-            marks.store?.horizon = max(oldest, 0)
-            return noteExpiry()
-        }
-        for tick in max(marks.tick + 1, now - Self.ticksOfDay + 1)...now
-        where tick % Self.ticksOfDay < table.shardCount {
-            forget(table.expire(inShard: Int(tick % Self.ticksOfDay), before: oldest))
-        }
+        marks.tick = now
+        store.horizon = max(oldest, 0)
+        noteExpiry()
     }
 
     /// No cell that has expired is later than the horizon, or than the last cell.
     private mutating func noteExpiry() {
-        guard let store = marks.store, store.firstTick < store.horizon else { return }
+        guard store.firstTick < store.horizon else { return }
         let lastSlot = min(store.lastSlot, Int64(store.horizon) * Self.tickMicroseconds / slotMicroseconds - 1)
         marks.missingThrough = max(marks.missingThrough, (lastSlot + 1) * slotMicroseconds - 1)
     }
 
-    /// Drops an eighth of the shard: the oldest cells, and of those the smallest, so that a busy key outlasts a flood.
-    @inline(never)
-    private mutating func makeRoom(inShard shard: Int) {
-        let before = table.count(inShard: shard)
-        // A sample finds the border nearly as well as all cells would.
-        let stride = before / 256 + 1
-        let sample = table.cells(inShard: shard).enumerated().filter { $0.offset.isMultiple(of: stride) }
-        let border = sample.map { ($1.slot, $1.count, $1.group.byteSwapped) }.sorted(by: <)[sample.count / 8]
-        forget(table.remove(inShard: shard) { ($0.slot, $0.count, $0.group.byteSwapped) <= border })
-        marks.evicted += UInt64(before - table.count(inShard: shard))
-    }
-
-    private mutating func forget(_ removed: [Cell]) {
-        guard let newest = removed.lazy.map(\.slot).max() else { return }
-        marks.missingThrough = max(marks.missingThrough, (newest + 1) * slotMicroseconds - 1)
-    }
-
-    mutating func removeUsers(_ keys: [UInt64]) {
-        guard shape.isByUser else { return }
-        let ends = keys.map(UInt32.init(truncatingIfNeeded:))
-        for shard in 0..<table.shardCount {
-            _ = table.remove(inShard: shard) { ends.contains(UInt32(truncatingIfNeeded: $0.group)) }
-        }
-    }
 }
 
 // MARK: - Bytes
 
-extension Counter {
-    func encode(into writer: inout ByteWriter, progress: (Int) -> Void) {
+extension Counter: ByteCodable {
+    public func encode(into writer: inout ByteWriter) {
         writer.put(
             shape.measure, shape.windowMicroseconds, UInt32(shape.capacity), shape.isByUser, shape.hasCellPerEvent)
-        writer.put(marks.tick, marks.missingThrough, marks.evicted)
-        if let store { store.encode(into: &writer) } else { table.encode(into: &writer, progress: progress) }
+        writer.put(marks.tick, marks.missingThrough, marks.evicted, store)
     }
 
-    init(from reader: inout ByteReader, isStored: Bool) throws(MalformedBytes) {
+    public init(from reader: inout ByteReader) throws(MalformedBytes) {
         var shape = try CounterShape(
             measure: reader.next(), windowMicroseconds: reader.next(), capacity: Int(reader.read(UInt32.self)),
             isByUser: reader.next(), resets: reader.next())
@@ -259,13 +202,8 @@ extension Counter {
         guard CounterShape.windows ~= shape.windowMicroseconds, CounterShape.capacities ~= shape.capacity,
             marks.tick >= 0, marks.evicted < 1 << 62
         else { throw MalformedBytes(offset: reader.offset, reason: "an impossible counter") }
-        self.init(shape)
+        self.init(shape, in: try reader.next())
         self.marks = marks
-        guard !isStored else {
-            store = try CellStore(from: &reader)
-            return
-        }
-        try table.decode(slotsUpTo: 2 * PaymentEvent.occurredAtRange.upperBound / slotMicroseconds, from: &reader)
     }
 }
 

@@ -1,6 +1,6 @@
 import Basics
 
-/// What a counter depends on besides its text: the lists and rates that it reads, and the cluster's version.
+/// What a counter depends on besides its text: the lists and rates that it reads.
 ///
 /// A later outcome or label takes back what its payment has added, by computing that again. So an event must give the
 /// same contribution as long as the counter lives. Therefore all of this is part of a running counter's identity: when a
@@ -22,7 +22,7 @@ struct CounterBinding: Sendable, Equatable {
         readsRegistry = converts || !definition.code.listNames.isEmpty
         let isPlainSum = definition.shape.measure == .sum && !definition.isMoney
         isReversible =
-            all.version >= .v0_4 && definition.takesEventsBack && (isPlainSum || definition.longestSeconds != nil)
+            definition.takesEventsBack && (isPlainSum || definition.longestSeconds != nil)
     }
 
     /// Zero if the counter depends on its text alone.

@@ -73,7 +73,6 @@ struct CounterCompiler {
         do throws(UnknownCode) {
             let currency = try CurrencyTag.named(name)
             meaning += "in: \(currency)\n"
-            code.hasSyntaxOf0_4 = true
             return currency
         } catch {
             throw RuleDocument.error(node, "\(error)")

@@ -1,4 +1,4 @@
-package import Basics
+public import Basics
 
 /// What the counters say of one event.
 public struct Counts: Sendable {
@@ -44,21 +44,26 @@ public struct Counters: Sendable {
     /// An event's counts then depend on the decision about the one before it.
     public private(set) var readDecisions = false
 
-    /// Their cells, from version 0.4 on. `Profiles` keeps its own part of each record here too.
+    /// Their cells. `Profiles` keeps its own part of each record here too.
     var records = Records()
-    /// The `CellStore.number` of the next new counter. Nil before version 0.4.
-    private var nextNumber: UInt32?
+    /// The `CellStore.number` of the next new counter.
+    private var nextNumber = HourOverflow.number + 1
+    /// The numbers of the next new counters, the last one first: see `planNumbers`.
+    private var plannedNumbers: [UInt32] = []
     private(set) var plan = CounterPlan([])
     /// The keys that have no profile, and so are not fetched with the profiles.
     private var otherKeys: [CounterPlan.Step] = []
     /// The keys of the counters that read the decision. Nil if a key itself may depend on it.
     private(set) var decisionKeys: [CounterPlan.Step]?
 
-    public init() { moveToRecords() }
+    public init() {}
 
-    package init(version: ClusterVersion) { if version >= .v0_4 { moveToRecords() } }
-
-    var areStored: Bool { nextNumber != nil }
+    /// A copy that keeps no record in memory and no store open.
+    package var withoutRecords: Counters {
+        var copy = self
+        copy.records = Records()
+        return copy
+    }
 
     /// Counts for these rules from now on. Counters whose definitions stay the same keep their content.
     ///
@@ -74,23 +79,28 @@ public struct Counters: Sendable {
         if let kept = running.first(where: { $0.identity == definition.identity && !$0.counter.needsRefill }) {
             return kept
         }
-        var counter = Counter(definition.shape)
-        if let store = newStore(for: definition) { counter.move(to: store, &records) }
+        let counter = Counter(definition.shape, in: CellStore(number: newNumber(), ownerKind: definition.ownerKind))
         return Entry(identity: definition.identity, counter: counter, filling: filling)
     }
 
-    private mutating func newStore(for definition: CounterDefinition) -> CellStore? {
-        guard let number = nextNumber else { return nil }
-        nextNumber = number + 1
-        return CellStore(number: number, ownerKind: definition.ownerKind)
+    private mutating func newNumber() -> UInt32 {
+        plannedNumbers.popLast() ?? exchange(&nextNumber, with: nextNumber + 1)
     }
 
-    /// The upgrade to version 0.4.
-    mutating func moveToRecords() {
-        nextNumber = HourOverflow.number + 1
-        for (place, definition) in definitions.enumerated() {
-            if let store = newStore(for: definition) { entries[place].counter.move(to: store, &records) }
+    /// Has the counters of a replay end with the numbers that they have in a cluster, so that it can take over records.
+    ///
+    /// The numbers differ if the cluster has begun with other computations, and so has had other counters.
+    /// - Parameter unplanned: what the same changes of the rules lead to without a plan.
+    package mutating func planNumbers(toReach cluster: Counters, insteadOf unplanned: Counters) {
+        var wanted: [UInt32: UInt32] = [:]
+        for entry in unplanned.entries {
+            let same = cluster.entries.first { $0.identity == entry.identity }
+            wanted[entry.counter.store.number] = same?.counter.store.number
         }
+        guard unplanned.nextNumber != cluster.nextNumber || wanted.contains(where: { $0 != $1 }) else { return }
+        // The counters that end on the way get numbers that no cluster reaches.
+        plannedNumbers = (nextNumber..<unplanned.nextNumber).reversed().map { wanted[$0] ?? .max - $0 }
+        nextNumber = cluster.nextNumber
     }
 
     mutating func run(_ definitions: [CounterDefinition], _ entries: [Entry]) {
@@ -192,28 +202,21 @@ public struct Counters: Sendable {
         }
     }
 
-    mutating func removeUsers(_ keys: [UInt64]) {
-        for place in entries.indices { entries[place].counter.removeUsers(keys) }
-    }
 }
 
-extension Counters {
-    func encode(into writer: inout ByteWriter, progress: (Int) -> Void) {
-        nextNumber?.encode(into: &writer)
-        writer.write(UInt8(entries.count))
-        for entry in entries {
-            writer.put(entry.identity, entry.filling)
-            entry.counter.encode(into: &writer, progress: progress)
-        }
+extension Counters: ByteCodable {
+    public func encode(into writer: inout ByteWriter) {
+        writer.put(nextNumber, UInt8(entries.count))
+        for entry in entries { writer.put(entry.identity, entry.filling, entry.counter) }
     }
 
     /// `adopt` must follow: the definitions come from the rules.
-    init(from reader: inout ByteReader, areStored: Bool) throws(MalformedBytes) {
-        if areStored { nextNumber = try reader.read() }
+    public init(from reader: inout ByteReader) throws(MalformedBytes) {
+        nextNumber = try reader.read()
         for _ in 0..<(try reader.read(UInt8.self)) {
-            let (identity, filling) = (try reader.read(UInt64.self), try reader.readOptional(Filling.self))
-            let counter = try Counter(from: &reader, isStored: areStored)
-            entries.append(Entry(identity: identity, counter: counter, filling: filling))
+            let identity = try reader.read(UInt64.self)
+            let filling = try reader.readOptional(Filling.self)
+            entries.append(Entry(identity: identity, counter: try reader.next(), filling: filling))
         }
     }
 }

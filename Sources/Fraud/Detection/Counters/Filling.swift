@@ -38,8 +38,6 @@ public struct FillPart: Sendable, Equatable {
     let identity: UInt64
     public let contributions: [Contribution]
 
-    /// False if it was made before version 0.4.
-    public var namesOwners: Bool { contributions.allSatisfy { $0.owner != nil } }
 }
 
 /// A stored event with all that was known of it when a counter began.
@@ -55,7 +53,6 @@ public struct SettledEvent: Sendable {
 public struct FillOrder: Sendable {
     public let filling: Filling
     fileprivate let definitions: [CounterDefinition]
-    fileprivate let namesOwners: Bool
 
     public var counterCount: Int { definitions.count }
 
@@ -65,8 +62,7 @@ public struct FillOrder: Sendable {
         for event in events {
             var reader = CounterPlan.Reader(plan, event.context)
             for (index, step) in plan.steps.enumerated() {
-                guard var own = reader.contribution(step) else { continue }
-                if !namesOwners { own.owner = nil }
+                guard let own = reader.contribution(step) else { continue }
                 contributions[index].append(own)
             }
         }
@@ -80,8 +76,7 @@ extension Counters {
 
     public func order(at filling: Filling) -> FillOrder {
         FillOrder(
-            filling: filling, definitions: zip(entries, definitions).filter { $0.0.filling == filling }.map(\.1),
-            namesOwners: areStored)
+            filling: filling, definitions: zip(entries, definitions).filter { $0.0.filling == filling }.map(\.1))
     }
 
     /// Leaves out counters that stand elsewhere, so a step counts once.

@@ -1,5 +1,19 @@
 import Basics
 
+/// What a counter knows of one key in one slot of time.
+struct Cell: Sendable, Equatable {
+    /// A hash of the key and of a period of many slots.
+    let group: UInt64
+    let slot: Int64
+    var count: Int32 = 0
+    /// The tick of the counter's clock from which on the cell ages.
+    var tick: Int32 = 0
+    /// The counter's measure says what this is.
+    var content: UInt64 = 0
+
+    var isEmpty: Bool { count == 0 && content == 0 }
+}
+
 /// A cell in a `StateRecord`, which has those of several counters.
 struct StoredCell: Sendable {
     var cell: Cell

@@ -30,11 +30,7 @@ public struct TrialCounters: Sendable {
         for compiled in rules.counters {
             let definition = compiled.bound(to: lists, reusing: counters.definitions)
             let entry = counters.entry(for: definition, among: running, filling: filling)
-            // The cluster has filled a counter again that had no room before version 0.4. The trial's has not.
-            let isRefilled = { (index: Int) in entry.counter.isStored && entries[index].counter.needsRefill }
-            if entry.filling == nil, let same = own.firstIndex(where: { $0.identity == definition.identity }),
-                !isRefilled(same)
-            {
+            if entry.filling == nil, let same = own.firstIndex(where: { $0.identity == definition.identity }) {
                 pastIndexes.append(same)
             } else {
                 pastIndexes.append(entries.count)

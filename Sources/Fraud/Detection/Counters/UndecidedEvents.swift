@@ -11,8 +11,7 @@ public struct UndecidedEvents: Sendable {
     /// Whether the decisions are needed before this event, or a label of it, is counted.
     public func areDue(before event: PaymentEvent, in counters: borrowing Counters) -> Bool {
         guard !events.isEmpty else { return false }
-        // Before version 0.4 the cells of one key may push out those of another.
-        guard counters.areStored, let keys = counters.decisionKeys,
+        guard let keys = counters.decisionKeys,
             !counters.entries.contains(where: { $0.counter.isBehind(event.occurredAtMicroseconds) })
         else { return true }
         var reader = CounterPlan.Reader(counters.plan, RuleContext(event))

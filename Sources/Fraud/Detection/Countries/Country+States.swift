@@ -13,17 +13,6 @@ extension Country {
         return place.isEmpty || places.contains(hash(place)) == areInCountry
     }
 
-    /// As version 0.2 read locations: every code of two letters was a country, and no other code was. It knew fewer names.
-    package static func ofLocationIn0_2(_ location: String) -> CountryTag {
-        let part = end(of: location)
-        guard let first = part.first, first > 0x39, let tag = meant(by: part) else { return .unknown }
-        if part.count == 3 {
-            let name = String(decoding: part, as: UTF8.self).uppercased()
-            return name == "USA" || name == "UAE" ? tag : .unknown
-        }
-        return part.count == 2 || tag != georgia ? tag : .unknown
-    }
-
     /// Whether the location names this country in some reading.
     package static func mayBe(_ tag: CountryTag, at location: String) -> Bool {
         meant(by: end(of: location)) == tag || ofLocation(location) == tag

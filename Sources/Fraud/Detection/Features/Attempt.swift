@@ -1,10 +1,10 @@
 /// One of a customer's last payments, whatever became of it.
 struct Attempt: BitwiseCopyable, Sendable {
-    /// These three compare it with the habits before it. The third from version 0.3 on.
+    /// These three compare it with the habits before it.
     static let isHigh: UInt32 = 1
     static let isNewMerchant: UInt32 = 2
     static let isNewCountry: UInt32 = 8
-    /// It has no part in the habits. From version 0.3 on.
+    /// It has no part in the habits.
     static let isMereAttempt: UInt32 = 4
 
     var at: Int64 = 0

@@ -27,8 +27,6 @@ public enum EventKind: UInt8, Sendable, CaseIterable, ByteCodable {
     /// Money leaves the customer's account. Models score these kinds, and learn from them.
     public var isScored: Bool { self == .payment || self == .payout }
 
-    public func isScored(in version: ClusterVersion) -> Bool { version >= .v0_4 ? isScored : self == .payment }
-
     /// The customer's `AccountProfile` counts it. The `UserProfile` counts only payments.
     var isOfAccount: Bool { self != .payment && self != .refund }
 }

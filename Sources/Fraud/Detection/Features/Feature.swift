@@ -114,11 +114,11 @@ public enum Feature: UInt8, CaseIterable, Sendable {
     /// The user's known frauds in the last 28 days.
     case userFrauds28d
 
-    // All payments of the cluster. Since version 0.2.
+    // All payments of the cluster.
     /// The share of them that are at least as large: 0.01 for one of the largest hundredth.
     case amountRank
 
-    // All that follow are there since version 0.3. For these see `Norms`.
+    // For these see `Norms`.
     case newUserRank, newPayeeRank, newMerchantRank, quickRepeatRank, newDeviceRank, newCountryRank
 
     /// Euros: the user's robust mean, the attempt before this one, and the mean of 24 hours.
@@ -163,13 +163,12 @@ public enum Feature: UInt8, CaseIterable, Sendable {
 
     /// How many there are in a version.
     public static func count(in version: ClusterVersion) -> Int {
-        switch version {
-        case .v0_1: Int(amountRank.rawValue)
-        case .v0_2: Int(newUserRank.rawValue)
-        case .v0_3: Int(retries.rawValue)
-        case .v0_4: Int(payeeFrauds.rawValue) + 1
-        case .v0_5: count
-        }
+        version >= .v0_5 ? count : Int(payeeFrauds.rawValue) + 1
+    }
+
+    /// How many the models of each release know. New features come last.
+    static var countsOfModels: [Int] {
+        [amountRank, newUserRank, retries].map { Int($0.rawValue) } + [count(in: .v0_4), count]
     }
 }
 

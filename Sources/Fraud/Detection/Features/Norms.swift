@@ -1,8 +1,8 @@
-import Basics
+package import Basics
 
 /// How common a few traits are among the cluster's recent payments. A first payment is nothing special in a shop, nor a
 /// quick second one in a game. So a model that knows nothing of the business can tell what stands out in it.
-struct Norms: Sendable {
+package struct Norms: Sendable {
     /// In the order of the features from `Feature.newUserRank` on.
     enum Trait: Int {
         case newUser, newPayee, newMerchant, quickRepeat, newDevice, newCountry
@@ -44,14 +44,14 @@ extension Token {
 }
 
 extension Norms: ByteCodable {
-    func encode(into writer: inout ByteWriter) {
+    package func encode(into writer: inout ByteWriter) {
         for place in shares.indices {
             writer.write(shares[place])
             writer.write(weights[place])
         }
     }
 
-    init(from reader: inout ByteReader) throws(MalformedBytes) {
+    package init(from reader: inout ByteReader) throws(MalformedBytes) {
         for place in shares.indices { (shares[place], weights[place]) = try (reader.readAmount(), reader.readAmount()) }
     }
 }

@@ -34,8 +34,7 @@ public struct PaymentEvent: Sendable, Equatable {
     public var texts: PaymentTexts?
     /// When the payment happened, according to its sender: microseconds since 1970 UTC.
     public private(set) var occurredAtMicroseconds: Int64
-    /// Nothing happens after this: the time of the payment's log entry, and the lead that is allowed. Not known at first,
-    /// and in a cluster that keeps to version 0.1.
+    /// Nothing happens after this: the time of the payment's log entry, and the lead that is allowed. Not known at first.
     private(set) var endOfTime = Int64.max
 
     /// The largest amount, 10^15 - 1 minor units. It is exact as a Double, and sums of many fit in an Int64.
@@ -103,7 +102,7 @@ public struct PaymentEvent: Sendable, Equatable {
         return event
     }
 
-    /// Without its channel, which version 0.1 does not look at.
+    /// Without its channel.
     public var withoutChannel: PaymentEvent {
         var event = self
         event.channel = 0

@@ -7,16 +7,13 @@ public struct Lessons: Sendable {
     fileprivate var keys: [UInt64] = []
     /// From this time on the features of every merchant do: see `MerchantState+Courses`.
     fileprivate var nextDayMicroseconds = Int64.max
-    /// After a turn of the memory a merchant's next write makes a copy, which must not lack a lesson.
-    fileprivate var merchantsTurn: UInt128?
 
     public init() {}
 
     /// Whether the decisions are needed before this event, or a label of it, is folded.
-    public func areDue(before event: borrowing PaymentEvent, in profiles: borrowing Profiles) -> Bool {
+    public func areDue(before event: borrowing PaymentEvent) -> Bool {
         guard !attempts.isEmpty else { return false }
         if event.occurredAtMicroseconds >= nextDayMicroseconds { return true }
-        if profiles.merchants.turnMark != merchantsTurn { return true }
         let parties = SIMD4(event.userKey, event.merchantKey, event.counterpartyKey, event.deviceKey)
         let others = SIMD4(event.detailKeys, event.networkKey)
         return attempts.count >= 64 || keys.contains { any(parties .== $0) || any(others .== $0) }
@@ -48,11 +45,9 @@ extension Profiles {
         let waits = foldAttempt(event, token)
         let nextDay = Int64(Moment(event.occurredAtMicroseconds).day + 1) * Limits.dayMicroseconds
         lessons.nextDayMicroseconds = min(lessons.nextDayMicroseconds, nextDay)
-        if lessons.attempts.isEmpty { lessons.merchantsTurn = merchants.turnMark }
         lessons.attempts.append((event, waits))
         if waits.user { lessons.keys.append(event.userKey) }
         if waits.merchant { lessons.keys.append(event.merchantKey) }
-        guard version >= .v0_4 else { return }
         if event.counterpartyKey != 0 { lessons.keys.append(event.counterpartyKey) }
         for key in waits.details { lessons.keys.append(key.high) }
         if event.kind == .login { Origins.forEach(of: event) { lessons.keys.append($1) } }
@@ -68,10 +63,9 @@ extension Profiles {
 
     private mutating func learn(_ event: PaymentEvent, _ waits: Waiting, _ ruling: Ruling) {
         let facts = PaymentFacts(event, ruling)
-        if version >= .v0_4 { foldAccounts(from: nil, to: facts) }
+        foldAccounts(from: nil, to: facts)
         records.addCustomer(of: facts, to: waits.details)
         guard event.kind == .payment else { return }
-        guard version >= .v0_4 else { return learnBefore0_4(event, waits, ruling.decision) }
         if waits.user { changeUser(event.userKey) { $0.state.conclude(facts) } }
         changeMerchant(event.merchantKey) { $0.state.move(event, from: event.courseBeforeDecision, to: facts.course) }
     }
@@ -95,9 +89,6 @@ extension Profiles {
     }
 
     private mutating func foldAttempt(_ event: PaymentEvent, _ token: Token) -> Waiting {
-        guard version >= .v0_4 else {
-            return event.kind == .payment ? foldAttemptBefore0_4(event, token) : Waiting()
-        }
         var waits = Waiting(user: event.userKey != 0, details: records.foldDetails(of: event))
         if event.kind == .payout { foldAmount(ofPayout: event) }
         guard event.kind == .payment else { return waits }
@@ -111,7 +102,7 @@ extension Profiles {
             waits.merchant = !merchant.state.isEstablished || !merchant.state.days.holds(day)
         }
         if event.amountMinor > 0, !isCrowd {
-            amounts?.add(euros: event.amountEuros)
+            amounts.add(euros: event.amountEuros)
             norms.fold(token, isNewPayee: isNewPayee)
         }
         return waits
@@ -136,11 +127,11 @@ extension Profiles {
     private mutating func foldOrigins(_ event: PaymentEvent, _ token: Token) -> Bool {
         guard event.deviceKey != 0 || event.ipKey != 0 else { return false }
         return origins.fold(
-            event, in: version, isVouchedFor: token.hasKnownDevice,
-            isProbe: { [amounts] in amounts?.rank(euros: 3 * event.amountEuros) ?? 0 >= 0.9 }, &counters.records)
+            event, isVouchedFor: token.hasKnownDevice,
+            isProbe: { [amounts] in amounts.rank(euros: 3 * event.amountEuros) >= 0.9 }, &counters.records)
     }
 
-    mutating func foldOverflow(_ payment: Contribution?, at time: Int64) {
+    private mutating func foldOverflow(_ payment: Contribution?, at time: Int64) {
         guard payment != nil || overflow.isBehind(time) else { return }
         overflow.advance(to: time)
         if let payment { overflow.add(payment, to: &counters.records) }
@@ -148,16 +139,14 @@ extension Profiles {
 
     // MARK: Labels and outcomes
 
-    /// Adds a label to the profiles of its payment. A forgotten user stays forgotten.
+    /// Adds a label to the profiles of its payment.
     public mutating func fold(_ label: LabelEvent) {
-        guard version >= .v0_4 else { return foldBefore0_4(label) }
         revise(from: label.before, to: label.after)
     }
 
     /// Adds an outcome that was reported after its payment, to the counters too.
     public mutating func fold(_ outcome: OutcomeEvent) {
         counters.fold(outcome)
-        guard version >= .v0_4 else { return foldBefore0_4(outcome) }
         revise(from: outcome.before, to: outcome.after)
     }
 
@@ -180,7 +169,7 @@ extension Profiles {
         }
         guard payment.kind.isScored else { return }
         if changesFrauds {
-            origins.fold(payment, isFraud: after.verdict == .fraud, in: version, &counters.records)
+            origins.fold(payment, isFraud: after.verdict == .fraud, &counters.records)
         } else if changesCourse, after.course == .declined, payment.kind == .payment {
             origins.foldDecline(payment, &counters.records)
         }

@@ -43,13 +43,9 @@ public struct RecordExpiry: Sendable {
 
 /// How profiles and cells end: by an erasure, by retention, or with their windows.
 extension Profiles {
-    /// From version 0.4 on, the customers' marks stay in the profiles of origins until a sweep has found them.
+    /// The customers' marks stay in the profiles of origins until a sweep has found them.
     public mutating func removeUsers(_ keys: [UInt64]) {
-        guard version < .v0_4 else { return keys.forEach { erase(user: $0) } }
-        users.remove(keys)
-        overflow.removeUsers(keys)
-        origins.removeUsers(keys)
-        counters.removeUsers(keys)
+        for key in keys { erase(user: key) }
     }
 
     private mutating func erase(user: UInt64) {
@@ -89,7 +85,7 @@ extension Profiles {
 
     /// - Parameter cutoff: profiles that were last used before this time have expired.
     public func expiry(erasedUsers: [UInt64], cutoff: Int64) -> RecordExpiry {
-        let stores = ([overflow] + counters.entries.map(\.counter)).compactMap(\.store)
+        let stores = ([overflow] + counters.entries.map(\.counter)).map(\.store)
         return RecordExpiry(
             horizons: Dictionary(stores.map { ($0.number, $0.horizon) }, uniquingKeysWith: min),
             erasedMarks: Set(erasedUsers.map(OriginProfile.mark)), cutoffMicroseconds: cutoff)
@@ -119,12 +115,7 @@ extension Profiles {
     }
 
     mutating func forEachCellStore(_ change: (inout CellStore, inout Records) -> Void) {
-        func visit(_ counter: inout Counter, _ records: inout Records) {
-            guard var store = counter.store else { return }
-            change(&store, &records)
-            counter.store = store
-        }
-        visit(&overflow, &counters.records)
-        for place in counters.entries.indices { visit(&counters.entries[place].counter, &counters.records) }
+        change(&overflow.store, &counters.records)
+        for place in counters.entries.indices { change(&counters.entries[place].counter.store, &counters.records) }
     }
 }

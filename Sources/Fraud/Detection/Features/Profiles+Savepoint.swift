@@ -1,7 +1,7 @@
 /// How a leader takes back an entry that is not committed, and a replay a trial.
 ///
 /// The records log their own changes. All else is a small value, so a savepoint is a copy of it, and no change needs an undo
-/// of its own. Before version 0.4 that value has all profiles, and the first change after a savepoint copies them.
+/// of its own.
 extension Profiles {
     public struct Savepoint: Sendable {
         /// Without its records, which the next change would otherwise have to copy.

@@ -2,24 +2,18 @@ public import Basics
 
 /// The profiles of users, merchants and origins, and the counters.
 ///
-/// From version 0.4 on they are in `records`, and none is forgotten. Before it their number is limited, and
-/// `GenerationalMap` defines which are forgotten. In memory a user takes at most `UserProfile.byteCount` +
-/// `overheadBytes` bytes (2.8 KB), a merchant `MerchantProfile.byteCount` + `overheadBytes` (2 KB).
+/// What belongs to one key is in `records`, and none of it is forgotten. In memory a user takes at most
+/// `UserProfile.byteCount` + `overheadBytes` bytes (2.8 KB), a merchant `MerchantProfile.byteCount` + `overheadBytes` (2 KB).
 public struct Profiles: Sendable {
     /// The maximum of additional bytes per user or merchant: the header, the map's entry, and the allocator's rounding.
     public static let overheadBytes = 400
 
-    /// These two are empty from version 0.4 on.
-    package internal(set) var users: GenerationalMap<UInt64, UserProfile>
-    package internal(set) var merchants: GenerationalMap<UInt64, MerchantProfile>
-    package internal(set) var amounts: AmountDistribution?
-    private(set) var version = ClusterVersion.v0_1
-    /// These three stay empty before version 0.3.
-    var overflow = Counter(HourOverflow.shape)
-    var origins: Origins
+    package internal(set) var amounts = AmountDistribution()
+    var overflow = Counter(HourOverflow.shape, in: CellStore(number: HourOverflow.number, ownerKind: .user))
+    var origins = Origins()
     var norms = Norms()
     /// The caller folds them.
-    public var counters = Counters(version: .v0_1)
+    public var counters = Counters()
 
     /// A key's profile and its cells share one record.
     public var records: Records {
@@ -27,57 +21,30 @@ public struct Profiles: Sendable {
         _modify { yield &counters.records }
     }
 
-    /// The limits hold before version 0.4, and must be at least 2. That of users also holds for each kind of origin.
-    public init(users: Int = 2, merchants: Int = 2, version: ClusterVersion = .latest, in storage: RecordStorage? = nil)
-    {
-        self.users = GenerationalMap(capacity: users)
-        self.merchants = GenerationalMap(capacity: merchants)
-        origins = Origins(capacity: users)
-        records = Records(in: storage)
-        upgrade(to: version)
-    }
+    public init(in storage: RecordStorage? = nil) { records = Records(in: storage) }
 
-    /// Begins to compute what this version brings.
-    public mutating func upgrade(to version: ClusterVersion) {
-        if version >= .v0_2, amounts == nil { amounts = AmountDistribution() }
-        if version >= .v0_4, self.version < .v0_4 { moveToRecords() }
-        self.version = max(self.version, version)
-    }
-
-    private mutating func moveToRecords() {
-        exchange(&users, with: GenerationalMap(capacity: 2)).forEachWrite { key, user in
-            records.update(RecordKey(.user, key)) { $0.user = user }
-        }
-        exchange(&merchants, with: GenerationalMap(capacity: 2)).forEachWrite { key, merchant in
-            records.update(RecordKey(.merchant, key)) { $0.merchant = merchant }
-        }
-        origins.move(to: &counters.records)
-        overflow.move(to: CellStore(number: HourOverflow.number, ownerKind: .user), &counters.records)
-        counters.moveToRecords()
+    /// For profiles that have counted nothing yet.
+    package mutating func resetCounters() {
+        var blank = Counters()
+        swap(&blank.records, &records)
+        counters = blank
     }
 
     /// The cells of all counters.
     public var cellCount: Int { counters.entries.reduce(overflow.cellCount) { $0 + $1.counter.cellCount } }
 
-    public init(capacity: Int) { self.init(users: capacity, merchants: capacity) }
-
-    /// The profiles that versions before 0.4 remember. One in both generations counts twice.
-    public var count: Int { users.count }
-    public var merchantCount: Int { merchants.count }
-    public var originCount: Int { origins.count }
-
     public subscript(user key: UInt64) -> UserProfile? {
-        version < .v0_4 ? users[key] : records.read(RecordKey(.user, key)) { $0.user }
+        records.read(RecordKey(.user, key)) { $0.user }
     }
 
     public subscript(merchant key: UInt64) -> MerchantProfile? {
-        version < .v0_4 ? merchants[key] : records.read(RecordKey(.merchant, key)) { $0.merchant }
+        records.read(RecordKey(.merchant, key)) { $0.merchant }
     }
 
     /// To be called before each payment. Fetches the records of many payments at once.
     public mutating func prefetch(_ events: [PaymentEvent], from position: Int) {
         let count = 64
-        guard version >= .v0_4, position.isMultiple(of: count) else { return }
+        guard position.isMultiple(of: count) else { return }
         records.prefetch(keys(of: events[position...].prefix(count)))
     }
 
@@ -116,7 +83,6 @@ public struct Profiles: Sendable {
     /// For callers that have already looked up the profiles.
     public func observe(_ event: PaymentEvent, user: UserProfile?, merchant: MerchantProfile?) -> Observation {
         var observation = observeAsSent(event, user: user, merchant: merchant)
-        guard version >= .v0_4 else { return observation }
         if event.kind == .payout {
             addModelFeatures(ofPayout: event, user, to: &observation)
         } else if event.kind == .payment, event.channel == PaymentChannel.transfer.rawValue {
@@ -143,9 +109,8 @@ public struct Profiles: Sendable {
         _ event: PaymentEvent, _ user: UserProfile?, _ merchant: MerchantProfile?, _ retries: Retries,
         withoutRetries: Bool
     ) -> (observation: Observation, repeatsAtOrigin: Bool) {
-        var repeatsAtOrigin = false
         var features = FeatureVector()
-        for position in Feature.count(in: .v0_2)..<Feature.count {
+        for position in Int(Feature.newUserRank.rawValue)..<Feature.count {
             features[position: position] = FeatureVector.unknown
         }
         let moment = Moment(event.occurredAtMicroseconds)
@@ -156,28 +121,24 @@ public struct Profiles: Sendable {
         if let user {
             novelty = user.state.observe(event, moment, euros: euros, into: &features)
             covers.day = user.state.remembersAll(after: moment.microseconds - Limits.dayMicroseconds)
-            if !user.state.remembersAll(after: moment.microseconds - Limits.hourMicroseconds), version >= .v0_3 {
+            if !user.state.remembersAll(after: moment.microseconds - Limits.hourMicroseconds) {
                 covers.hour = user.state.observe(overflow, in: records, event, into: &features)
             }
         } else {
             UserState.observeStranger(event, euros: euros, into: &features)
         }
         (merchant ?? Self.newMerchant).state.observe(moment, euros: euros, into: &features)
-        features[.amountRank] = amounts?.rank(euros: event.amountEuros) ?? FeatureVector.unknown
+        features[.amountRank] = amounts.rank(euros: event.amountEuros)
         let token = Token(features, novelty)
-        if version >= .v0_3 {
-            repeatsAtOrigin = origins.observe(
-                event, isVouchedFor: token.hasKnownDevice, withoutRetries: withoutRetries, records, into: &features)
-            retries.observe(into: &features)
-            features[.userLinkedFrauds] = user.map { linkedFrauds(of: $0, event) } ?? 0
-            observeNorms(token, novelty, into: &features)
-            let last = 0..<86_400 ~= features[.gapSeconds] ? Double(features[.lastAmount]) : nil
-            features[.lastAmountRank] = last.flatMap { amounts?.rank(euros: $0) } ?? 1
-        }
-        if version >= .v0_4 {
-            observeAccounts(event, user, into: &features)
-            records.observeDetails(of: event, into: &features)
-        }
+        let repeatsAtOrigin = origins.observe(
+            event, isVouchedFor: token.hasKnownDevice, withoutRetries: withoutRetries, records, into: &features)
+        retries.observe(into: &features)
+        features[.userLinkedFrauds] = user.map { linkedFrauds(of: $0, event) } ?? 0
+        observeNorms(token, novelty, into: &features)
+        let last = 0..<86_400 ~= features[.gapSeconds] ? Double(features[.lastAmount]) : nil
+        features[.lastAmountRank] = last.flatMap { amounts.rank(euros: $0) } ?? 1
+        observeAccounts(event, user, into: &features)
+        records.observeDetails(of: event, into: &features)
         if event.kind != .payment { Self.dropComparisons(of: event, from: &features) }
         var observation = Observation(features: features, token: token)
         (observation.coversHour, observation.coversDay) = covers
@@ -232,36 +193,20 @@ public struct Profiles: Sendable {
 }
 
 extension Profiles {
-    /// All but the records. Equal profiles have equal bytes. `progress` is called after each profile with the size of the
-    /// writer's content.
-    public func encode(into writer: inout ByteWriter, progress: (Int) -> Void = { _ in }) {
-        users.encode(into: &writer, progress: progress)
-        merchants.encode(into: &writer, progress: progress)
-        amounts?.encode(into: &writer)
-        guard version >= .v0_3 else { return }
-        origins.encode(into: &writer, progress: progress)
-        norms.encode(into: &writer)
-        overflow.encode(into: &writer, progress: progress)
-        counters.encode(into: &writer, progress: progress)
+    /// All but the records. Equal profiles have equal bytes.
+    public func encode(into writer: inout ByteWriter) {
+        writer.writeRetiredMaps(2)
+        writer.put(amounts, origins, norms, overflow, counters)
     }
 
-    /// Decodes the result of `encode` for the same capacities.
-    public init(
-        users: Int, merchants: Int, version: ClusterVersion = .latest, from reader: inout ByteReader
-    ) throws(MalformedBytes) {
-        self.init(users: users, merchants: merchants, version: version)
-        self.users = try GenerationalMap(capacity: users, from: &reader)
-        self.merchants = try GenerationalMap(capacity: merchants, from: &reader)
-        if version >= .v0_2 { amounts = try AmountDistribution(from: &reader) }
-        guard version >= .v0_3 else { return }
-        origins = try Origins(capacity: users, areStored: version >= .v0_4, from: &reader)
+    /// The records are left empty. `Counters.adopt` must follow.
+    public init(from reader: inout ByteReader) throws(MalformedBytes) {
+        try reader.readRetiredMaps(2)
+        amounts = try reader.next()
+        origins = try reader.next()
         norms = try reader.next()
-        overflow = try Counter(from: &reader, isStored: version >= .v0_4)
-        counters = try Counters(from: &reader, areStored: version >= .v0_4)
-    }
-
-    public init(capacity: Int, from reader: inout ByteReader) throws(MalformedBytes) {
-        try self.init(users: capacity, merchants: capacity, from: &reader)
+        overflow = try reader.next()
+        counters = try reader.next()
     }
 }
 

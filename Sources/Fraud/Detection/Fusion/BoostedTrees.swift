@@ -154,7 +154,7 @@ public enum FusionColumns {
 
     /// How many features a model with this fingerprint knows; nil: it is for unknown columns.
     static func features(of fingerprint: UInt64) -> Int? {
-        ClusterVersion.allCases.map(Feature.count(in:)).first { Self.fingerprint(features: $0) == fingerprint }
+        Feature.countsOfModels.first { Self.fingerprint(features: $0) == fingerprint }
     }
 
     private static func fingerprint(features: Int) -> UInt64 {

@@ -157,7 +157,7 @@ extension DetectionModel {
             }
         }
         guard forest.columnCount == known, fusion.columnCount == known + FusionColumns.engines + 2 * inputs.count,
-            (format > 1) == (known >= Feature.count(in: .v0_3)), reader.isAtEnd
+            (format > 1) == (known >= Int(Feature.retries.rawValue)), reader.isAtEnd
         else { throw MalformedBytes(offset: reader.offset, reason: "the model's parts don't fit together") }
         features = known
         self.forest = known < Feature.count ? forest.widened(to: Feature.count) : forest

@@ -1,4 +1,4 @@
-public import Basics
+import Basics
 
 /// Judges payments with rules, isolation forest, transformer, their fusion, and rules that use the model's scores.
 ///
@@ -12,7 +12,6 @@ public final class Detector {
     // Behind one reference. Otherwise every use would retain all parts of the value.
     private let heldModel: Shared<DetectionModel>?
 
-    private let version: ClusterVersion
     private let cache: TransformerCache
     private var staged: [Staged] = []
     /// The staged payments' inputs for the fusion.
@@ -28,7 +27,7 @@ public final class Detector {
     private let width: Int
     /// The model's own inputs, and where these rules have them.
     private let ownInputs: [(input: OwnInput, source: OwnSource?)]
-    /// The positions of the counters among them. Empty before version 0.4, which gave no reason for those.
+    /// The positions of the counters among them.
     private let modelCounters: [Int]
 
     private struct Staged {
@@ -43,10 +42,8 @@ public final class Detector {
     /// - Parameter model: nil: only rules decide, and every assessment has a reason for that.
     /// - Parameter cacheCapacity: the number of users in the transformer's cache; at least 1.
     public init(
-        model: DetectionModel?, rules: RuleProgram, lists: ValueLists, cacheCapacity: Int,
-        version: ClusterVersion = .latest
+        model: DetectionModel?, rules: RuleProgram, lists: ValueLists, cacheCapacity: Int
     ) {
-        self.version = version
         heldModel = model.map(Shared.init)
         self.rules = rules
         self.lists = lists
@@ -54,7 +51,7 @@ public final class Detector {
         ownInputs = (model?.ownInputs ?? []).map { input in
             (input, sources.first { $0.input.identity == input.identity })
         }
-        modelCounters = version >= .v0_4 ? ownInputs.compactMap { $0.source?.counterIndex } : []
+        modelCounters = ownInputs.compactMap { $0.source?.counterIndex }
         width = FusionColumns.count + 2 * ownInputs.count
         cache = TransformerCache(capacity: cacheCapacity)
         explainer = heldModel.map { ModelExplainer($0, rules) }
@@ -64,10 +61,8 @@ public final class Detector {
 
     static let noModel = Reason(code: "no_model", text: "no model is active: rules alone decided", points: 0)
 
-    private var kindWithoutModel: Reason {
-        let kinds = version >= .v0_4 ? "payments and payouts" : "payments"
-        return Reason(code: "no_model", text: "models judge only \(kinds): rules alone decided", points: 0)
-    }
+    private static let kindWithoutModel = Reason(
+        code: "no_model", text: "models judge only payments and payouts: rules alone decided", points: 0)
 
     /// - Parameter history: the user's tokens before this payment.
     public func assess(_ event: PaymentEvent, _ observation: Observation, history: TokenSequence) -> Assessment {
@@ -80,7 +75,7 @@ public final class Detector {
 
     /// Adds a payment to the batch. `history` has the user's tokens before it, including those of the batch.
     public func stage(_ event: PaymentEvent, _ observation: Observation, history: TokenSequence) {
-        let isScored = event.kind.isScored(in: version)
+        let isScored = event.kind.isScored
         let (context, doubt) = rules.context(
             for: event, observation, lists: lists, modelCounters: isScored ? modelCounters : [])
         var outcome = rules.evaluate(context, phase: .beforeModel)
@@ -166,7 +161,7 @@ public final class Detector {
     ) -> Assessment {
         let event = payment.pointee.event
         var outcome = payment.pointee.outcome
-        let scores = event.kind.isScored(in: version) ? scores(at: position) : nil
+        let scores = event.kind.isScored ? scores(at: position) : nil
         if rules.readsModel {
             var context = rules.context(for: event, payment.pointee.observation, lists: lists).context
             (context.forestScore, context.transformerScore) = (scores?.forest, scores?.transformer)
@@ -174,9 +169,9 @@ public final class Detector {
             outcome = outcome.combined(with: rules.evaluate(context, phase: .afterModel))
         }
         let draw = Self.draw(event)
-        let opinion = opinion(outcome, probability: scores?.probability, draw: draw, isCeiling: turn?.isCeiling == true)
+        let opinion = opinion(outcome, probability: scores?.probability, draw: draw)
         var (demands, hearsScores) = demands(of: outcome, opinion.decision)
-        let knowsDeclines = version >= .v0_4 && event.kind == .payment
+        let knowsDeclines = event.kind == .payment
         var isAttack: Bool {
             payment.pointee.observation.modelFeatures.showsAttack || rules.detectsAttack(among: outcome.fired)
         }
@@ -234,7 +229,7 @@ public final class Detector {
     }
 
     private func missingInputs(at position: Int) -> MissingInputs {
-        guard version >= .v0_4, !ownInputs.isEmpty else { return MissingInputs() }
+        guard !ownInputs.isEmpty else { return MissingInputs() }
         return MissingInputs(columns: rows[(position * width + FusionColumns.count)..<(position + 1) * width])
     }
 
@@ -247,7 +242,7 @@ public final class Detector {
         // In version 1 the rule with the highest rank decides. If model or points would block, they add to a challenge.
         var demands = Demands()
         guard let decision = outcome.decision else { return (demands, true) }
-        let pointsBlock = version >= .v0_4 && rules.decision(points: outcome.points) == .block
+        let pointsBlock = rules.decision(points: outcome.points) == .block
         demands.add(decision)
         if decision == .challenge, byScores == .block || pointsBlock { demands.add(byScores) }
         return (demands, false)
@@ -262,7 +257,7 @@ public final class Detector {
     }
 
     /// What the scores alone say: the decision without a budget, and what a budget needs.
-    private func opinion(_ outcome: RuleOutcome, probability: Float?, draw: Float, isCeiling: Bool)
+    private func opinion(_ outcome: RuleOutcome, probability: Float?, draw: Float)
         -> (decision: Decision, claim: BudgetClaim)
     {
         let (points, byPoints) = (outcome.points, rules.decision(points: outcome.points))
@@ -275,18 +270,17 @@ public final class Detector {
             if decision == .approve { decision = .review }
             byRules = hasBlockingRule(outcome) ? .blockByOneRule : .blockTogether
         }
-        return (decision, BudgetClaim(probability: probability, thresholds, points: byRules, isCeiling: isCeiling))
+        return (decision, BudgetClaim(probability: probability, thresholds, points: byRules))
     }
 
     /// Whether the points of one rule alone would block. The reasons have room for only some of the rules.
     private func hasBlockingRule(_ outcome: RuleOutcome) -> Bool {
-        guard version >= .v0_4 else { return outcome.reasons.contains { $0.points >= rules.blockPoints } }
-        return outcome.fired.rules(of: rules).contains { $0.mode == .live && $0.points >= rules.blockPoints }
+        outcome.fired.rules(of: rules).contains { $0.mode == .live && $0.points >= rules.blockPoints }
     }
 
     private func reasonsWithoutModel(_ outcome: RuleOutcome, _ event: PaymentEvent) -> [Reason] {
         let reasons = outcome.reasons.isEmpty ? nothingFired : outcome.reasons + [Self.noModel]
-        return event.kind.isScored(in: version) ? reasons : reasons.filter { $0 != Self.noModel } + [kindWithoutModel]
+        return event.kind.isScored ? reasons : reasons.filter { $0 != Self.noModel } + [Self.kindWithoutModel]
     }
 
     private static let heldBack = Reason(

@@ -1,4 +1,4 @@
-import Basics
+package import Basics
 
 /// Where a payment comes from.
 public enum Origin: Int, CaseIterable, Sendable {
@@ -24,7 +24,7 @@ public enum Origin: Int, CaseIterable, Sendable {
 ///
 /// A stranger is a customer who is not among the last ones here, and does not pay from a device that they are known to
 /// use. A mobile carrier's address has many customers and few strangers.
-struct OriginProfile: BitwiseCopyable, Sendable {
+package struct OriginProfile: BitwiseCopyable, Sendable {
     static let maximumUsers = 12
     /// So long after the latest fraud none counts: addresses and devices change hands.
     private static let fraudMemory = 90 * Limits.dayMicroseconds
@@ -171,19 +171,19 @@ struct OriginProfile: BitwiseCopyable, Sendable {
         (frauds, lastFraudAt) = (min(frauds(at: time), .max - 1) + 1, max(lastFraudAt, time))
     }
 
-    mutating func removeFraud(in version: ClusterVersion) {
+    mutating func removeFraud() {
         frauds -= min(frauds, 1)
-        if frauds == 0, version >= .v0_4 { lastFraudAt = 0 }
+        if frauds == 0 { lastFraudAt = 0 }
     }
 }
 
 extension OriginProfile: ByteCodable {
-    static let minimumByteCount = 52 + 4 * maximumUsers
+    package static let minimumByteCount = 52 + 4 * maximumUsers
 
     /// In the place of the first time, which is never negative. The declines follow.
     private static let hasDeclines: Int64 = -1
 
-    func encode(into writer: inout ByteWriter) {
+    package func encode(into writer: inout ByteWriter) {
         ProfileWriter.append(to: &writer, atMost: Self.minimumByteCount + 8 + OriginDeclines.byteCount) { writer in
             if declines != OriginDeclines() {
                 writer.write(Self.hasDeclines)
@@ -196,7 +196,7 @@ extension OriginProfile: ByteCodable {
         }
     }
 
-    init(from reader: inout ByteReader) throws(MalformedBytes) {
+    package init(from reader: inout ByteReader) throws(MalformedBytes) {
         var ahead = reader
         if try ahead.read(Int64.self) == Self.hasDeclines {
             reader = ahead

@@ -1,37 +1,12 @@
 import Basics
 
-/// The profiles of devices, IP addresses and networks. From version 0.4 on they are in `Records`. Before it, each kind
-/// has a memory of limited size.
+/// The profiles of devices, IP addresses and networks, which are in `Records`.
 struct Origins: Sendable {
-    private typealias Map = GenerationalMap<UInt64, OriginProfile>
-
     /// From this surge on, an origin's payments have no part in what is usual for a merchant or for the cluster.
     private static let crowd: Float = 8
 
-    /// By `Origin`. None from version 0.4 on.
-    private var maps: [Map]
     /// All payments as if they had one origin. In a sale every origin has more strangers than usual.
     private var everybody = OriginProfile()
-    /// The number of known frauds, by the customer's mark.
-    private var defrauded: GenerationalMap<UInt64, UInt32>
-
-    init(capacity: Int) {
-        (maps, defrauded) = (Origin.allCases.map { _ in Map(capacity: capacity) }, GenerationalMap(capacity: capacity))
-    }
-
-    var count: Int { maps.reduce(0) { $0 + $1.count } }
-
-    private var areStored: Bool { maps.isEmpty }
-
-    /// The upgrade to version 0.4.
-    mutating func move(to records: inout Records) {
-        for (origin, map) in zip(Origin.allCases, exchange(&maps, with: [])) {
-            map.forEachWrite { key, profile in records.update(RecordKey(origin.kind, key)) { $0.origin = Box(profile) }
-            }
-        }
-        defrauded.forEachWrite { records[fraudsOf: UInt32(truncatingIfNeeded: $0)] = $1 }
-        defrauded = GenerationalMap(capacity: 2)
-    }
 
     @inline(__always)
     static func forEach(of event: borrowing PaymentEvent, _ body: (Origin, UInt64) -> Void) {
@@ -42,14 +17,7 @@ struct Origins: Sendable {
     }
 
     private func profile(_ origin: Origin, _ key: UInt64, _ records: borrowing Records) -> OriginProfile? {
-        areStored ? records.read(RecordKey(origin.kind, key)) { $0.origin?.value } : maps[origin.rawValue][key]
-    }
-
-    private mutating func change(
-        _ origin: Origin, _ key: UInt64, _ records: inout Records, _ body: (inout OriginProfile) -> Void
-    ) {
-        guard areStored else { return maps[origin.rawValue].update(key, default: OriginProfile(), body) }
-        records.changeOrigin(RecordKey(origin.kind, key), body)
+        records.read(RecordKey(origin.kind, key)) { $0.origin?.value }
     }
 
     /// Known frauds on this device.
@@ -77,8 +45,7 @@ struct Origins: Sendable {
             profile.forEachUser { other in
                 guard other != mark else { return }
                 users += 1
-                let frauds = areStored ? records[fraudsOf: other] : defrauded[UInt64(other)] ?? 0
-                if frauds > 0 { linked += 1 }
+                if records[fraudsOf: other] > 0 { linked += 1 }
             }
             let frauds = Float(profile.frauds(at: time))
             set(.payments, Float(profile.payments))
@@ -115,13 +82,13 @@ struct Origins: Sendable {
     /// Counts an attempt. True if it is part of a crowd.
     /// - Parameter isProbe: it is tiny. A crowd of those never becomes usual, however long it goes on.
     mutating func fold(
-        _ event: borrowing PaymentEvent, in version: ClusterVersion, isVouchedFor: Bool, isProbe: () -> Bool,
+        _ event: borrowing PaymentEvent, isVouchedFor: Bool, isProbe: () -> Bool,
         _ records: inout Records
     ) -> Bool {
         let (time, mark) = (event.timeUpToArrival, OriginProfile.mark(ofUser: event.userKey))
         var (isCrowd, isStranger) = (false, false)
         Self.forEach(of: event) { [everybody] origin, key in
-            change(origin, key, &records) { profile in
+            records.changeOrigin(RecordKey(origin.kind, key)) { profile in
                 let isStrangerHere = !isVouchedFor && !profile.has(mark)
                 if isStrangerHere, !isCrowd {
                     let pace = profile.pace(at: time) + .of(stranger: true)
@@ -131,7 +98,7 @@ struct Origins: Sendable {
                 }
                 profile.addAttempt(at: time, isStranger: isStrangerHere, becomesUsual: !(isCrowd && isProbe()))
                 profile.add(user: mark)
-                if version >= .v0_4 { profile.declines.addAttempt(event) }
+                profile.declines.addAttempt(event)
             }
         }
         if isStranger { everybody.addAttempt(at: time, isStranger: true, becomesUsual: true) }
@@ -139,46 +106,37 @@ struct Origins: Sendable {
     }
 
     /// A decline was reported after its payment.
-    mutating func foldDecline(_ payment: PaymentEvent, _ records: inout Records) {
+    func foldDecline(_ payment: PaymentEvent, _ records: inout Records) {
         Self.forEach(of: payment) { origin, key in
             guard profile(origin, key, records) != nil else { return }
-            change(origin, key, &records) { $0.declines.addDecline(payment) }
+            records.changeOrigin(RecordKey(origin.kind, key)) { $0.declines.addDecline(payment) }
         }
     }
 
     /// The payment has become a known fraud, or has ceased to be one.
-    mutating func fold(_ payment: PaymentEvent, isFraud: Bool, in version: ClusterVersion, _ records: inout Records) {
+    func fold(_ payment: PaymentEvent, isFraud: Bool, _ records: inout Records) {
         let mark = OriginProfile.mark(ofUser: payment.userKey)
         Self.forEach(of: payment) { origin, key in
-            change(origin, key, &records) {
+            records.changeOrigin(RecordKey(origin.kind, key)) {
                 // An erasure finds the profile by the mark.
                 if $0.payments == 0 { $0.add(user: mark) }
-                if isFraud { $0.addFraud(at: payment.occurredAtMicroseconds) } else { $0.removeFraud(in: version) }
+                if isFraud { $0.addFraud(at: payment.occurredAtMicroseconds) } else { $0.removeFraud() }
             }
         }
         guard payment.userKey != 0 else { return }
-        func count(_ frauds: inout UInt32) { frauds = UInt32(clamping: Int(frauds) + (isFraud ? 1 : -1)) }
-        if areStored { return count(&records[fraudsOf: mark]) }
-        defrauded.update(UInt64(mark), default: 0, count)
+        records[fraudsOf: mark] = UInt32(clamping: Int(records[fraudsOf: mark]) + (isFraud ? 1 : -1))
     }
+}
 
-    /// Before version 0.4. It also removes the profiles that have no other customer.
-    mutating func removeUsers(_ keys: [UInt64]) {
-        let marks = Set(keys.map(OriginProfile.mark))
-        for place in maps.indices { maps[place].keep { $0.remove(users: marks) } }
-        defrauded.remove(marks.map(UInt64.init))
-    }
-
-    func encode(into writer: inout ByteWriter, progress: (Int) -> Void) {
-        for map in maps { map.encode(into: &writer, progress: progress) }
+extension Origins: ByteCodable {
+    func encode(into writer: inout ByteWriter) {
         everybody.encode(into: &writer)
-        defrauded.encode(into: &writer, progress: progress)
+        writer.writeRetiredMaps(1)
     }
 
-    init(capacity: Int, areStored: Bool, from reader: inout ByteReader) throws(MalformedBytes) {
-        maps = []
-        for _ in Origin.allCases where !areStored { maps.append(try Map(capacity: capacity, from: &reader)) }
-        (everybody, defrauded) = try (reader.next(), GenerationalMap(capacity: capacity, from: &reader))
+    init(from reader: inout ByteReader) throws(MalformedBytes) {
+        everybody = try reader.next()
+        try reader.readRetiredMaps(1)
     }
 }
 

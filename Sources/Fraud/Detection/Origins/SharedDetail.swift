@@ -128,7 +128,7 @@ extension Records {
                     // No rule has seen a value that came with the outcome.
                     profile.addUse(by: event, countsCustomer: profile.frauds(at: event.timeUpToArrival) == 0)
                 }
-                if verdict == .fraud { profile.removeFraud(in: .v0_4) }
+                if verdict == .fraud { profile.removeFraud() }
                 if after.ruling.reachesAnalysts, profile.frauds(at: event.timeUpToArrival) > 0 {
                     let mark = OriginProfile.mark(ofUser: event.userKey)
                     if verdict == .legitimate { profile.takeBack(user: mark) }

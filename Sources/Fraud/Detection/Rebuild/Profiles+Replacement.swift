@@ -13,9 +13,6 @@ package struct RecordReplacement: Sendable, Equatable {
 
 /// What the profiles hold outside their records: the usual amounts and shares, and the counters' own marks.
 package struct SharedProfiles: Sendable, Equatable {
-    /// The capacity of the bounded maps, which are empty from version 0.4 on.
-    private static let capacity = 2
-
     private let bytes: [UInt8]
 
     package init(of profiles: Profiles) {
@@ -29,14 +26,14 @@ package struct SharedProfiles: Sendable, Equatable {
     fileprivate func decoded() throws(MalformedBytes) -> Profiles {
         try bytes.withUnsafeBufferPointer { bytes throws(MalformedBytes) in
             var reader = ByteReader(UnsafeRawBufferPointer(bytes))
-            let profiles = try Profiles(users: Self.capacity, merchants: Self.capacity, version: .v0_4, from: &reader)
+            let profiles = try Profiles(from: &reader)
             try reader.expectEnd()
             return profiles
         }
     }
 }
 
-/// Takes over other profiles, record by record and then the rest. From version 0.4 on.
+/// Takes over other profiles, record by record and then the rest.
 extension Profiles {
     package func isUnchanged(since replacement: RecordReplacement) -> Bool {
         var writer = ByteWriter()

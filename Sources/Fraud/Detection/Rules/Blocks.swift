@@ -57,8 +57,6 @@ public enum BlockKind: Sendable, Equatable {
         }
     }
 
-    package var needsVersion0_4: Bool { self == .merchant || self == .network }
-
     package var listKind: ListKind {
         switch self {
         case .user: .user

@@ -10,9 +10,9 @@ package struct UnmatchableEntry: Error, Equatable {
 /// list compares hashes, so such an entry would never match. It is rewritten where its meaning is clear, and else refused.
 extension ListKind {
     /// What a list keeps for a text.
-    package func entries(for text: String, decodesDomains: Bool, _ hash: SipHash) throws(UnmatchableEntry) -> [String] {
+    package func entries(for text: String, _ hash: SipHash) throws(UnmatchableEntry) -> [String] {
         try meanings(of: text).map { meaning throws(UnmatchableEntry) in
-            guard let entry = entry(decodesDomains ? spellings(of: meaning)[0] : meaning, hash) else {
+            guard let entry = entry(spellings(of: meaning)[0], hash) else {
                 throw UnmatchableEntry(reason: "is not \(expectation)")
             }
             return entry.text

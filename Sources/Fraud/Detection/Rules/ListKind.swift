@@ -5,7 +5,6 @@ package import Security
 public enum ListKind: UInt8, Sendable, CaseIterable {
     case user = 1
     case merchant, device, country, currency
-    /// From version 0.3 on.
     case ip, id, text, email, domain, prefix
 
     /// The name in rules and in the API.
@@ -74,7 +73,7 @@ extension ValueLists {
     func contains(_ operand: TextOperand, of texts: PaymentTexts, in reference: RuleCode.ListReference) -> Bool? {
         guard let given = operand.text(in: texts) else {
             // A guest is on no list, whatever its kind.
-            return version >= .v0_4 && (operand.isPart(.user) || operand.isPart(.merchantID)) ? false : nil
+            return operand.isPart(.user) || operand.isPart(.merchantID) ? false : nil
         }
         guard
             let place = lists.firstIndex(where: { $0.identifier == reference.identifier && $0.kind == reference.kind })
@@ -90,7 +89,7 @@ extension ValueLists {
         case .domain, .email:
             let list = lists[place]
             if list.hasAddress(text, hash) { return true }
-            guard version >= .v0_4, DomainSpelling.isInternational(text) else { return false }
+            guard DomainSpelling.isInternational(text) else { return false }
             if list.hasAddress(DomainSpelling.unicode(text), hash) { return true }
             // Encoding depends on the library's Unicode tables, which may differ between nodes.
             guard !reference.isOfCounter, let ascii = DomainSpelling.ascii(text) else { return false }

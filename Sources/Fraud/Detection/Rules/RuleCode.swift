@@ -31,8 +31,6 @@ struct RuleCode: Sendable {
     /// The names of the lists and own fields that it reads.
     var listNames: Set<String> = []
     var fieldNames: Set<String> = []
-    /// Version 0.3 can't compile it.
-    var hasSyntaxOf0_4 = false
     var features: Set<Feature> = []
     var laterFacts: CounterDefinition.LaterFacts = []
     /// The positions of the counters that it reads, a bit for each.
@@ -141,7 +139,6 @@ struct RuleInstruction: Equatable {
         case listedCode
         // Compare the feature `small` with the constant `index`, as most conditions do.
         case featureLess, featureLessOrEqual, featureGreater, featureGreaterOrEqual
-        /// These and all that follow need version 0.3.
         case kind, outcome, decision, label, userKnown, merchantKnown, remainder, distance
         /// The counter, or the test of texts, at `index`.
         case counter, text

@@ -49,8 +49,6 @@ struct RuleDocument {
     private(set) var tables: [AmountTable] = []
     private(set) var fields: [DeclaredField] = []
     private(set) var counters: [Counter] = []
-    /// It has a section that version 0.2 does not know, even an empty one.
-    private(set) var hasNewSections = false
     private(set) var rules: [Rule] = []
     /// In the order in which they were found. What has a fault is missing above.
     var faults: [RuleError] { found.faults }
@@ -80,7 +78,6 @@ struct RuleDocument {
         if let amounts = sections["amounts"] { readAmounts(amounts) }
         if let fields = sections["fields"] { readFields(fields) }
         if let counters = sections["counters"] { readCounters(counters) }
-        hasNewSections = sections["fields"] != nil || sections["counters"] != nil
         guard let rules = sections["rules"] else {
             found.faults.append(RuleError(line: 1, reason: "the section rules: is missing"))
             return

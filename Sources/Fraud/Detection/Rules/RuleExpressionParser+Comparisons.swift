@@ -147,7 +147,6 @@ extension RuleExpressionParser {
                 "a list holds ids, texts, IP addresses, countries or currencies, not \(subject.type.shown)")
         }
         guard case .word(let name) = peek.kind else { throw unexpected("the name of a list") }
-        if scope.isCounter { code.hasSyntaxOf0_4 = true }
         guard let declared = scope.lists[name] else {
             let hint =
                 RuleNames.nearest(to: name, among: scope.lists.keys.sorted()).map { "; did you mean \($0)?" }

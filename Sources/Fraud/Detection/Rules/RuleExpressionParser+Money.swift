@@ -34,7 +34,6 @@ extension RuleExpressionParser {
             throw ExpressionError(peek.offset, "\(error)")
         }
         advance()
-        code.hasSyntaxOf0_4 = true
         return currency
     }
 

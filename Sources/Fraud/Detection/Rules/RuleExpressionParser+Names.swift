@@ -66,7 +66,6 @@ extension RuleExpressionParser {
             guard definition.shape.isByUser, definition.parts.keys.count == 1 else {
                 throw ExpressionError(token.offset, "\(token.shown) needs a counter with by: user")
             }
-            code.hasSyntaxOf0_4 = true
         }
         if definition.showsField { showsField = true }
         code.counters |= 1 << position
@@ -87,7 +86,6 @@ extension RuleExpressionParser {
             code.laterFacts.insert(choice == .outcome ? .outcome : choice == .label ? .label : .decision)
             if choice == .course {
                 code.laterFacts.insert(.outcome)
-                code.hasSyntaxOf0_4 = true
             }
         }
         // A key has no code, because look-ups read it from the payment.

@@ -47,7 +47,6 @@ extension RuleExpressionParser {
         }
         // Small letters can be more than their capitals.
         code.emit(.length(TextOperand(text.source, .id)))
-        code.hasSyntaxOf0_4 = true
         return Operand(type: .number, offset: token.offset)
     }
 
@@ -72,7 +71,6 @@ extension RuleExpressionParser {
         if let doubt = pattern.doubt { warnings.append(ExpressionError(peek.offset, doubt)) }
         advance()
         code.emit(.search(TextOperand(text.source, .id), pattern))
-        code.hasSyntaxOf0_4 = true
         return Operand(type: .boolean, offset: subject.offset)
     }
 
@@ -83,7 +81,6 @@ extension RuleExpressionParser {
             throw ExpressionError(
                 left.offset, "\(comparison.rawValue) needs a text, and this is \(left.type.shown)\(hint)")
         }
-        if comparison == .mentions { code.hasSyntaxOf0_4 = true }
         if literal != nil { return try compare(own, comparison, isSet: false) }
         if comparison != .equals, accept(sign: "[") { return try compare(own, comparison, isSet: true) }
         guard comparison != .matches else { throw unexpected("a pattern in quotes") }

@@ -70,10 +70,6 @@ public final class RuleProgram: Sendable {
     public let counterNames: [String: Int]
     /// Its events need their `texts`.
     public let readsTexts: Bool
-    /// Version 0.2 can't compile it.
-    public let needsVersion0_3: Bool
-    /// Version 0.3 can't compile it.
-    public let needsVersion0_4: Bool
     /// Without a model, payments with at least these points are reviewed or blocked. 0...1.
     public let reviewPoints: Double
     public let blockPoints: Double
@@ -117,15 +113,6 @@ public final class RuleProgram: Sendable {
         ownCounterCount = compiler.counters.count
         sources = OwnSource.all(fields: document.fields, counters: compiler.declarations)
         counterNames = compiler.scope.counters.mapValues(\.position)
-        needsVersion0_3 =
-            document.hasNewSections || document.lists.values.contains(where: \.holdsTexts)
-            || document.rules.contains { $0.decision == .challenge }
-            || compiler.code.features.contains { $0.rawValue >= Feature.count(in: .v0_2) }
-            || compiler.code.instructions.contains { $0.operation.rawValue >= RuleInstruction.Operation.kind.rawValue }
-        needsVersion0_4 =
-            document.version >= 2 || compiler.code.hasSyntaxOf0_4
-            || compiler.counters.contains(where: \.code.hasSyntaxOf0_4)
-            || compiler.code.features.contains { $0.rawValue >= Feature.count(in: .v0_3) }
         version = document.version
         warnings = checksCodes || warns ? compiler.warnings.sorted { $0.line < $1.line } : []
         convertedFeatures = document.version >= 2 ? Array(compiler.code.features.filter(\.isInEuros)) : []
@@ -161,8 +148,6 @@ public final class RuleProgram: Sendable {
         lists = original.lists
         fields = original.fields
         counterNames = original.counterNames
-        needsVersion0_3 = original.needsVersion0_3
-        needsVersion0_4 = original.needsVersion0_4
         reviewPoints = original.reviewPoints
         blockPoints = original.blockPoints
         code = original.code
@@ -265,9 +250,7 @@ extension RuleProgram {
 
     /// Turns what profiles give to models into what the language promises.
     private func adjust(_ features: inout FeatureVector, for currency: CurrencyTag, _ lists: borrowing ValueLists) {
-        if lists.version >= .v0_4 {
-            for (feature, most) in cappedFeatures { features[feature] = min(features[feature], most) }
-        }
+        for (feature, most) in cappedFeatures { features[feature] = min(features[feature], most) }
         guard currency != .baseOfRates, currency != .noMoney, !convertedFeatures.isEmpty else { return }
         // Profiles have converted with the fixed scale. This is exact for a customer who pays in one currency.
         let factor = currency.roughUnitsPerEuro / lists.rates.unitsPerEuro(currency)

@@ -66,7 +66,6 @@ extension RuleExpressionParser {
         if known == nil { code.zones.append((written, zone)) }
         let isHour = name == "local_hour"
         code.emit(RuleInstruction(isHour ? .localHour : .localWeekday, index: known ?? code.zones.count - 1))
-        code.hasSyntaxOf0_4 = true
         return Operand(type: isHour ? .number : .weekday, offset: token.offset)
     }
 }

@@ -1,16 +1,8 @@
-public import Basics
+import Basics
 
 extension RuleProgram {
     /// The rules of a cluster that has none of its own. docs/analyse/rules.md describes how to change them.
     public static let standard = compiledStandard(standardText)
-
-    public static func standard(in version: ClusterVersion) -> RuleProgram {
-        switch version {
-        case .v0_1, .v0_2: standardOf0_1
-        case .v0_3: standardOf0_3
-        case .v0_4, .v0_5: standard
-        }
-    }
 
     static func compiledStandard(_ text: String) -> RuleProgram {
         do {

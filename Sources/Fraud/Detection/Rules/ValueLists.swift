@@ -58,9 +58,8 @@ public struct ValueLists: Sendable, Equatable {
     public package(set) var entryCount = 0
     /// Not among the lists, nor in their bytes: the registry derives them from its own.
     package var blocks = Blocks()
-    /// These two also come from the registry. They reach rules and counters together with the lists.
+    /// These also come from the registry. They reach rules and counters together with the lists.
     package var rates = ExchangeRates.builtIn
-    package var version = ClusterVersion.latest
 
     public init() {}
 
@@ -175,7 +174,7 @@ extension ValueLists {
         var seen: Set<UInt64> = []
         for key in keys where !lists[position].keys.contains(key) && seen.insert(key).inserted { fresh.append(key) }
         // A merchant has two numbers, for its id and its name.
-        let numbersPerValue = lists[position].kind == .merchant && version >= .v0_4 ? 2 : 1
+        let numbersPerValue = lists[position].kind == .merchant ? 2 : 1
         guard lists[position].keys.count + fresh.count <= numbersPerValue * Self.maximumEntriesPerList else {
             throw .tooManyEntries(list: name)
         }

@@ -72,13 +72,10 @@ extension Responder {
             throw Problem.unauthorized("the identity provider refuses the code: \(answer.reason)")
         }
         let access = await accessTokenWithRole(in: answer)
-        // People must be able to log in to a cluster without a majority.
-        let version = (try? await ledger.currentVersion()) ?? ledger.clusterVersion
-        guard version >= .v0_3, let seal = verifier.logins, let console = provider.settings.console else {
+        guard let seal = verifier.logins, let console = provider.settings.console else {
             let tokens = [access ?? fallback, fallback]
             guard let token = tokens.first(where: { $0.utf8.count <= Self.maxCookieBytes }) else {
-                let remedy = version >= .v0_3 ? "the console has a client_secret" : "the cluster's upgrade is finished"
-                throw Problem.unauthorized("the token is too long for a login until \(remedy)")
+                throw Problem.unauthorized("the token is too long for a login until the console has a client_secret")
             }
             return try logIn(with: token, request)
         }

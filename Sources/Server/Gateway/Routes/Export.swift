@@ -50,12 +50,7 @@ extension Responder {
                 request.query[name].map { "\(name)=\($0)" }
             }
             request.notes?.describe((["payments=\(page.records.count)"] + given).joined(separator: " "))
-            // Until the finish, the next page may come from an older node.
-            let version = try await backend.ledger.currentVersion()
-            var columns = min(wanted, ExportColumn.all.count)
-            if version < .v0_4 {
-                columns = min(columns, version < .v0_3 ? ExportColumn.countIn0_2 : ExportColumn.countIn0_3)
-            }
+            let columns = min(wanted, ExportColumn.all.count)
             var rows = ExportRows(isCSV: isCSV ?? false, columns: columns)
             if rows.isCSV, query.after == nil { rows.writeHeader() }
             rows.write(page.records)

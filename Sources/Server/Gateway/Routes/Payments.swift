@@ -84,7 +84,7 @@ extension Responder {
             var json = JSONWriter()
             json.object { json in
                 json.field("dry_run", true)
-                json.write(decision, about: submitted.transaction.asRead(in: ledger.clusterVersion))
+                json.write(decision, about: submitted.transaction)
                 json.writeWarnings(of: submitted)
             }
             return Reply(.ok, json.bytes)
@@ -99,7 +99,7 @@ extension Responder {
         }
         guard preferences.wait else { return AcceptedReply.reply(item.id, submitted).following(receipt) }
         var json = JSONWriter(capacity: 256 + (item.decision?.reasons.count ?? 0))
-        json.write(item, submitted, in: ledger.clusterVersion)
+        json.write(item, submitted)
         return waited(json)
     }
 
@@ -123,7 +123,6 @@ extension Responder {
             let areNeeded = preferences.wait || transactions.contains { !$0.warnings.isEmpty }
             return (areNeeded ? transactions : [], try await submit(submission, request))
         }
-        let version = ledger.clusterVersion
         let duplicates = receipt.items.count { $0.isDuplicate }
         var json = JSONWriter(capacity: 96 + receipt.items.count * (preferences.wait ? 256 : 33))
         json.object { json in
@@ -133,7 +132,7 @@ extension Responder {
             json.writeWarnings(ofBatch: transactions)
             json.name(preferences.wait ? "results" : "transaction_ids")
             guard preferences.wait else { return json.array(receipt.items) { $0.string($1.id.description) } }
-            json.array(Array(zip(receipt.items, transactions))) { $0.write($1.0, $1.1, in: version) }
+            json.array(Array(zip(receipt.items, transactions))) { $0.write($1.0, $1.1) }
         }
         return preferences.wait ? waited(json) : Reply(.accepted, json.bytes).following(receipt)
     }
@@ -267,12 +266,11 @@ private enum AcceptedReply {
 extension JSONWriter {
     /// Writes the result of one transaction, for a client that waits for decisions.
     fileprivate mutating func write(
-        _ item: SubmissionReceipt.Item, _ submitted: SubmittedTransaction, in version: ClusterVersion
+        _ item: SubmissionReceipt.Item, _ submitted: SubmittedTransaction
     ) {
-        let transaction = submitted.transaction.asRead(in: version)
         object { json in
             json.field("transaction_id", item.id.description)
-            json.write(item.decision, about: transaction)
+            json.write(item.decision, about: submitted.transaction)
             json.field("duplicate", item.isDuplicate)
             json.writeWarnings(of: submitted)
         }

@@ -106,7 +106,7 @@ extension Responder {
     func validateRules(_ request: Request) async throws -> Reply {
         var body = RuleRequest()
         try body.read(request) { _, _ in }
-        let program = try RuleService.program(try body.requiredText(), placeholders: ledger.intake.removedPlaceholders)
+        let program = try RuleService.program(try body.requiredText(), placeholders: ledger.intake.placeholders)
         var answer = RuleValidation(
             rules: program.rules.count, live: program.rules.count { $0.mode == .live },
             shadow: program.rules.count { $0.mode == .shadow }, fingerprint: program.fingerprint)

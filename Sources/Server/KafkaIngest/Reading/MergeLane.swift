@@ -14,7 +14,7 @@ package struct MergeItem {
     }
 
     let offset: Int64
-    /// Nil for transaction markers, and before version 0.2.
+    /// Nil for transaction markers.
     let mark: RecordMark?
     let writtenMicroseconds: Int64
     let content: Content

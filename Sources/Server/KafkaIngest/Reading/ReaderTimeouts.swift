@@ -4,8 +4,6 @@ public struct ReaderTimeouts: Sendable, Equatable {
     public var orderMilliseconds = 10_000
     /// How long an outcome or a label waits for its payment.
     public var paymentMilliseconds = 60_000
-    /// How long a cluster that has read nothing yet waits for version 0.4, which a new one reaches by itself.
-    public var foundingMilliseconds = 10_000
 
     public init() {}
 }

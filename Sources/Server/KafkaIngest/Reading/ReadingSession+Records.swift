@@ -86,7 +86,6 @@ extension ReadingSession {
         _ records: ArraySlice<KafkaReceivedRecord>, _ readings: [RecordReading], of batch: KafkaBatch, _ lane: Int
     ) {
         let now = worker.decoder.clock()
-        let hasMarks = worker.clusterVersion() >= .v0_2
         var skipped: [RecordSkip: Int] = [:]
         var items = zip(records, readings).map { record, reading in
             let content: MergeItem.Content
@@ -99,7 +98,7 @@ extension ReadingSession {
                 content = .nothing
             }
             return MergeItem(
-                content, offset: record.offset, mark: hasMarks ? record.mark : nil,
+                content, offset: record.offset, mark: record.mark,
                 writtenMicroseconds: Self.writtenTime(of: record, readAt: now))
         }
         for index in items.indices { firstRecords.place(&items[index]) }

@@ -170,7 +170,6 @@ final class ReadingSession {
         let isDue = flights.isEmpty && now >= restUntilMilliseconds
         guard isDue || failures == 0 && merge.unsentCount >= batchRecords else { return nil }
         var limits = TimeMerge.Limits(records: batchRecords)
-        limits.interleaves = worker.clusterVersion() >= .v0_4
         limits.takesReports = reports.hasRoom
         limits.untriedReportTime = (flights.map(\.batch.firstReportTime) + [reports.untriedTime]).compactMap(\.self)
             .min()

@@ -17,8 +17,6 @@ package struct TimeMerge {
     package struct Limits {
         package var records: Int
         package var bytes = 1 << 20
-        /// False before version 0.4: a batch then has the records of one partition.
-        package var interleaves = true
         /// The time of the earliest report that earlier batches have and that has not been tried.
         package var untriedReportTime: Int64?
         package var takesReports = true
@@ -60,11 +58,6 @@ package struct TimeMerge {
         var draft = BatchDraft(laneCount: lanes.count, limits)
         for index in lanes.indices {
             while lanes[index].hasUnsentEndings, !draft.isFull { draft.takeEnding(of: &lanes[index], index) }
-        }
-        guard limits.interleaves else {
-            guard let index = Self.earliest(lanes.map { $0.nextTime ?? .max }) else { return nil }
-            while lanes[index].unsentCount > 0, !draft.isFull { draft.takeItem(of: &lanes[index], index) }
-            return draft.batch(lanes, isOutOfOrder: false)
         }
         updateTimers(now)
         let isOutOfOrder = isOutOfOrder(nowMilliseconds: now)

@@ -40,7 +40,6 @@ package enum NodeRestore {
             progress: progress
         ) { full in
             try full.check(keys)
-            if !full.hasRecords { try check(configuration.capacities, against: full.capacities) }
         }
 
         // The download may have taken hours, and a node may have started here meanwhile.
@@ -61,14 +60,6 @@ package enum NodeRestore {
             throw BackupError("\(directory.path) is not empty: it holds a node. Nothing was changed")
         }
         try database.checkIsFree(orOwn: directory.isBeingRestored)
-    }
-
-    private static func check(_ own: LedgerConfiguration, against old: LedgerConfiguration) throws {
-        guard own != old else { return }
-        throw BackupError(
-            "this node needs the limits of the old cluster: transaction_ids_remembered: \(old.transactionIDs), "
-                + "idempotency_keys_remembered: \(old.idempotencyKeys), users_remembered: \(old.users), "
-                + "merchants_remembered: \(old.merchants), labels_remembered: \(old.labels)")
     }
 
     private static func write(

@@ -1,4 +1,5 @@
 import API
+import Conversion
 import Coordinator
 import Dispatch
 import EventLoop
@@ -51,6 +52,8 @@ actor BootClaimDriver {
     /// The other members don't know where this node is now.
     private var hasMoved = false
     private var ticks = 0
+    /// It is here because the members must agree on it before their replicas run.
+    private(set) var roll = ConversionRoll()
 
     init(
         loop: EventLoop, configuration: NodeConfiguration, directory: DataDirectory,
@@ -215,13 +218,7 @@ actor BootClaimDriver {
         case .frame(let bytes, let node, _):
             switch try? PeerFrame.decode(bytes) {
             case .boot(let message): received(message, from: node)
-            case .cluster(let content):
-                // This node may need the answer of a member that has moved.
-                guard
-                    case .application(let text, _, _, _) = try? JSONDocument.decode(ClusterMessage.self, from: content),
-                    let address = PeerAddress(text)
-                else { return }
-                transport?.suggest(address, for: node)
+            case .cluster(let content): received(content, from: node)
             // For the core, which does not run yet.
             case .consensus, .application, .piece, nil: break
             }
@@ -229,13 +226,25 @@ actor BootClaimDriver {
         }
     }
 
+    func received(_ content: [UInt8], from node: NodeID) {
+        switch try? JSONDocument.decode(ClusterMessage.self, from: content) {
+        // This node may need the answer of a member that has moved.
+        case .application(let text, _, _, _):
+            if let address = PeerAddress(text) { transport?.suggest(address, for: node) }
+        case .conversion(let stage): heard(stage, from: node)
+        default: break
+        }
+    }
+
     func peerConnected(_ node: NodeID) {
         connected.insert(node)
+        tellStage(to: node)
         feed(.connected(node))
     }
 
     func peerLost(_ node: NodeID) {
         connected.remove(node)
+        roll.others[node.number] = nil
         feed(.lost(node))
     }
 
@@ -258,6 +267,42 @@ actor BootClaimDriver {
         guard claim != nil else { return }
         enqueue(claim!.step(event))
         if claim!.dueTicks < periodTicks { restartTicker() }
+    }
+
+    // MARK: - The conversion
+
+    func announce(_ stage: ConversionStage) {
+        roll.own = stage
+        for node in connected { tellStage(to: node) }
+    }
+
+    func heard(_ stage: ConversionStage, from node: NodeID) {
+        roll.others[node.number] = stage
+        guard roll.own == .current, stage != .current else { return }
+        tellStage(to: node)
+        if roll.mustJoin(as: configuration.nodeID.number, among: members) {
+            end.convert(because: "the other members wait for a conversion, and no majority is left without them")
+        }
+    }
+
+    /// As they were committed last.
+    nonisolated var members: Membership {
+        let known = directory.knownMembers
+        return known == .none ? configuration.founding : known
+    }
+
+    private func tellStage(to node: NodeID) {
+        guard let stage = roll.stage(toTell: node.number) else { return }
+        _ = transport?.send(ClusterMessage.conversion(stage).frame(), to: node, over: .control)
+    }
+
+    /// As `handOver`, for a replica that only agrees on a conversion.
+    func handOver(to replica: Replica, _ agreement: ConversionAgreement, cluster: any ClusterDelegate) throws {
+        guard let transport else { preconditionFailure("connections are handed over while they are open") }
+        nonisolated(unsafe) let shared = transport
+        try replica.assumeIsolated {
+            try $0.start(transport: shared, delegate: agreement, snapshots: agreement, cluster: cluster)
+        }
     }
 
     // MARK: - Effects

@@ -1,5 +1,6 @@
 package import API
 import Basics
+package import Conversion
 import Coordinator
 package import Gateway
 import Identity
@@ -24,9 +25,11 @@ package enum ClusterMessage: Codable, Equatable, Sendable {
     /// Sent to the leader by a node that got an operator's request.
     case request(id: UInt64, ClusterOperation)
     case response(id: UInt64, ClusterResponse)
-    /// Each member asks the others for their time. `asked` is the monotonic time of the question. From version 0.3 on.
+    /// Each member asks the others for their time. `asked` is the monotonic time of the question.
     case clockQuestion(asked: Int64)
     case clockAnswer(asked: Int64, time: Int64)
+    /// See `ConversionRoll`. Only a node that must convert sends it unasked, because version 0.4 does not know it.
+    case conversion(ConversionStage)
 
     /// A frame of kind `cluster` with JSON content, because these messages are few and small.
     package func frame() -> [UInt8] {
@@ -138,6 +141,7 @@ final class ClusterEvents: ClusterDelegate, NodePart {
             Task { await membershipManager.heard(from: node, isReady: isReady, relocated: relocated ?? [:]) }
         case .request(let id, let request): Task { await administrator.perform(request, id: id, for: node) }
         case .response(let id, let response): administrator.answered(id, response)
+        case .conversion(let stage): bootClaimDriver.assumeIsolated { $0.heard(stage, from: node) }
         case .clockQuestion(let asked): clockWatch.answer(node, asked: asked)
         case .clockAnswer(let asked, let time): clockWatch.heard(time, from: node, asked: asked)
         }

@@ -66,7 +66,7 @@ actor MembershipManager: NodePart {
         // Version and timeline are known once the earlier terms are folded. The node asks again.
         guard leadsWithCurrentState else { return }
         let needed = coordinator.clusterVersion
-        guard version ?? ClusterVersion.v0_1.rawValue >= needed.rawValue else {
+        guard version ?? ClusterVersion.initial.rawValue >= needed.rawValue else {
             let reason =
                 "the cluster was upgraded to version \(needed): start this node with that version or a later one"
             replica.send(ClusterMessage.answer(reason: reason).frame(), to: applicant)

@@ -1,5 +1,6 @@
 import API
 package import Basics
+import Conversion
 import Coordinator
 import Ledger
 import Logging
@@ -12,11 +13,12 @@ import Synchronization
 final class Upgrade: NodePart {
     let core: NodeCore
     private let members = Mutex(MemberVersions())
+    private let hasLookedAtLog = Atomic(false)
     private let hasRespelledLists = Atomic(false)
 
     init(_ core: NodeCore) { self.core = core }
 
-    /// - Parameter version: nil: the member runs 0.1, which does not say.
+    /// - Parameter version: nil for the first release, which does not say.
     func heard(from member: NodeID, version: UInt8?) {
         members.withLock { $0.heard(from: member, version: version, now: .now) }
     }
@@ -35,11 +37,8 @@ final class Upgrade: NodePart {
         guard reasons.isEmpty else {
             throw .conflict(code: .upgradeUnderWay, detail: reasons.joined(separator: "; "))
         }
-        let change = VersionChange(
-            to: version, timeline: .random(), remembered: RememberedProfiles(coordinator.capacities))
+        let change = VersionChange(to: version, timeline: .random())
         let index = LogIndex(try await coordinator.change(change, by: Author(author)).index)
-        // Until now nodes of version 0.1 could add entries.
-        hasRespelledLists.store(false, ordering: .relaxed)
         history.record(
             .upgrade, term: replica.overview.status.term, index: index, "from \(before) to \(version) by \(author)")
         logger.notice("the upgrade is finished", metadata: ["version": "\(version)", "index": "\(index)"])
@@ -51,20 +50,39 @@ final class Upgrade: NodePart {
         return members.withLock { $0.reasonsNotReady(for: .latest, among: others, now: .now) }
     }
 
-    /// At the leader, brings lists of version 0.1 into the form of today's payments, and finishes the upgrade of a cluster
-    /// that this version has founded as soon as all members are there: it has nothing to go back to. To be called at least
-    /// once a second.
-    func tick() async {
-        let status = replica.overview.status
-        guard status.leader == node, status.established else { return }
-        respellLists()
-        // Until it has folded the earlier terms, the log of any cluster may look newer than its version.
-        guard leadsWithCurrentState else { return }
-        guard replica.isLogNewer(than: coordinator.clusterVersion), reasonsNotReady.isEmpty else { return }
-        _ = try? await finish(author: VersionChange.founder)
+    /// Does what older data leaves to a running node. To be called at least once a second.
+    func tick() {
+        let overview = replica.overview.current
+        if coordinator.known(\.recall) != nil, overview.isInTouch, let committed = overview.clusterCommit,
+            coordinator.foldedIndex >= max(committed, overview.last)
+        {
+            ProcessEnd(directory: directory, logger: logger).convert(because: "the log does not end the recall")
+        }
+        guard coordinator.known(\.isCurrent) else { return }
+        dropUnconvertedEntries()
+        if leadsWithCurrentState { respellLists() }
     }
 
-    /// Returns at once, because the ticks must go on.
+    /// A new member would get the log from its first entry, and could not apply that. Without it, it gets a snapshot.
+    private func dropUnconvertedEntries() {
+        guard !hasLookedAtLog.exchange(true, ordering: .relaxed) else { return }
+        Task { [self] in
+            do {
+                guard try await onOwnThread("log", { [core] in try Conversion.beginsUnconverted(core.log) }) else {
+                    return
+                }
+                _ = coordinator.beginPurge()
+                try await coordinator.purgeCheckpoints()
+            } catch {
+                // The cluster may have no leader yet.
+                logger.debug("the first entries of the log stay for now", metadata: ["reason": "\(error)"])
+                try? await Task.sleep(for: .seconds(5))
+                hasLookedAtLog.store(false, ordering: .relaxed)
+            }
+        }
+    }
+
+    /// Brings the first release's lists into the form of today's payments. Returns at once, because the ticks must go on.
     private func respellLists() {
         guard !hasRespelledLists.exchange(true, ordering: .relaxed) else { return }
         Task { [self] in
@@ -76,7 +94,7 @@ final class Upgrade: NodePart {
                 case .unavailable, .overloaded, .deadlineExceeded: hasRespelledLists.store(false, ordering: .relaxed)
                 default:
                     logger.warning(
-                        "entries of lists from version 0.1 may match no payment", metadata: ["reason": "\(error)"])
+                        "old entries of lists may match no payment", metadata: ["reason": "\(error)"])
                 }
             }
         }
@@ -94,7 +112,7 @@ package struct MemberVersions {
 
     package mutating func heard(from member: NodeID, version: UInt8?, now: ContinuousClock.Instant) {
         heard = heard.filter { now - $0.value.at <= Self.validity }
-        heard[member] = (version ?? ClusterVersion.v0_1.rawValue, now)
+        heard[member] = (version ?? ClusterVersion.initial.rawValue, now)
     }
 
     /// Why the cluster's version may not rise yet, member by member.

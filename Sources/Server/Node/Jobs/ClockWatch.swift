@@ -19,11 +19,7 @@ final class ClockWatch: NodePart {
         compare()
     }
 
-    /// The log has this format once all members know the questions, and a node knows that before it has folded anything.
-    private var isInUse: Bool { replica.isLogNewer(than: .v0_2) }
-
     private func compare() {
-        guard isInUse else { return }
         clock.compare(as: node.number, among: replica.overview.current.membership.voters.map(\.number))
     }
 
@@ -44,7 +40,6 @@ final class ClockWatch: NodePart {
     func askIfUnknown() { if clock.standing == .unknown { ask() } }
 
     private func ask() {
-        guard isInUse else { return }
         let question = ClusterMessage.clockQuestion(asked: clock.monotonic()).frame()
         for member in replica.overview.current.membership.members where member != node {
             replica.send(question, to: member, over: .control)

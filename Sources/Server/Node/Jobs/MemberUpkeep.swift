@@ -24,7 +24,7 @@ struct MemberUpkeep: NodePart {
         while await sleepUntilNext(.milliseconds(100 * step)) {
             ticks += step
             await membershipManager.tick()
-            await upgrade.tick()
+            upgrade.tick()
             // Every time, because readiness depends on how long trouble lasts.
             let isHeir = backend.isHeir
             if let serviceManager { backend.report(to: serviceManager) }

@@ -24,7 +24,7 @@ extension StreamProducer {
                 // without a leader only the log's refusal can say that nothing was taken.
                 core.shard.count == 1 && coordinator.clock.standing != .unknown && coordinator.leadership != nil
                     && hasStart()
-            }, ids: TransactionIDGenerator(coordinator.clock), clusterVersion: { coordinator.clusterVersion },
+            }, ids: TransactionIDGenerator(coordinator.clock),
             logger: coordinator.logger)
     }
 }

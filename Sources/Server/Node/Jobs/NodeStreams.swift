@@ -29,7 +29,7 @@ final class NodeStreams: Service {
         worker = try StreamWorker(
             configuration,
             sink: LedgerSink(coordinator: coordinator, ownTopics: Set(configuration.sources.map(\.name))),
-            sealer: sealer, blindIndex: blindIndex, clusterVersion: { coordinator.clusterVersion },
+            sealer: sealer, blindIndex: blindIndex,
             clock: { coordinator.clock.now }, shard: { core.agreedShard }, intake: { coordinator.intake },
             watch: coordinator.intakeWatch,
             logger: logger)

@@ -16,7 +16,7 @@ extension NodeCore {
     var agreedShard: ClusterShard? {
         let votes = coordinator.known(\.shards)
         let isVoting = configuration.shard != .whole || votes != ShardVotes()
-        return isVoting && coordinator.clusterVersion >= ShardVote.kind.since ? votes.elected : configuration.shard
+        return isVoting ? votes.elected : configuration.shard
     }
 }
 
@@ -48,7 +48,7 @@ final class ShardWatch: NodePart {
         let vote = ShardVote(node: node.number, shard: configuration.shard)
         await repeating("this node's shard can't be stored") {
             let members = coordinator.members
-            guard coordinator.clusterVersion >= ShardVote.kind.since, members.contains(vote.node),
+            guard coordinator.isFounded, members.contains(vote.node),
                 coordinator.known(\.shards).needs(vote, among: members)
             else { return }
             try await coordinator.change(vote)

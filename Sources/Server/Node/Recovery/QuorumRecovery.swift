@@ -157,6 +157,9 @@ public struct QuorumRecovery: Sendable {
     }
 
     private func makePlan(_ log: RaftLog, _ recovered: RecoveredLog) throws -> Plan {
+        if try directory?.needsConversion(log, clusterID: clusterID) == true {
+            throw QuorumRecoveryError.tables("\(NodeFault.recoveryBeforeConversion)")
+        }
         try checkTables(against: recovered)
         var voters: [NodeID]?
         if let place = recovered.outlines.lastIndex(where: { $0.kind == .membership }) {

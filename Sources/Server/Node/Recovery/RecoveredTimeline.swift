@@ -66,6 +66,9 @@ struct RecoveredTimeline: Codable {
             let membership = found.outlines.last?.membership
         else { return }
 
+        guard try !directory.needsConversion(log, clusterID: identity.clusterID) else {
+            throw NodeFault.recoveryBeforeConversion
+        }
         let fold = try StateRecovery(configuration, end: end).newestFold(founding: identity.founding)
         if fold.index < LogIndex(base) {
             try NodeCore.check(found, against: fold.index, logger)

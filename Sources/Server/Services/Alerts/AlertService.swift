@@ -136,8 +136,6 @@ public final class AlertService: LedgerService {
     public func review(
         _ id: TransactionID, _ request: ReviewRequest, author: Author
     ) async throws(BackendError) -> ReviewAnswer {
-        let faults = faults(of: request)
-        guard faults.isEmpty else { throw .invalid(faults) }
         let made = try await commit([proposed(request, of: id, author: author)], by: author)
         func answered(_ standing: AlertStanding, _ label: LabelOutcome?, repeated: Bool) -> ReviewAnswer {
             ReviewAnswer(
@@ -161,18 +159,9 @@ public final class AlertService: LedgerService {
     public func review(
         _ reviews: [(id: TransactionID, request: ReviewRequest)], author: Author
     ) async throws(BackendError) -> [ReviewResult] {
-        var results = reviews.map { id, request in
-            ReviewResult(
-                transactionID: "\(id)", status: .invalid,
-                errors: faults(of: request).map { InputFault(field: $0.field, detail: $0.reason) })
-        }
-        let valid = reviews.indices.filter { results[$0].errors == [] }
-        guard !valid.isEmpty else { return results }
-        let outcomes = try await commit(
-            valid.map { proposed(reviews[$0].request, of: reviews[$0].id, author: author) }, by: author
-        ).outcome
-        for (place, outcome) in zip(valid, outcomes) { results[place] = ReviewResult(reviews[place].id, outcome) }
-        return results
+        guard !reviews.isEmpty else { return [] }
+        let made = try await commit(reviews.map { proposed($0.request, of: $0.id, author: author) }, by: author)
+        return zip(reviews, made.outcome).map { ReviewResult($0.id, $1) }
     }
 
     /// Assigns the open alert with the highest score to the author. Nil if no alert is open.
@@ -190,13 +179,12 @@ public final class AlertService: LedgerService {
         }
         if let first = author.first { return try await assigned(first.map(Self.reviews)) }
         let deadline = coordinator.requestDeadline
-        let hasCases = try await coordinator.currentVersion() >= ClusterVersion.v0_3
         var conflicts = 0
         while ContinuousClock.now < deadline, !Task.isCancelled {
             let floor = try await coordinator.freshness(.linearizable, deadline: deadline)
             let open = try await coordinator.relaying {
                 try await store.openAlerts(
-                    assignedBy: number, to: assignee, decision: decision, limit: 32, sparingCases: hasCases,
+                    assignedBy: number, to: assignee, decision: decision, limit: 32, sparingCases: true,
                     atLeast: floor, deadline: deadline)
             }
             guard !open.isEmpty else { return nil }
@@ -281,18 +269,6 @@ public final class AlertService: LedgerService {
 
     private static func reviews(_ answer: ProposalOutcome) -> [ReviewOutcome]? {
         if case .reviews(let outcomes) = answer { outcomes } else { nil }
-    }
-
-    /// What a node of version 0.1 can't read, while there may be one.
-    private func faults(of request: ReviewRequest) -> [InvalidField] {
-        var tooLong = [
-            InvalidField.tooLong("note", request.note ?? "", ReviewNote.maximumLength, in: clusterVersion)
-        ]
-        if case .assign(let assignee?) = request.action {
-            tooLong.append(
-                InvalidField.tooLong("assignee", assignee, ProposedReview.maximumAssigneeLength, in: clusterVersion))
-        }
-        return tooLong.compactMap { $0 }
     }
 
     private func view(_ stored: StoredReview) throws(BackendError) -> AlertReview {

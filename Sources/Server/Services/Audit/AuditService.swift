@@ -31,10 +31,8 @@ public struct AuditService: LedgerService {
         var options = AuditRecorder.Options(node: coordinator.node.number)
         (options.path, options.recordsReads) = (path, recordsReads)
         return AuditRecorder(options, blindIndex: blindIndex, logger: coordinator.logger) { batch in
-            guard clusterVersion >= .v0_2 else { return false }
-            return
-                (try? await coordinator.commit(
-                    .audit(batch), by: "", deadlineMilliseconds: Self.auditDeadlineMilliseconds)) != nil
+            (try? await coordinator.commit(
+                .audit(batch), by: "", deadlineMilliseconds: Self.auditDeadlineMilliseconds)) != nil
         }
     }
 

@@ -34,8 +34,6 @@ public struct BackupService: LedgerService {
 
     /// Lets a restored cluster use its webhooks and topics.
     public func resume(author: Author) async throws(BackendError) -> ResumeReceipt {
-        // No such cluster was restored.
-        guard try await coordinator.control().clusterVersion >= .v0_2 else { return ResumeReceipt(changed: false) }
         let made = try await coordinator.change(ChangeList([BackupNote.resumed]), by: author)
         return ResumeReceipt(changed: made.outcome.effect == .changed)
     }

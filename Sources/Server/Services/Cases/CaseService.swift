@@ -199,7 +199,6 @@ public struct CaseService: LedgerService {
     }
 
     private func storedPage(_ query: PageQuery<CaseFilter, CaseCursor>) async throws(BackendError) -> StoredCasePage {
-        try await coordinator.require(.v0_3, for: "cases")
         var filter = query.filter
         filter.alerts.userKeys = query.userID.map { blindIndex.keys(of: $0, in: .user) } ?? []
         return try await coordinator.query(query.consistency) {
@@ -210,7 +209,6 @@ public struct CaseService: LedgerService {
     private func storedDetail(
         _ id: TransactionID, limit: Int, _ consistency: ReadConsistency
     ) async throws(BackendError) -> StoredCaseDetail {
-        try await coordinator.require(.v0_3, for: "cases")
         let found = try await coordinator.query(consistency) {
             try await $0.caseDetail(id, limit: limit, atLeast: $1, deadline: $2)
         }

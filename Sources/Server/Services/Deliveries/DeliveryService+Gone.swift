@@ -7,8 +7,7 @@ extension DeliveryService {
     /// it at the same moment.
     public func disableWebhook(_ name: String, goneFrom url: String) async throws(BackendError) {
         guard let webhook = try await state().webhooks[name], webhook.isEnabled, webhook.url == url else { return }
-        let unchanged: Precondition? =
-            coordinator.clusterVersion < .v0_2 ? nil : Precondition(match: .these([webhook.version]))
+        let unchanged = Precondition(match: .these([webhook.version]))
         _ = try await putWebhook(name, url: url, secret: nil, isEnabled: false, if: unchanged, author: "receiver:410")
     }
 }

@@ -130,11 +130,8 @@ public struct DeliveryService: LedgerService {
         _ name: String, url: String, secret: [UInt8]?, nextSecret: [UInt8]? = nil, isEnabled: Bool,
         subscription: SubscriptionChange? = nil, if precondition: Precondition? = nil, author: Author
     ) async throws(BackendError) -> WebhookReceipt {
-        if nextSecret != nil { try await coordinator.require(.v0_2, for: "second secrets of webhooks") }
-        if subscription?.format != nil { try await coordinator.require(.v0_4, for: "formats of webhooks") }
         var secret = secret
         if let subscription {
-            try await coordinator.require(.v0_3, for: "events and filters of webhooks")
             // A kind that is added must start after everything that was acknowledged.
             let before = try await coordinator.control().deliveries.webhooks[name]?.subscription
             let format = subscription.format ?? before?.format ?? .json

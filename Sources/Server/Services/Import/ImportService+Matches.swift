@@ -36,7 +36,6 @@ public struct ImportCandidate: Sendable, Equatable {
 extension ImportService {
     /// Takes one query, and a second one if some rows are found only by their references, or bring a new one.
     public func matches(of rows: [ImportCandidate]) async throws(BackendError) -> ImportMatches {
-        try await coordinator.require(.v0_3, for: "searches for the rows of an import")
         let references: [IdempotencyKey?] = rows.map { row in
             row.reference.map { IdempotencyKey(reference: $0, blindIndex) }
         }

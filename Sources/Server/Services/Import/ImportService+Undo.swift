@@ -6,11 +6,9 @@ import LedgerStore
 
 /// The list of imports, and the request to undo one. `ImportDeletionJob` and `ProfileRebuildJob` do the work.
 extension ImportService {
-    /// The name under which a batch is stored; nil before version 0.4. Throws during an undo, because the batch's
+    /// The name under which a batch is stored. Throws during an undo, because the batch's
     /// payments might pass for duplicates of some that are about to be deleted.
-    func admit(_ name: String?, by author: Author) async throws(BackendError) -> String? {
-        if name != nil { try await coordinator.require(.v0_4, for: "names of imports") }
-        guard try await coordinator.currentVersion() >= .v0_4 else { return nil }
+    func admit(_ name: String?, by author: Author) async throws(BackendError) -> String {
         if author.first == nil, try await coordinator.control().importUndo != nil {
             throw .conflict(code: .undoUnderWay, detail: "nothing of this batch was imported")
         }
@@ -19,7 +17,6 @@ extension ImportService {
 
     /// - Parameter cursor: the last entry of the last import on the page before.
     public func imports(before cursor: UInt64?, limit: Int) async throws(BackendError) -> ImportCollection {
-        try await coordinator.require(.v0_4, for: "lists of imports")
         // First the state, so that a finished undo comes with the list after it.
         let state = try await coordinator.control()
         let found = try await coordinator.query(.linearizable) {
@@ -38,7 +35,6 @@ extension ImportService {
     }
 
     private func summary(ofImport name: String, through: UInt64?) async throws(BackendError) -> ImportSummary {
-        try await coordinator.require(.v0_4, for: "lists of imports")
         guard ImportName.isValid(name) else { throw .notFound(what: "import with this name") }
         let held = try await coordinator.control().privacy.heldUsers
         let found = try await coordinator.query(.linearizable) {

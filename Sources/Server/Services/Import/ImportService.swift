@@ -20,17 +20,11 @@ public struct ImportService: LedgerService {
     public func importBatch(
         _ payments: [SubmittedTransaction], labels: [ImportedLabel<ProposedLabel>], name: String? = nil, author: Author
     ) async throws(BackendError) -> ImportReceipt {
-        try await coordinator.require(.v0_2, for: "imports")
-        try await coordinator.check(payments)
         let courses = payments.map(\.importedCourse)
-        if courses.contains(where: { $0 != .wentThrough }) {
-            try await coordinator.require(.v0_4, for: "imports of stopped or waiting payments")
-        }
-        var name = try await admit(name, by: author)
-        let version = clusterVersion
+        var name: String? = try await admit(name, by: author)
         var records = payments.map { payment in
             guard let id = payment.id else { preconditionFailure("an imported payment has an id") }
-            return payment.sealed(as: id, in: version, sealer, blindIndex)
+            return payment.sealed(as: id, sealer, blindIndex)
         }
         func commit() async throws(BackendError) -> (UInt64, ImportOutcome) {
             let made = try await coordinator.commit(
@@ -43,7 +37,7 @@ public struct ImportService: LedgerService {
         }
         var (index, outcome) = try await commit()
         var resending: Resending?
-        if !outcome.reused.isEmpty, version >= .v0_4 { resending = try await coordinator.compare(payments, records) }
+        if !outcome.reused.isEmpty { resending = try await coordinator.compare(payments, records) }
         if !outcome.reused.isEmpty, Self.isConsistent(resending?.records ?? records) {
             if let resending, resending.records != records {
                 records = resending.records

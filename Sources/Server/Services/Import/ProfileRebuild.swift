@@ -35,6 +35,8 @@ final class ProfileRebuild: @unchecked Sendable {
     /// The customers who were erased since then. The replay may have seen their payments, and kept their marks.
     private var erasedMeanwhile: [UInt64] = []
     private var lastErasure: UInt64
+    /// The counters of that state, until the replay has their numbers.
+    private var countersAtStart: Counters?
 
     /// - Parameter state: the node's PostgreSQL must have its entries.
     init(_ coordinator: Coordinator, beginningAt state: LedgerState, isWanted: @escaping @Sendable () -> Bool) {
@@ -42,8 +44,9 @@ final class ProfileRebuild: @unchecked Sendable {
         self.isWanted = isWanted
         start = state.applied
         lastErasure = state.privacy.erasureCount
+        countersAtStart = state.profiles.counters.withoutRecords
         replay = LedgerHistoryReplay(
-            configuration: coordinator.capacitiesForReplay, in: coordinator.storageForReplay(givesWay: false),
+            in: coordinator.storageForReplay(givesWay: false),
             sealer: coordinator.sealer, merchantNames: coordinator.blindIndex)
         replay.expect(state.privacy.erasures)
     }
@@ -69,6 +72,8 @@ final class ProfileRebuild: @unchecked Sendable {
         comparison.prepare(&replay.profiles)
         try withHistory { history in
             history.extend(through: last)
+            if let countersAtStart { try replay.useNumbers(of: countersAtStart, at: start, history) }
+            countersAtStart = nil
             var count = 0
             try history.read(after: reached, through: last) { item in
                 // The history fetches whole entries, so none of its errors comes in the middle of one.
@@ -135,13 +140,7 @@ final class ProfileRebuild: @unchecked Sendable {
 
     private func apply(_ item: LedgerHistoryItem, of history: LedgerHistory) throws {
         isSound = false
-        try replay.take(item, of: history) { moment, replay in
-            if let terms = replay.registry.alertTerms(at: moment.transaction.acceptedAtMicroseconds) {
-                judge.charge(&budgets, terms, for: moment, replay.registry)
-            }
-            return moment.transaction.ruling
-        }
-        if case .change = item, replay.registry.alertLimit == nil { budgets = AlertBudgets() }
+        try replay.take(item, of: history, charging: &budgets, by: judge)
         if case .transaction = item { payments += 1 }
         isSound = true
     }

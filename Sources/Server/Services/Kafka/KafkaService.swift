@@ -60,11 +60,11 @@ public struct KafkaService: LedgerService {
     /// Sets the offset at which the ledger continues in a partition, after an operator has replaced the stream. Records
     /// in between are skipped or read again.
     ///
-    /// - Parameter onlyIfUnknown: a partition that has an offset keeps it. From version 0.3 on.
+    /// - Parameter onlyIfUnknown: a partition that has an offset keeps it.
     public func changeStream(
         _ change: StreamChange, onlyIfUnknown: Bool = false, author: Author
     ) async throws(BackendError) -> StreamChangeReceipt {
-        let condition = onlyIfUnknown && clusterVersion >= .v0_3 ? Precondition(noneMatch: .any) : nil
+        let condition = onlyIfUnknown ? Precondition(noneMatch: .any) : nil
         let made = try await coordinator.change(change, if: condition, by: author)
         coordinator.logger.notice(
             "a partition's offset is set", metadata: ["partition": "\(change.partition)", "author": "\(author.name)"])

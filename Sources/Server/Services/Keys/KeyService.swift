@@ -36,10 +36,6 @@ public struct KeyService: LedgerService {
 
     /// Throws `conflict` unless every member has reported the key.
     public func activate(_ key: KeyID, author: Author) async throws(BackendError) -> SettingReceipt {
-        // A leader of version 0.2 would begin to reseal.
-        if clusterVersion < .v0_3, key == sealer.keyID, try await coordinator.control().rotation == nil {
-            return SettingReceipt(changed: false, logIndex: coordinator.foldedIndex.rawValue)
-        }
         let change = KeyChange.activate(key, indexKey: sealer.ring.indexKeyID, earlierKeys: [sealer.keyID])
         let made = try await coordinator.change(change, by: author)
         guard made.outcome != .keyMissing else {

@@ -17,17 +17,7 @@ public struct LabelService: LedgerService {
     public func label(_ labels: [ProposedLabel], by author: Author) async throws(BackendError) -> Committed<
         [LabelOutcome]
     > {
-        if labels.contains(where: { $0.verdict == nil }) {
-            try await coordinator.require(.v0_3, for: "withdrawals of labels")
-        }
-        let version = clusterVersion
-        let tooLong = labels.lazy.compactMap {
-            InvalidField.tooLong("source", $0.source, ProposedLabel.maximumSourceLength, in: version)
-        }
-        if let field = tooLong.first { throw .invalid([field]) }
-        let now = coordinator.clock.now
-        // A leader of version 0.2 does not date labels.
-        var labels = labels.map { version >= .v0_3 ? $0 : $0.dated(now) }
+        var labels = labels
         if let request = coordinator.number(of: author) {
             // The answer is kept with the entry that closes the alerts, and the leader may fall before that one.
             let first = UInt64(truncatingIfNeeded: request.value) ^ (request.fingerprint ?? 0)

@@ -23,10 +23,9 @@ extension ListService {
         return summaries
     }
 
-    /// What an erasure needs besides the keys of the customer's payments. Version 0.3 has no room for them.
+    /// What an erasure needs besides the keys of the customer's payments.
     func furtherKeys(ofUser id: String) async throws(BackendError) -> [UInt64] {
         let registry = try await coordinator.registry.current().registry
-        guard registry.version >= .v0_4 else { return [] }
         return try await payeeKeys(ofUser: id, registry) + textKeys(ofUser: id, registry)
     }
 

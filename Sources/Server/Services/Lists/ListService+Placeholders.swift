@@ -9,9 +9,8 @@ extension ListService {
     private static let advice = "is a placeholder, which counts as absent; a rule finds such payments with not known(…)"
 
     func refusePlaceholders(among entries: [String], _ kind: ListKind) throws(BackendError) {
-        guard kind == .user || kind == .device, let placeholders = coordinator.intake.removedPlaceholders else {
-            return
-        }
+        guard kind == .user || kind == .device else { return }
+        let placeholders = coordinator.intake.placeholders
         let found = entries.filter { placeholders.contains($0.inNormalForm, in: kind == .user ? .userID : .deviceID) }
         guard !found.isEmpty else { return }
         throw .invalid(found.prefix(32).map { InvalidField(field: "entries", reason: "\"\($0)\" \(Self.advice)") })
@@ -27,7 +26,7 @@ extension ListService {
             entries = added
         default: return nil
         }
-        let covered = coordinator.intake.removedPlaceholders?.coveredIndexes(among: entries.map(\.inNormalForm)) ?? []
+        let covered = coordinator.intake.placeholders.coveredIndexes(among: entries.map(\.inNormalForm))
         guard !covered.isEmpty else { return nil }
         return covered.map {
             RuleWarning(line: $0 + 1, column: nil, detail: "the ip \"\(entries[$0])\" \(Self.advice)")
@@ -35,7 +34,7 @@ extension ListService {
     }
 
     func refusePlaceholder(_ value: String, _ kind: BlockKind) throws(BackendError) {
-        guard let placeholders = coordinator.intake.removedPlaceholders else { return }
+        let placeholders = coordinator.intake.placeholders
         let isPlaceholder =
             switch kind {
             case .user: placeholders.contains(value, in: .userID)

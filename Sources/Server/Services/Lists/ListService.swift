@@ -71,8 +71,6 @@ public struct ListService: LedgerService {
     func values(_ entries: [String], _ kind: ListKind) throws(BackendError) -> [ListedValue] {
         var values: [ListedValue] = []
         var faults: [InvalidField] = []
-        // Until an upgrade is finished, payments have their names as they were sent.
-        let needsEntriesAsSent = clusterVersion < .v0_2 && [.user, .merchant, .device].contains(kind)
         values.reserveCapacity(entries.count)
         for entry in entries {
             do throws(InvalidField) {
@@ -85,7 +83,6 @@ public struct ListService: LedgerService {
                     break
                 }
                 values.append(value(form, kind))
-                if needsEntriesAsSent, !form.utf8.elementsEqual(entry.utf8) { values.append(value(entry, kind)) }
             } catch {
                 faults.append(error)
                 if faults.count == 32 { break }
@@ -106,9 +103,7 @@ public struct ListService: LedgerService {
 
     /// As the log stores them.
     func details(reason: String?, until: Int64?) -> ListEntryDetails {
-        // A cluster that keeps to version 0.1 has no ends.
-        let isGiven = until != ListEntryDetails.never || clusterVersion >= .v0_2
-        var details = ListEntryDetails(until: isGiven ? until : nil)
+        var details = ListEntryDetails(until: until)
         if let reason {
             let key = blindIndex.index(reason, in: .content)
             details.reason = SealedText(key: key, sealed: seal(reason, key))
@@ -198,8 +193,7 @@ public struct ListService: LedgerService {
     /// The entries that a list of texts keeps for this one.
     private func texts(of text: String, _ kind: ListKind) throws(InvalidField) -> [String] {
         do throws(UnmatchableEntry) {
-            // Before version 0.4 a look-up tries only the spelling that the payment has.
-            return try kind.entries(for: text, decodesDomains: clusterVersion >= .v0_4, blindIndex.field)
+            return try kind.entries(for: text, blindIndex.field)
         } catch {
             throw InvalidField(field: "entries", reason: "\"\(RuleNames.excerpt(text))\" \(error.reason)")
         }

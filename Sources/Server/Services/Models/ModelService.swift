@@ -44,8 +44,7 @@ public struct ModelService: LedgerService {
             return "the first training needs \(needed) known frauds; this node can't count them now"
         }
         if frauds < needed { return "\(frauds) known frauds; the first training needs \(needed)" }
-        let state = clusterVersion >= .v0_3 ? "the first step is due" : "steps show here once the upgrade is finished"
-        return "at least \(needed) known frauds; \(state)"
+        return "at least \(needed) known frauds; the first step is due"
     }
 
     public func modelArtifact(

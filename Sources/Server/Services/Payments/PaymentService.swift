@@ -75,11 +75,7 @@ public struct PaymentService: LedgerService {
     public func report(
         _ reports: [OutcomeReport], by author: Author
     ) async throws(BackendError) -> Committed<[ReportResult]> {
-        try await coordinator.require(.v0_3, for: "outcomes")
         let reports = reports.map(coordinator.prepared)
-        if reports.contains(where: \.hasDetails) {
-            try await coordinator.require(.v0_4, for: "outcomes with a provider_reference or fields")
-        }
         return try await coordinator.commit(.outcomes(reports), by: author).map {
             if case .outcomes(let results) = $0, results.count == reports.count { results } else { nil }
         }

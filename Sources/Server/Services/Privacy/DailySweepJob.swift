@@ -19,7 +19,6 @@ struct DailySweepJob: LeaderJob {
     init(_ context: JobContext) { coordinator = context.coordinator }
 
     mutating func step() async throws -> JobStep? {
-        guard coordinator.clusterVersion >= RecordSweep.kind.since else { return nil }
         if current == nil, let turn = dueTurn { current = (turn, ShardSweep(shard: Int(turn % Self.shardCount))) }
         guard let isDone = try await current?.sweep.step(for: [], coordinator) else { return nil }
         if isDone { lastTurn = current.take()?.turn }

@@ -140,7 +140,7 @@ public struct PrivacyService: LedgerService {
         let payments = try await payments(of: keys)
         let hasProfile = try await coordinator.read { state, _ in keys.contains { state.profiles[user: $0] != nil } }
         var unread: [StreamEnd]?
-        do { if clusterVersion >= .v0_3, author.first == nil { unread = try await streamEnds() } } catch {
+        do { if author.first == nil { unread = try await streamEnds() } } catch {
             throw .unavailable(
                 reason:
                     "an erasure must cover what waits in Kafka, and the brokers do not say where that ends: \(error)",
@@ -159,9 +159,9 @@ public struct PrivacyService: LedgerService {
         return receipt
     }
 
-    /// Empty unless this is the id of a guest's payment. Version 0.3 has no room for more keys.
+    /// Empty unless this is the id of a guest's payment.
     private func guestKeys(of userID: String) async throws(BackendError) -> [UInt64] {
-        guard clusterVersion >= .v0_4, let id = TransactionID(userID),
+        guard let id = TransactionID(userID),
             let payment = try await coordinator.payments.transaction(id, consistency: .linearizable),
             payment.customer == userID
         else { return [] }

@@ -90,10 +90,8 @@ public struct RegistryService: LedgerService {
     ) async throws(BackendError) -> ChangeReceipt {
         // A repeated request may not be possible any more, such as a second step back.
         if let first = author.first { return try receipt(first, of: change) }
-        if precondition != nil { try await coordinator.require(.v0_2, for: "If-Match and If-None-Match") }
         try check(change)
         let (prepared, model) = try await prepared(change)
-        if let refusal = prepared.refusal(in: clusterVersion) { throw Self.error(refusal, of: change) }
         let proposal = Proposal.change(author: author.name, prepared, if: precondition)
         return try receipt(try await coordinator.commit(proposal, by: author, memo: model.encoded), of: change)
     }
@@ -116,20 +114,14 @@ public struct RegistryService: LedgerService {
         }
     }
 
-    /// Refuses entries of lists that have ended, and those that a node of version 0.1 can't read, while there may be one.
+    /// Refuses entries of lists that have ended.
     private func check(_ change: DetectionChange) throws(BackendError) {
         switch change {
-        case .putList(_, _, _, let entries, _, let until), .addToList(_, let entries, _, let until):
+        case .putList(_, _, _, _, _, let until), .addToList(_, _, _, let until):
             let now = coordinator.clock.now
             if let until, until <= now {
                 throw .invalid([InvalidField(field: "until", reason: "must be later than now, \(RFC3339.text(now))")])
             }
-            let version = clusterVersion
-            guard version < .v0_2 else { return }
-            let tooLong = entries.lazy.compactMap {
-                InvalidField.tooLong("entries", $0, ListedValue.maximumLength, in: version)
-            }
-            if let field = tooLong.first { throw .invalid([field]) }
         default: break
         }
     }
@@ -145,7 +137,6 @@ public struct RegistryService: LedgerService {
             return (.putRules(text: text, comment: comment, restores: nil, expecting: expecting), nil)
         case .putRates(let rates): return (.putRates(rates), nil)
         case .changePlaceholders(let change):
-            try await coordinator.require(.v0_4, for: "changes of placeholders")
             return (.changePlaceholders(change), nil)
         case .rollBackRules(let version): return (try await coordinator.rules.rollBack(to: version), nil)
         case .putList(let name, let kind, let description, let entries, let reason, let until):
@@ -174,8 +165,6 @@ public struct RegistryService: LedgerService {
             )
         case .deleteList(let name): return (.deleteList(name: name), nil)
         case .block(let kind, let value, let reason, let until):
-            try await coordinator.require(.v0_3, for: "blocks")
-            if kind.needsVersion0_4 { try await coordinator.require(.v0_4, for: "blocks of payees and networks") }
             try await lists.checkKnown(kind)
             let details = lists.details(reason: reason, until: until)
             return (.addToList(name: kind.list, values: [try lists.blockedValue(value, kind)], details: details), nil)

@@ -25,7 +25,6 @@ public struct ReportService: LedgerService {
 
     /// It has all that was acknowledged before. Throws `unavailable` while this node is still counting.
     public func report(_ query: ReportQuery) async throws(BackendError) -> MonthlyReport {
-        try await coordinator.require(.v0_4, for: "monthly reports")
         let deadline = coordinator.requestDeadline
         let floor = try await coordinator.freshness(.linearizable, deadline: deadline)
         // Only the own node can be asked to count at once, so this read is never relayed.

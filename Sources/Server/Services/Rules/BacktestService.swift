@@ -183,7 +183,7 @@ public final class BacktestService: LedgerService {
         }
         let today = try history.registry()
         var replay = LedgerHistoryReplay(
-            configuration: coordinator.capacitiesForReplay, in: coordinator.storageForReplay(), sealer: sealer,
+            in: coordinator.storageForReplay(), sealer: sealer,
             merchantNames: blindIndex, trial: rules,
             today: today.valueLists)
         replay.expect(erasures)
@@ -196,6 +196,7 @@ public final class BacktestService: LedgerService {
         let inQuestion = try rules.map { try BacktestedRule.all(in: $0, against: today.program) }
         var effects = BacktestEffects(candidate: rules, rules: inQuestion ?? [])
         var processed: UInt64 = 0
+        var decidedOtherwise = 0
         let range = (request.fromMicroseconds ?? .min)..<(request.toMicroseconds ?? .max)
         try history.read { item in
             try replay.take(item, of: history) { moment, replay in
@@ -208,9 +209,10 @@ public final class BacktestService: LedgerService {
                 let terms = replay.registry.alertTerms(at: time)
                 guard range.contains(time) else {
                     // What a budget chooses depends on the payments before.
-                    if terms != nil { judgeOfTheTime.charge(&budgets, terms, for: moment, replay.registry) }
+                    judgeOfTheTime.charge(&budgets, for: moment, replay.registry)
                     return moment.transaction.ruling
                 }
+                if !replay.registry.version.isSupported { decidedOtherwise += 1 }
                 judge.adopt(replay.registry)
                 judge.stage(moment.event, moment.observation, history: moment.history)
                 let assessment = judge.judgeStaged(&budgets, terms, mode: moment.transaction.ruling.mode)[0].assessment
@@ -236,7 +238,13 @@ public final class BacktestService: LedgerService {
         try note(processed)
         try effects.settle(labels: history.latestVerdicts(of:))
         var report = BacktestStatus.Report(backtest.report)
-        report.notTried = gaps?.sentences ?? []
+        var notTried = gaps?.sentences ?? []
+        if decidedOtherwise > 0 {
+            notTried.append(
+                "For \(decidedOtherwise) of \(report.payments) payments an earlier version of Redoubt decided with other "
+                    + "computations, so their differences count as changes too.")
+        }
+        report.notTried = notTried
         return (report, effects)
     }
 

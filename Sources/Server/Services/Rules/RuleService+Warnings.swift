@@ -45,12 +45,12 @@ extension RuleService {
     }
 
     private static func text(version: UInt64, _ registry: DetectionRegistry) -> String? {
-        guard version > 0 else { return RuleProgram.standard(in: registry.version).text }
+        guard version > 0 else { return RuleProgram.standard.text }
         return registry.rules.last { $0.number == version }?.text
     }
 
     private func examine(_ text: String) -> RuleProgram? {
-        try? RuleProgram(yaml: text, warns: true, placeholders: coordinator.intake.removedPlaceholders)
+        try? RuleProgram(yaml: text, warns: true, placeholders: coordinator.intake.placeholders)
     }
 
     private func warnings(of program: RuleProgram, _ registry: DetectionRegistry) -> [RuleWarning] {

@@ -17,7 +17,7 @@ public struct RuleService: LedgerService {
         guard var found else { throw .notFound(what: "rules version \(version ?? 0)") }
         found.warnings = found.rules.flatMap(warnings(inStored:))
         if found.active {
-            found.hits = try await coordinator.read { state, judge in Self.listed(state.hitsByRule ?? judge.hits) }
+            found.hits = try await coordinator.read { state, _ in Self.listed(state.hitsByRule) }
         }
         return found
     }
@@ -50,7 +50,7 @@ public struct RuleService: LedgerService {
         let (registry, changes) = try await coordinator.registry.current(consistency)
         let shipped = RuleVersion(
             version: 0, active: registry.activeRules == 0, author: "redoubt", comment: "the set that the program ships",
-            createdAt: nil, logIndex: nil, restores: nil, rules: RuleProgram.standard(in: registry.version).text)
+            createdAt: nil, logIndex: nil, restores: nil, rules: RuleProgram.standard.text)
         return registry.rules.reversed().map { version in
             RuleVersion(
                 version: version.number, active: version.number == registry.activeRules, author: version.mark.author,

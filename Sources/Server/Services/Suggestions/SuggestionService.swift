@@ -31,7 +31,6 @@ public final class SuggestionService: LedgerService {
     public func startSuggestions(from: Int64?, to: Int64?) async throws(BackendError) -> SuggestionStatus {
         try coordinator.checkReads()
         try coordinator.checkTables()
-        try await coordinator.require(.v0_3, for: "suggestions of rules")
         let text = try await coordinator.rules.rules(version: nil).rules ?? ""
         let rules = try RuleService.program(text, isStored: true)
         let period = (from ?? 0)..<max(from ?? 0, to ?? RFC3339.maxMicroseconds)
@@ -98,7 +97,7 @@ public final class SuggestionService: LedgerService {
             total = max(1, extent.payments)
             defer { (passes, done) = (passes + 1, 0) }
             var replay = LedgerHistoryReplay(
-                configuration: coordinator.capacitiesForReplay, in: coordinator.storageForReplay(), sealer: sealer,
+                in: coordinator.storageForReplay(), sealer: sealer,
                 trial: program,
                 today: try history.registry().valueLists)
             replay.expect(erasures)

@@ -41,7 +41,7 @@ struct StateSaver {
         if state.records.pendingWrite == nil { paceCompactions(of: state) }
         if isUrgent || isCheckpointWanted || state.records.isHalfFull { state.records.pendingWrite?.hurry() }
         guard isIdle else {
-            // A checkpoint of version 0.3 takes many seconds, and the upgrade fills the cache at once.
+            // The cache may fill while a checkpoint is written.
             if state.records.isFull { sealIfPossible(&state) }
             return false
         }
@@ -52,7 +52,10 @@ struct StateSaver {
         let seals = state.records.hasStorage
         guard state.pendingCount == 0 || !seals else { return false }
         let isUrgent = exchange(&isCheckpointWanted, with: false) || isUrgent
-        if schedule.isDue(at: state.applied, newestBytes: writer.newestBytes, isUrgent: isUrgent) {
+        // A state that is not current lacks parts which the previous version would need after a way back.
+        if state.control.isCurrent,
+            schedule.isDue(at: state.applied, newestBytes: writer.newestBytes, isUrgent: isUrgent)
+        {
             if seals { state.records.seal(share: isUrgent ? .unlimited : share) }
             return true
         }

@@ -14,8 +14,8 @@ extension Coordinator {
         let lookUp = options.ipLookUp
         return known {
             Intake(
-                placeholders: $0.registry.placeholders, removesPlaceholders: $0.clusterVersion >= .v0_4,
-                declared: $0.registry.program.fields, lookUp: $0.clusterVersion >= .v0_4 ? lookUp : nil)
+                placeholders: $0.registry.placeholders,
+                declared: $0.registry.program.fields, lookUp: lookUp)
         }
     }
 
@@ -24,7 +24,7 @@ extension Coordinator {
     {
         if purpose != .live { try await folded(.linearizable, deadline: requestDeadline) }
         // Other payments do not wait for the fold, which on a new node takes as long as its snapshot.
-        if clusterVersion < .v0_4, payments.contains(where: dependsOnVersion) { try await waitForFounding() }
+        if !isFounded, payments.contains(where: \.hasStandardPlaceholder) { try await waitForFounding() }
         let intake = intake
         for index in payments.indices {
             let removed = intake.prepare(&payments[index])
@@ -51,20 +51,12 @@ extension Coordinator {
             providerReference: details.transaction.providerReference, fields: details.transaction.fields)
     }
 
-    /// Whether version 0.4 changes the payment. A node that has just started may not have folded that version yet.
-    private func dependsOnVersion(_ payment: SubmittedTransaction) -> Bool {
-        options.ipLookUp != nil && payment.transaction.ip != nil || payment.hasStandardPlaceholder
-    }
-
-    /// A new cluster gets its version, and with it its placeholders, a moment after all its members have started.
+    /// A new cluster gets its placeholders with its first entry.
     private func waitForFounding() async throws(BackendError) {
         let deadline = requestDeadline
-        while try await currentVersion() == .v0_1, replica.isLogNewer(than: .v0_3) {
+        while try await currentVersion() == .initial {
             guard ContinuousClock.now < deadline, !Task.isCancelled else {
-                throw .unavailable(
-                    reason:
-                        "a new cluster takes payments with placeholders or IP look-ups once all its members have started",
-                    retryAfterSeconds: 1)
+                throw .unavailable(reason: "the cluster is not founded yet", retryAfterSeconds: 1)
             }
             try? await Task.sleep(for: .milliseconds(20))
         }

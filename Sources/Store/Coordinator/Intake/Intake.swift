@@ -1,4 +1,4 @@
-public import Basics
+import Basics
 public import Detection
 public import Ledger
 public import Security
@@ -9,7 +9,7 @@ public import Security
 /// the payment, where rules read them as unknown: trying a rule must not change what is stored.
 ///
 /// The placeholders and the IP databases may change between a payment and its repetition. The fingerprint therefore covers
-/// the payment as it came, as it did before version 0.4, and only the body is changed.
+/// the payment as it came, and only the body is changed.
 public struct Intake: Sendable {
     public typealias IPLookUp = @Sendable (_ address: String) -> IPFacts
 
@@ -17,28 +17,23 @@ public struct Intake: Sendable {
     public static let standard = Intake(placeholders: .standard)
 
     public let placeholders: Placeholders
-    private let removesPlaceholders: Bool
     private let declared: [DeclaredField]
     private let lookUp: IPLookUp?
 
     public init(
-        placeholders: Placeholders, removesPlaceholders: Bool = true, declared: [DeclaredField] = [],
+        placeholders: Placeholders, declared: [DeclaredField] = [],
         lookUp: IPLookUp? = nil
     ) {
         self.lookUp = lookUp
         self.placeholders = placeholders
-        self.removesPlaceholders = removesPlaceholders
         self.declared = declared
     }
-
-    /// The values that no new payment has. Nil until the upgrade to version 0.4 is finished.
-    public var removedPlaceholders: Placeholders? { removesPlaceholders ? placeholders : nil }
 
     /// Returns the fields that had a placeholder.
     @discardableResult
     public func prepare(_ submitted: inout SubmittedTransaction) -> [Placeholders.Field] {
         let original = submitted.transaction
-        let removed = removesPlaceholders ? submitted.transaction.remove(placeholders) : []
+        let removed = submitted.transaction.remove(placeholders)
         if addIPFacts(to: &submitted) || !removed.isEmpty { submitted.beforeIntake = original }
         let fields = submitted.transaction.fields
         guard !fields.isEmpty else { return removed }
@@ -74,12 +69,12 @@ extension SubmittedTransaction {
     /// What its fingerprint covers.
     public var original: Transaction { beforeIntake ?? transaction }
 
-    public func sealed(as id: TransactionID, in version: ClusterVersion, _ sealer: Sealer, _ blindIndex: BlindIndex)
+    public func sealed(as id: TransactionID, _ sealer: Sealer, _ blindIndex: BlindIndex)
         -> ProposedRecord
     {
         var record = ProposedRecord(
-            sealing: transaction.asRead(in: version), id: id, isOccurrenceGiven: isOccurrenceGiven, sealer, blindIndex)
-        guard let original = beforeIntake?.asRead(in: version) else { return record }
+            sealing: transaction, id: id, isOccurrenceGiven: isOccurrenceGiven, sealer, blindIndex)
+        guard let original = beforeIntake else { return record }
         let unsealed = ProposedRecord(
             original, id: id, body: TransactionBody.encode(original, blindIndex), sealed: [],
             isOccurrenceGiven: isOccurrenceGiven, blindIndex)

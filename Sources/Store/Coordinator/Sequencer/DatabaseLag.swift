@@ -38,12 +38,12 @@ struct DatabaseLag {
     /// Whether proposals with many rows must wait.
     ///
     /// - Parameter now: on the monotonic clock, in microseconds.
-    mutating func isTooLarge(at now: Int64, evenIfFrozen: Bool) -> Bool {
+    mutating func isTooLarge(at now: Int64) -> Bool {
         guard rows > maximumRows else { return false }
         let applied = database.appliedIndex
         forget(through: applied)
         guard rows > maximumRows, database.state == .ready else { return false }
         if progress?.applied != applied { progress = (applied, now) }
-        return evenIfFrozen || now - (progress?.at ?? now) < Self.frozenMicroseconds
+        return now - (progress?.at ?? now) < Self.frozenMicroseconds
     }
 }

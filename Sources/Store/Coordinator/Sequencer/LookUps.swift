@@ -62,7 +62,6 @@ package final class LookUps: Sendable {
         if let earlier = proposal.stored, earlier.deletions != deletions {
             wasVoidedByDeletion.store(true, ordering: .relaxed)
         }
-        let limitsBodies = committed.clusterVersion >= .v0_3
         database.lookUp(question) { [self] result in
             switch result {
             case .success(let answer):
@@ -70,7 +69,7 @@ package final class LookUps: Sendable {
                 answered.known = answer.duplicates
                 answered.stored = answer.payments.map { StoredPayments(known: $0, deletions: deletions) }
                 if answered.stored != nil { answered.sealingKey = nil }
-                if limitsBodies, isTooLarge(answered, naming: question.payments) {
+                if isTooLarge(answered, naming: question.payments) {
                     return proposal.reply(.refused(.tooLarge))
                 }
                 requeue(answered)

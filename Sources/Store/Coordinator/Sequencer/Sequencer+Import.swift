@@ -6,14 +6,10 @@ import Raft
 extension Sequencer {
     /// What the state was like when the look-up for an imported batch began.
     struct ImportLookUp: Sendable {
-        /// While it stays the same, no import is taken and memory forgets no id. So a deleted payment is stored again only
-        /// after a sweep.
+        /// While it stays the same, no import is taken. So a deleted payment is stored again only after a sweep.
         struct Mark: Sendable, Equatable {
             let term: Term
             let sequence: UInt64
-            let evictedThrough: LogIndex
-            /// Before version 0.3 nobody asks which payments were deleted.
-            let version: ClusterVersion
         }
 
         let mark: Mark
@@ -27,12 +23,9 @@ extension Sequencer {
     func take(_ next: QueuedProposal, _ batch: ProposedImport, term: Term) throws {
         let labels = batch.labels.map(\.label)
         let mark = ImportLookUp.Mark(
-            term: term, sequence: lastImportSequence, evictedThrough: state.evictedThrough,
-            version: state.clusterVersion)
+            term: term, sequence: lastImportSequence)
         let mayBeDeleted = state.mayBeDeleted(among: batch.records)
-        let needsIDs =
-            !mayBeDeleted.isEmpty || state.needsLookUp(ProposedGroup(records: batch.records, mayBeKnown: true))
-        let hasIDs = !needsIDs || next.known != nil && (mayBeDeleted.isEmpty || next.imported?.mark == mark)
+        let hasIDs = mayBeDeleted.isEmpty || next.known != nil && next.imported?.mark == mark
         let answer = storedPayments(labelledBy: labels, of: next)
         guard hasIDs, !answer.isMissing else {
             var next = next
@@ -42,13 +35,12 @@ extension Sequencer {
             next.imported = ImportLookUp(
                 mark: mark, mayBeDeleted: speculations.isEmpty ? mayBeDeleted : [], deletions: state.privacy.deletions,
                 waits: waits)
-            let ids = needsIDs ? Array(mayBeDeleted.union(batch.records.map(\.id))) : []
-            let keys = needsIDs ? batch.records.flatMap(\.references) : []
             return lookUp(
-                LookUp(ids: ids, keys: keys, payments: labels.map(\.id), atLeast: waits ? folded : .zero), for: next)
+                LookUp(ids: Array(mayBeDeleted), payments: labels.map(\.id), atLeast: waits ? folded : .zero), for: next
+            )
         }
         let known = next.known ?? KnownDuplicates.none
-        guard case .valid(let stored) = answer, !needsIDs || state.isCovered(by: known) else {
+        guard case .valid(let stored) = answer else {
             return next.reply(.refused(.lookUpUnavailable))
         }
         let deleted = mayBeDeleted.intersection(next.imported?.mayBeDeleted ?? []).subtracting(known.ids.keys)
@@ -56,7 +48,7 @@ extension Sequencer {
         do throws(LedgerError) {
             let before = state.completing(stored)
             let taken = try state.proposeImport(
-                batch, known: known, deleted: deleted, stored: before, nowMicroseconds: now, sealer: sealer,
+                batch, deleted: deleted, stored: before, nowMicroseconds: now, sealer: sealer,
                 judge: judge
             )
             let after = before.after(taken.command)

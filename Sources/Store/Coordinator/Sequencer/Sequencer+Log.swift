@@ -73,8 +73,7 @@ extension Sequencer {
 
     private func noteCommitted(_ command: Command, at index: LogIndex) {
         database.backgroundShare.noteDecisions(ofRequests: command.liveRequestCount)
-        // Until the index is whole, a payment in the log may be one that the databases leave out.
-        if state.control.hasWholeIndex { recentPayments.fold(command) }
+        recentPayments.fold(command)
         lag.add(rows: command.rowCount, at: index)
     }
 
@@ -151,12 +150,16 @@ extension Sequencer {
     /// Folds what is committed, as far as the cache has room.
     func catchUp() throws {
         try foldCommitted()
-        guard case .catchingUp(let term) = leadership, folded >= committed else { return }
-        // All entries of earlier leaders are committed by now, and this term has only its no-op. So the fold equals
-        // the log, and the next entry is the one that this node proposes next.
-        leadership = .leading(term)
-        notices.changed(to: term)
-        logger.info("leading", metadata: ["term": "\(term)", "folded": "\(folded)"])
+        if case .catchingUp(let term) = leadership, folded >= committed {
+            // All entries of earlier leaders are committed by now, and this term has only its no-op. So the fold equals
+            // the log, and the next entry is the one that this node proposes next.
+            leadership = .leading(term)
+            logger.info("leading", metadata: ["term": "\(term)", "folded": "\(folded)"])
+        }
+        // The leader's jobs need the settings that the founding brings.
+        if case .leading(let term) = leadership, notices.term != term, published.withLock({ $0.isCurrent }) {
+            notices.changed(to: term)
+        }
     }
 
     private func resign() {

@@ -26,7 +26,7 @@ extension Sequencer {
             proposals.append(queue.removeFirst())
             reports += own
         }
-        take(reports, of: proposals, known: known, references: .none, term: term)
+        take(reports, of: proposals, known: known, term: term)
     }
 
     /// Such a proposal gets its first answer when it is at the head of the queue.
@@ -39,7 +39,7 @@ extension Sequencer {
     /// False if only a database can say what one of the payments is.
     private func addRecentPayments(of reports: [OutcomeReport], to known: inout KnownPayments) -> Bool {
         // They have only what is committed.
-        guard state.control.hasWholeIndex, speculations.isEmpty else { return false }
+        guard speculations.isEmpty else { return false }
         for report in reports {
             if let payment = recentPayments[report.id] {
                 known.payments[report.id] = payment.known
@@ -51,25 +51,23 @@ extension Sequencer {
     }
 
     private func takeAfterLookUp(_ next: QueuedProposal, _ reports: [OutcomeReport], term: Term) {
-        let keys = state.hasWholeIndex ? [] : reports.referenceKeys(sealer.blindIndex)
         let ids = reports.map(\.id)
-        let references = next.known ?? .none
         switch storedPayments(ids, of: next) {
-        case .missing: lookUp(LookUp(keys: keys, payments: ids, atLeast: folded), for: next)
-        case .valid(let known) where keys.isEmpty || state.isCovered(by: references):
-            take(reports, of: [next], known: known, references: references, term: term)
-        case .valid, .behind: next.reply(.refused(.lookUpUnavailable))
+        case .missing: lookUp(LookUp(payments: ids, atLeast: folded), for: next)
+        case .valid(let known):
+            take(reports, of: [next], known: known, term: term)
+        case .behind: next.reply(.refused(.lookUpUnavailable))
         }
     }
 
     private func take(
-        _ reports: [OutcomeReport], of proposals: [QueuedProposal], known: KnownPayments, references: KnownDuplicates,
+        _ reports: [OutcomeReport], of proposals: [QueuedProposal], known: KnownPayments,
         term: Term
     ) {
         queue.sharedOutcomesAt = reports.count > 1 ? clock.monotonic() : nil
         do throws(LedgerError) {
             let taken = try state.proposeOutcomes(
-                reports, known: known, references: references, nowMicroseconds: now, sealer: sealer)
+                reports, known: known, nowMicroseconds: now, sealer: sealer)
             let closing = state.reviewsThatClose(alertsOf: reports, taken.outcome, known: known, sealer: sealer)
             try conclude(taken, .outcomes(taken.outcome), of: proposals, closing: closing, known: known, term: term)
         } catch {

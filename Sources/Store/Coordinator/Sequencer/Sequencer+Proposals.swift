@@ -9,6 +9,7 @@ import Synchronization
 extension Sequencer {
     func takeWaiting() throws {
         guard case .leading(let term) = leadership else { return }
+        guard state.control.isCurrent else { return try foundCluster(term: term) }
         try removeEndedEntries(term: term)
         while !queue.isEmpty, speculations.count < limits.entriesAhead {
             if consensus.logBytes > limits.logBytes {
@@ -22,18 +23,25 @@ extension Sequencer {
         }
     }
 
+    /// Gives a new cluster its version and its timeline. All proposals wait for that, and while a recall is unfinished.
+    private func foundCluster(term: Term) throws {
+        guard state.clusterVersion == .initial, speculations.isEmpty, clock.standing != .unknown else { return }
+        now = clock.now
+        let taken = try takeOwn(founding, as: VersionChange.founder)
+        conclude(taken, .change(taken.outcome), of: [own(.change(author: VersionChange.founder, founding))], term: term)
+    }
+
     var millisecondsToGather: Int? { queue.millisecondsToGather(at: clock.monotonic()) }
 
     /// Whether all waiting proposals must wait longer.
     func isHeld() -> Bool {
-        if queue.isPaused(at: clock.monotonic()) { return true }
-        // Without the whole index, PostgreSQL must have each payment before memory forgets it.
-        if isHeldByPostgres(), !state.control.hasWholeIndex || queue.hasOnlyBulk { return true }
+        if queue.isPaused(at: clock.monotonic()) || !state.control.isCurrent { return true }
+        if isHeldByPostgres(), queue.hasOnlyBulk { return true }
         return clock.standing == .unknown || !makeRoom()
     }
 
     private func isHeldByPostgres() -> Bool {
-        lag.isTooLarge(at: clock.monotonic(), evenIfFrozen: !state.control.hasWholeIndex)
+        lag.isTooLarge(at: clock.monotonic())
     }
 
     /// Removes the entries of lists, the revocations and the requests whose end has come, before the next payments are
@@ -50,8 +58,8 @@ extension Sequencer {
     }
 
     /// An end needs no second person.
-    private func takeOwn<Kind: Change>(_ change: Kind) throws -> Taken<EncodedOutcome> {
-        try state.propose(change, by: leaderView(), author: "redoubt", nowMicroseconds: now)
+    private func takeOwn<Kind: Change>(_ change: Kind, as author: String = "redoubt") throws -> Taken<EncodedOutcome> {
+        try state.propose(change, by: leaderView(), author: author, nowMicroseconds: now)
             .map { EncodedOutcome($0, of: Kind.self) }
     }
 
@@ -194,8 +202,7 @@ extension Sequencer {
     private func refuseOrSeparate(_ proposals: [QueuedProposal]) {
         let first = proposals[0].proposal
         if proposals.count > 1, first.isPayments || first.isOutcomes { return queue.separate(proposals) }
-        // Older nodes do not know the reason.
-        for proposal in proposals { proposal.reply(.refused(state.clusterVersion >= .v0_3 ? .tooLarge : .overloaded)) }
+        for proposal in proposals { proposal.reply(.refused(.tooLarge)) }
     }
 
     /// An answer without an entry is a read: another leader may have changed what this one calls unchanged. So it is
@@ -259,7 +266,9 @@ extension LedgerError {
     var group: Int? {
         switch self {
         case .sealedBody(let group, _, _), .malformedBody(let group, _, _): group
-        case .outOfOrder, .repeatedID, .streamOutOfPlace, .timeWentBack, .impossibleChange, .sealingKey: nil
+        case .outOfOrder, .repeatedID, .streamOutOfPlace, .timeWentBack, .impossibleChange, .sealingKey,
+            .needsConversion:
+            nil
         }
     }
 }

@@ -157,10 +157,11 @@ package final class Sequencer: @unchecked Sendable {
     var now: Int64 = 0
     /// Hears of everything that the leader takes. For the simulator's model.
     package var onTake: ((Take) -> Void)?
+    /// What it proposes first if it comes to lead a new cluster. To be set before the start.
+    package var founding = VersionChange(to: .latest, timeline: .random())
     var sequence: UInt64 = 0
     /// The `sequence` of the last entry of an import.
     var lastImportSequence: UInt64 = 0
-    var forgottenIDs = ForgottenIDs()
     var epoch: UInt64 = 1
     var lag: DatabaseLag
     var saver: StateSaver
@@ -201,7 +202,7 @@ package final class Sequencer: @unchecked Sendable {
     package var foldedIndex: LogIndex { LogIndex(publishedIndex.load(ordering: .acquiring)) }
     /// What all nodes keep to at `foldedIndex`.
     package var clusterVersion: ClusterVersion {
-        ClusterVersion(rawValue: version.load(ordering: .acquiring)) ?? .v0_1
+        ClusterVersion(rawValue: version.load(ordering: .acquiring)) ?? .initial
     }
 
     package func start() {
@@ -371,7 +372,8 @@ package final class Sequencer: @unchecked Sendable {
         }
         let isAhead = speculations.count >= limits.entriesAhead
         // Entries of lists wait for their end, and proposals may wait for PostgreSQL or for the time.
-        let pause = queue.isEmpty ? 500 : isAhead ? 20 : millisecondsToGather ?? (isHeld() ? 20 : 0)
+        let pause =
+            queue.isEmpty && state.control.isCurrent ? 500 : isAhead ? 20 : millisecondsToGather ?? (isHeld() ? 20 : 0)
         return (isBusy ? min(pause, 5) : pause, (false, isAhead))
     }
 

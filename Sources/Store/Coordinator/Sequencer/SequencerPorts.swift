@@ -33,9 +33,8 @@ extension Replica: Consensus {}
 
 /// A question to the database about what memory does not cover.
 package struct LookUp: Sendable {
-    /// Which of these were taken before.
+    /// Which of these are still stored.
     package var ids: [TransactionID] = []
-    package var keys: [IdempotencyKey] = []
     /// The payments to label or review.
     package var payments: [TransactionID] = []
     /// The database must have applied the log through here.
@@ -83,9 +82,9 @@ extension LedgerStore: LedgerDatabase {
     private func answer(_ question: LookUp) async throws -> LookUp.Answer {
         let deadline = ContinuousClock.now + .seconds(1)
         var answer: LookUp.Answer = (nil, nil)
-        if !question.ids.isEmpty || !question.keys.isEmpty {
+        if !question.ids.isEmpty {
             answer.duplicates = try await lookUp(
-                ids: question.ids, keys: question.keys, atLeast: question.atLeast, deadline: deadline)
+                ids: question.ids, keys: [], atLeast: question.atLeast, deadline: deadline)
         }
         if !question.payments.isEmpty {
             answer.payments = try await payments(question.payments, atLeast: question.atLeast, deadline: deadline)

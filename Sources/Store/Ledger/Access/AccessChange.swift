@@ -1,6 +1,6 @@
 public import Basics
 
-/// A change of the revocations or of the approvals. From version 0.2 on.
+/// A change of the revocations or of the approvals.
 public enum AccessChange: Sendable, Equatable {
     case revoke(Revocation)
     case lift(Revocation.Target)

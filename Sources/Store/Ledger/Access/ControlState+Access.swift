@@ -3,7 +3,7 @@ import Detection
 import Security
 
 extension AccessChange: Change {
-    public static let kind = ChangeKind("revocations and four eyes", tag: 13, since: .v0_2, plain: 20, reply: 21)
+    public static let kind = ChangeKind("revocations and four eyes", tag: 13, plain: 20, reply: 21)
 
     public var rowCount: Int { approved == nil ? 0 : 1 }
     /// What it changes beside the approvals.
@@ -27,8 +27,7 @@ extension AccessChange: Change {
     }
 
     public func apply(to state: inout ControlState, _ entry: ChangeEntry) -> AccessOutcome {
-        guard state.clusterVersion >= Self.kind.since else { return .refused(.upgradeUnfinished, "") }
-        return state.make(self, entry)
+        state.make(self, entry)
     }
 }
 

@@ -41,7 +41,7 @@ public struct AlertBudgets: Sendable, Equatable {
 extension DetectionRegistry {
     /// Nil without a budget.
     public func alertTerms(at time: Int64, ownTimes: [Int64] = []) -> AlertTerms? {
-        alertLimit.map { AlertTerms($0, at: time, ownTimes: ownTimes, in: version, ranking: alertRanking) }
+        alertLimit.map { AlertTerms($0, at: time, ownTimes: ownTimes, ranking: alertRanking) }
     }
 }
 
@@ -73,5 +73,24 @@ extension AlertBudgets: ByteCodable {
         models = JudgingModels(active: model, shadow: try reader.readOptional())
         active = try AlertBudget(from: &reader)
         shadow = try AlertBudget(from: &reader)
+    }
+}
+
+/// With the parts that a checkpoint has elsewhere.
+extension AlertBudgets {
+    package func encodeWhole(into writer: inout ByteWriter) {
+        encode(into: &writer)
+        for budget in [active, shadow] {
+            budget.encodeAdditions(into: &writer)
+            budget.ranking.encode(into: &writer)
+        }
+    }
+
+    package init(decodingWhole reader: inout ByteReader) throws(MalformedBytes) {
+        try self.init(from: &reader)
+        for part in [\AlertBudgets.active, \AlertBudgets.shadow] {
+            try self[keyPath: part].decodeAdditions(from: &reader)
+            self[keyPath: part].ranking = try reader.next()
+        }
     }
 }

@@ -42,7 +42,7 @@ extension LedgerState {
                 id: review.id, userKey: payment.userKey, verdict: verdict, previous: latest?.verdict,
                 source: LedgerReview.labelSource(of: review.author),
                 labelledAtMicroseconds: Self.date(after: latest, at: time), judged: payment.judged, body: payment.body,
-                progress: progress(of: payment))
+                progress: payment.progress)
         } else if case .assign = review.action, standing.state.hasVerdict {
             label = withdrawal(of: review.id, payment, by: LedgerReview.labelSource(of: review.author), at: time)
         }
@@ -64,7 +64,6 @@ extension LedgerState {
     public func reviewsThatClose(
         alertsOf reports: [OutcomeReport], _ results: [ReportResult], known: KnownPayments, sealer: Sealer
     ) -> [ProposedReview] {
-        guard control.clusterVersion >= .v0_4 else { return [] }
         var bodies = BodyReader(sealer: sealer)
         var closed: Set<TransactionID> = []
         return zip(reports, results).compactMap { report, result -> ProposedReview? in
@@ -84,7 +83,7 @@ extension LedgerState {
     /// A decided alert whose payment has lost its label is reopened. If a report counts again instead, the alert
     /// follows that.
     ///
-    /// Reviews like an analyst's, in an entry of their own: version 0.1 folds them too.
+    /// Reviews like an analyst's, in an entry of their own.
     public func reviewsThatClose(
         alertsOf labels: [ProposedLabel], _ outcomes: [LabelOutcome], known: KnownPayments
     ) -> [ProposedReview] {
@@ -94,7 +93,7 @@ extension LedgerState {
             let latest = known.latestLabel(of: label.id, at: timeMicroseconds)
             guard let standing = standing(of: label.id, known) else { return nil }
             let isOverruled =
-                control.clusterVersion >= .v0_4 && label.verdict == nil && latest != nil
+                label.verdict == nil && latest != nil
                 && standing.state == (latest?.verdict == .fraud ? .dismissed : .confirmed)
             let source = isOverruled ? known.payments[label.id]?.sources.newest : nil
             guard isOverruled || standing.state.hasVerdict == (latest == nil),

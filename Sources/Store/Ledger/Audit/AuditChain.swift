@@ -1,7 +1,7 @@
 public import Basics
 import Security
 
-/// The end of the audit log. Part of the replicated state from version 0.2 on, so a database that lacks or alters
+/// The end of the audit log. Part of the replicated state, so a database that lacks or alters
 /// records does not lead to it.
 public struct AuditChain: Sendable, Equatable, ByteCodable {
     /// Far more than a cluster has nodes.
@@ -143,7 +143,7 @@ public struct AuditBlock: Sendable, Equatable {
 }
 
 extension LedgerState {
-    /// Appends the records to the audit log, unless it has them already. Needs version 0.2.
+    /// Appends the records to the audit log, unless it has them already.
     public mutating func proposeAudit(_ batch: AuditBatch, nowMicroseconds: Int64) -> Taken<Void> {
         let time = max(nowMicroseconds, timeMicroseconds)
         let block = AuditBlock(batch, after: control.audit)

@@ -1,6 +1,6 @@
 public import Basics
 
-/// How far the cluster's backups have come. Part of the replicated state from version 0.2 on, so any node can go on.
+/// How far the cluster's backups have come. Part of the replicated state, so any node can go on.
 public struct BackupProgress: Sendable, Equatable {
     public enum Job: UInt8, ByteCodable, CaseIterable, Sendable {
         /// Shipping entries, writing a full backup, and restoring into a scratch database.
@@ -23,7 +23,7 @@ public struct BackupProgress: Sendable, Equatable {
     public private(set) var successes: [Job: Success] = [:]
     /// Why the last attempt failed, if it did.
     public private(set) var failures: [Job: String] = [:]
-    /// Why old files were not deleted the last time. From version 0.3 on.
+    /// Why old files were not deleted the last time.
     public private(set) var pruneFailure: String?
     /// When the first of the full backups ended that no second node has confirmed since. From version 0.4 on.
     public internal(set) var unconfirmedSinceMicroseconds: Int64?
@@ -104,9 +104,9 @@ public enum BackupNote: Sendable, Equatable {
     case completed(BackupProgress.Job, chain: UInt64, index: UInt64, clockMicroseconds: Int64, lacksWitness: Bool)
     /// The reason has at most `maximumReasonBytes`.
     case failed(BackupProgress.Job, reason: String)
-    /// No member has a target any more. From version 0.3 on.
+    /// No member has a target any more.
     case ended
-    /// Old files are deleted, or why not, in at most `maximumReasonBytes`. From version 0.3 on.
+    /// Old files are deleted, or why not, in at most `maximumReasonBytes`.
     case pruned(failure: String?)
     /// Ends the pause of a restored cluster.
     case resumed
@@ -116,7 +116,7 @@ public enum BackupNote: Sendable, Equatable {
 
 extension BackupNote: ListedChange {
     /// They have the tag of `DeliveryChange`.
-    public static let kind = ChangeKind("backups", tag: 9, since: .v0_2, plain: 14, reply: 15)
+    public static let kind = ChangeKind("backups", tag: 9, plain: 14, reply: 15)
 
     public var byteCount: Int { 512 }
 

@@ -1,8 +1,8 @@
 public import Basics
 
-/// Whether analysts may block, as supervisors always may. From version 0.3 on.
+/// Whether analysts may block, as supervisors always may.
 public struct BlockSetting: Change {
-    public static let kind = ChangeKind("settings of blocks", tag: 24, since: .v0_3)
+    public static let kind = ChangeKind("settings of blocks", tag: 24)
 
     public let analystsMayBlock: Bool
 
@@ -11,8 +11,7 @@ public struct BlockSetting: Change {
     public func resealed(by resealer: Resealer) -> Self { self }
 
     public func apply(to state: inout ControlState, _ entry: ChangeEntry) -> ChangeEffect {
-        guard state.clusterVersion >= Self.kind.since else { return .refused }
-        return exchange(&state.analystsMayBlock, with: analystsMayBlock) == analystsMayBlock ? .unchanged : .changed
+        exchange(&state.analystsMayBlock, with: analystsMayBlock) == analystsMayBlock ? .unchanged : .changed
     }
 
     public func encode(into writer: inout ByteWriter) { analystsMayBlock.encode(into: &writer) }

@@ -2,7 +2,7 @@ public import Detection
 import OrderedCollections
 
 /// Blocks are the entries of lists with reserved names, so that ends, erasure, resealing, four eyes and the history cover
-/// them. Such a list exists while it has entries. From version 0.3 on.
+/// them. Such a list exists while it has entries.
 extension DetectionRegistry {
     /// Own fields that have blocks at the same time. Each costs every payment a look-up.
     public static let blockedFieldsKept = 16

@@ -2,7 +2,7 @@ public import Basics
 import DequeModule
 public import Raft
 
-/// What a request is recognised by when it comes again. From version 0.3 on.
+/// What a request is recognised by when it comes again.
 public struct RequestNumber: Sendable, Equatable {
     public let value: UInt128
     /// A keyed hash of the request's content, if `value` comes from a client's Idempotency-Key. Nil if a node has drawn it.
@@ -98,7 +98,7 @@ extension LedgerState {
 
     func kind(of answer: Answer, after command: Command?) -> Answers.Kind {
         if answer.request.fingerprint == nil { return .drawn }
-        if case .outcomes? = command, control.clusterVersion >= .v0_4 { return .keyOfOutcomes }
+        if case .outcomes? = command, control.clusterVersion.isSupported { return .keyOfOutcomes }
         return .key
     }
 

@@ -19,9 +19,7 @@ extension LedgerState {
         let outcome = try change.apply(
             to: &changed, ChangeEntry(author: author, timeMicroseconds: time, sealer: leader.sealer))
         guard outcome.effect == .changed else { return Taken(outcome) }
-        var retired: RetiredMaps?
-        var undo = applyAhead(at: time) { state, _ in retired = state.apply(change, resulting: changed, at: time) }
-        undo.retired = retired
+        let undo = applyAhead(at: time) { state, _ in state.apply(change, resulting: changed) }
         return Taken(
             .change(timeMicroseconds: time, author: author, change.effectivePart(given: outcome)), outcome, undo)
     }
@@ -51,11 +49,9 @@ extension LedgerState {
         return changed
     }
 
-    @discardableResult
-    mutating func apply(_ change: some Change, resulting changed: ControlState, at time: Int64) -> RetiredMaps {
+    mutating func apply(_ change: some Change, resulting changed: ControlState) {
         control = changed
         change.apply(to: &profiles)
         adoptCounters()
-        return retireMaps(at: time)
     }
 }

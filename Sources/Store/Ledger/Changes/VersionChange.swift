@@ -1,59 +1,69 @@
 public import Basics
-public import Detection
 
-/// Ends an upgrade: from the next entry on, all nodes keep to this version. Every member must know it.
+/// Founds a cluster, or ends its upgrade: from the next entry on, all nodes keep to this version. Every member must know it.
 public struct VersionChange: Change {
-    public static let kind = ChangeKind("upgrades", tag: 10, since: .v0_1, plain: 16)
+    public static let kind = ChangeKind("upgrades", tag: 10, plain: 16)
 
-    /// The author with which the leader of a new cluster makes this change. Payments may have come before it.
+    /// The author with which the leader of a new cluster makes this change.
     public static let founder = "founding"
 
     public let version: ClusterVersion
 
-    /// The id for a cluster that has no timeline yet. Nil for versions before 0.4.
+    /// Every node computes the profiles and the index again at this entry: see the module `Conversion`.
+    public private(set) var isConversion = false
+    /// The id for a cluster that has no timeline yet. Entries of unsupported versions have neither of these two.
     private let timeline: TimelineID?
-    /// Likewise.
     private let remembered: RememberedProfiles?
 
     /// - Parameter timeline: must be random outside of tests.
-    public init(
-        to version: ClusterVersion, timeline: TimelineID = TimelineID(rawValue: 1),
-        remembered: RememberedProfiles? = nil
-    ) {
+    public init(to version: ClusterVersion, timeline: TimelineID = TimelineID(rawValue: 1)) {
         self.version = version
-        self.timeline = version >= .v0_4 ? timeline : nil
-        self.remembered = version >= .v0_4 ? remembered : nil
+        self.timeline = version.isSupported ? timeline : nil
+        remembered = nil
+    }
+
+    public static func conversion(timeline: TimelineID) -> VersionChange {
+        var change = VersionChange(to: .latest, timeline: timeline)
+        change.isConversion = true
+        return change
     }
 
     public func resealed(by resealer: Resealer) -> Self { self }
 
     /// What the new version computes begins here.
     public func apply(to state: inout ControlState, _ entry: ChangeEntry) -> ChangeEffect {
-        guard version > state.clusterVersion else { return .unchanged }
-        let isNew = state.clusterVersion == .v0_1 && state.transactionCount == 0
+        let before = state.clusterVersion
+        guard version > before || isConversion else { return .unchanged }
         if let timeline, state.timeline == nil {
-            state.timeline = Timeline(id: timeline, isUpgraded: state.clusterVersion >= .v0_2)
+            state.timeline = Timeline(id: timeline, isUpgraded: before != .initial)
         }
-        if state.clusterVersion < .v0_4, version >= .v0_4, state.transactionCount > 0 {
-            state.recall = Recall(payments: state.transactionCount, lastPurge: state.purges.due)
+        if !before.isSupported, version.isSupported {
+            state.remembered = remembered
+            if state.transactionCount > 0 {
+                state.recall = Recall(payments: state.transactionCount, lastPurge: state.purges.due)
+            }
         }
-        if state.clusterVersion < .v0_4 { state.remembered = remembered }
+        if isConversion {
+            state.recall = nil
+            state.forgetUncountedHits()
+        }
         state.clusterVersion = version
         if state.activity == nil { state.activity = Activity(startMicroseconds: entry.timeMicroseconds) }
+        let isNew = before == .initial && state.transactionCount == 0
         _ = RegistryChange.upgrade(version, isNew: isNew).apply(to: &state, entry)
         return .changed
     }
 
-    public func apply(to profiles: inout Profiles) { profiles.upgrade(to: version) }
-
     public func encode(into writer: inout ByteWriter) {
         version.encode(into: &writer)
         if let timeline { writer.put(timeline, remembered) }
+        if version >= .v0_5 { isConversion.encode(into: &writer) }
     }
 
     public init(from reader: inout ByteReader) throws(MalformedBytes) {
         version = try ClusterVersion(from: &reader)
         timeline = version >= .v0_4 ? try TimelineID(from: &reader) : nil
         remembered = version >= .v0_4 ? try RememberedProfiles?(from: &reader) : nil
+        if version >= .v0_5 { isConversion = try reader.next() }
     }
 }

@@ -4,7 +4,7 @@ public import Detection
 /// Gives new counters a stretch of the payments that were stored before them. The leader reads those from its PostgreSQL,
 /// and the entry has only keyed hashes, times and numbers.
 public struct CounterFill: Change {
-    public static let kind = ChangeKind("counters", tag: 19, since: .v0_3)
+    public static let kind = ChangeKind("counters", tag: 19)
 
     public let step: FillStep
     public let parts: [FillPart]
@@ -20,10 +20,9 @@ public struct CounterFill: Change {
 
     public func resealed(by resealer: Resealer) -> Self { self }
 
-    /// It must not bring an erased customer back, and must not have been prepared before the upgrade to version 0.4.
+    /// It must not bring an erased customer back.
     public func apply(to state: inout ControlState, _ entry: ChangeEntry) -> ChangeEffect {
-        guard state.clusterVersion < .v0_4 || parts.allSatisfy(\.namesOwners) else { return .refused }
-        return erasures == state.privacy.erasureCount ? .changed : .refused
+        erasures == state.privacy.erasureCount ? .changed : .refused
     }
 
     public func apply(to profiles: inout Profiles) { profiles.counters.fill(step, with: parts) }
@@ -38,7 +37,7 @@ public struct CounterFill: Change {
 extension LedgerState {
     /// Follows every change, which may have brought other rules, models, lists or rates.
     mutating func adoptCounters() {
-        guard control.clusterVersion >= .v0_3 else { return }
+        guard control.clusterVersion.isSupported else { return }
         profiles.counters.adopt(control.registry, hasHistory: control.transactionCount > 0)
     }
 }

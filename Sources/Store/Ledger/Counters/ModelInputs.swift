@@ -3,21 +3,20 @@ public import Detection
 
 /// What the active model and the one in shadow read, beside the features.
 ///
-/// From version 0.4 on, the state counts for the rules extended by these inputs, so no change of the rules takes one from
-/// a model. This follows from the registry's content alone and is in no checkpoint. A model of version 0.3 has only the
+/// The state counts for the rules extended by these inputs, so no change of the rules takes one from
+/// a model. This follows from the registry's content alone and is in no checkpoint. A model of format 2 has only the
 /// identities of its counters; their definitions come from the stored versions of the rules.
 public struct ModelInputs: Sendable {
     /// All that the rest depends on.
     fileprivate struct Basis: Equatable {
         let rules: UInt64
         let models: [ModelID]
-        let version: ClusterVersion
     }
 
     fileprivate var basis: Basis?
     /// The active model first.
     public fileprivate(set) var byModel: [(model: ModelID, inputs: [OwnInput])] = []
-    /// What any rules are extended by. Empty before version 0.4.
+    /// What any rules are extended by.
     public fileprivate(set) var carried: [OwnInput] = []
     fileprivate var extendedRules: RuleProgram?
 
@@ -41,7 +40,7 @@ extension DetectionRegistry {
     /// What the state counts for: the active rules, extended by the inputs of the models in use.
     public var programWithInputs: RuleProgram { modelInputs.extendedRules ?? program }
 
-    /// Like `RuleProgram.extended(for:)`, and also for models of version 0.3.
+    /// Like `RuleProgram.extended(for:)`, and also for models of format 2.
     public func extending(_ rules: RuleProgram, for models: [DetectionModel]) -> RuleProgram {
         rules.extended(by: withDefinitions(models.flatMap(\.ownInputs)))
     }
@@ -58,10 +57,10 @@ extension DetectionRegistry {
         }
     }
 
-    /// Follows every change. Costs next to nothing unless rules, models in use or the version have changed.
+    /// Follows every change. Costs next to nothing unless the rules or the models in use have changed.
     mutating func updateModelInputs() {
         let models = [activeModel, shadowModel].compactMap(\.self)
-        let basis = ModelInputs.Basis(rules: activeRules, models: models, version: version)
+        let basis = ModelInputs.Basis(rules: activeRules, models: models)
         guard basis != modelInputs.basis else { return }
         var updated = ModelInputs()
         updated.basis = basis
@@ -70,10 +69,8 @@ extension DetectionRegistry {
             let decoded = model(id).flatMap { try? DetectionModel(decoding: $0.artifact) }
             return (id, withDefinitions(decoded?.ownInputs ?? []))
         }
-        if version >= .v0_4 {
-            updated.carried = updated.byModel.flatMap(\.inputs)
-            updated.extendedRules = program.extended(by: updated.carried)
-        }
+        updated.carried = updated.byModel.flatMap(\.inputs)
+        updated.extendedRules = program.extended(by: updated.carried)
         modelInputs = updated
     }
 

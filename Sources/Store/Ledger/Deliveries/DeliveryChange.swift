@@ -9,8 +9,7 @@ public enum DeliveryChange: Sendable, Equatable {
     /// What was given up is delivered after all, or shall not be.
     case settled(channel: String, EntryPosition)
     /// A webhook comes into being, or changes. A new one is told of what comes after `from`, and must have a secret;
-    /// another one keeps its secret if none is given, and its place. A `secret` ends an earlier `nextSecret`, which exists
-    /// from version 0.2 on. `subscription` exists from version 0.3 on.
+    /// another one keeps its secret if none is given, and its place. A `secret` ends an earlier `nextSecret`.
     case putWebhook(
         name: String, url: String, secret: [UInt8]?, nextSecret: [UInt8]? = nil, isEnabled: Bool, from: EntryPosition,
         subscription: SubscriptionChange? = nil)
@@ -19,7 +18,7 @@ public enum DeliveryChange: Sendable, Equatable {
 }
 
 extension DeliveryChange: ListedChange {
-    public static let kind = ChangeKind("webhooks", tag: 9, since: .v0_1, plain: 14, conditional: 18, reply: 15)
+    public static let kind = ChangeKind("webhooks", tag: 9, plain: 14, conditional: 18, reply: 15)
 
     public func resealed(by resealer: Resealer) -> Self {
         guard

@@ -11,7 +11,7 @@ public enum DeliveryEvent: UInt8, Sendable, CaseIterable, ByteCodable {
     public var name: String { self == .alert ? "alert" : "label" }
 }
 
-/// The events that a receiver gets. Any other than `standard` exists from version 0.3 on.
+/// The events that a receiver gets.
 public struct Subscription: Sendable, Hashable {
     /// For each kind that is wanted, the position after which it is.
     private var starts: [DeliveryEvent: EntryPosition] = [:]

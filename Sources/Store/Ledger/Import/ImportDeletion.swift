@@ -5,7 +5,7 @@ public import Detection
 ///
 /// The leader reads the payments from its PostgreSQL. The step is refused if a hold or another deletion has come since.
 public struct ImportDeletion: Change {
-    public static let kind = ChangeKind("deletions of imports", tag: 27, since: .v0_4)
+    public static let kind = ChangeKind("deletions of imports", tag: 27)
 
     package struct Payment: Sendable, Equatable {
         package let id: TransactionID

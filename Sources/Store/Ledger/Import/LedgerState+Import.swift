@@ -13,7 +13,7 @@ extension LedgerState {
             && isCovered(by: stored, payments: labels.map(\.id))
     }
 
-    var mayRestoreDeleted: Bool { control.clusterVersion >= .v0_3 && control.privacy.deletions > 0 }
+    var mayRestoreDeleted: Bool { control.privacy.deletions > 0 }
 
     /// The ids that memory has for these records or their references, although their payments may have been deleted.
     /// Only the database knows which were.
@@ -26,12 +26,12 @@ extension LedgerState {
     /// The leader's part: drops what was taken before, and judges each payment by all payments and labels before it.
     ///
     /// A label counts only if it is later than the latest label of its payment, so an import that comes again changes
-    /// nothing. `known` and `stored` must cover what the memories have forgotten, and `stored` must be complete or have
+    /// nothing. `stored` must cover what the memories have forgotten, and be complete or have
     /// waited for the state's entries. Errors are as in `propose`.
     ///
     /// - Parameter deleted: ids that memory has, although their payments were deleted. They are stored again.
     public mutating func proposeImport(
-        _ batch: ProposedImport, known: KnownDuplicates, deleted: Set<TransactionID> = [], stored: KnownPayments,
+        _ batch: ProposedImport, deleted: Set<TransactionID> = [], stored: KnownPayments,
         nowMicroseconds: Int64, sealer: Sealer, judge: Judge
     ) throws(LedgerError) -> Taken<ImportOutcome> {
         let time = max(nowMicroseconds, timeMicroseconds)
@@ -43,10 +43,10 @@ extension LedgerState {
             switch step {
             case .payment(let place):
                 let record = batch.records[place]
-                let named = record.references.compactMap { knownKey($0) ?? known.keys[$0] }
+                let named = record.references.compactMap(knownKey)
                 try draft.add(
                     record, batch.courses[place],
-                    known: deleted.contains(record.id) ? nil : fingerprint(of: record.id) ?? known.ids[record.id],
+                    known: deleted.contains(record.id) ? nil : fingerprint(of: record.id),
                     holder: named.first { $0.first != record.id && !deleted.contains($0.first) })
             case .label(let place): try draft.add(batch.labels[place].label, stored, in: self)
             }
@@ -58,9 +58,8 @@ extension LedgerState {
         outcome.payments = draft.records.count
         outcome.labels = draft.entry.labels.count
 
-        let keepsCourses = control.clusterVersion >= .v0_4
-        var scoring = Scoring(draft.records, by: judge, at: time, mode: keepsCourses ? .imported : .enforced)
-        if keepsCourses { scoring.ownModes = draft.courses.map { Ruling.Mode(importing: $0) } }
+        var scoring = Scoring(draft.records, by: judge, at: time, mode: .imported)
+        scoring.ownModes = draft.courses.map { Ruling.Mode(importing: $0) }
         var decided: (records: [LedgerRecord], labels: [ImportedLabel<LedgerLabel>]) = ([], [])
         let undo = applyAhead(at: time) { state, mark in decided = state.apply(draft.entry, &scoring, mark) }
         let entry = LedgerImport(
@@ -73,7 +72,7 @@ extension LedgerState {
         LedgerLabel(
             id: label.id, userKey: payment.userKey, verdict: label.verdict, previous: label.previous,
             source: label.source, labelledAtMicroseconds: label.labelledAtMicroseconds, judged: payment.judged,
-            body: payment.body, progress: progress(of: payment))
+            body: payment.body, progress: payment.progress)
     }
 }
 
@@ -130,9 +129,9 @@ private struct ImportDraft {
             return
         }
         let previous = before?.verdict
-        guard let verdict = label.verdict, label.labelledAtMicroseconds > before?.labelledAtMicroseconds ?? .min,
-            label.verdict != previous || state.clusterVersion >= .v0_3
-        else { return }
+        guard let verdict = label.verdict, label.labelledAtMicroseconds > before?.labelledAtMicroseconds ?? .min else {
+            return
+        }
         newest[label.id] = LatestLabel(verdict: verdict, labelledAtMicroseconds: label.labelledAtMicroseconds)
         var new = LedgerLabel(
             id: label.id, userKey: 0, verdict: verdict, previous: previous, source: label.source,

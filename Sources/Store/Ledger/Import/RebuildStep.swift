@@ -8,7 +8,7 @@ import Raft
 /// next pass finds it again. Busy records and the `SharedProfiles` change with every payment. So the last step is taken
 /// only if no entry at all has come since its comparison, and the leader lets proposals wait for that moment.
 public struct RebuildStep: Change {
-    public static let kind = ChangeKind("rebuilds of profiles", tag: 28, since: .v0_4)
+    public static let kind = ChangeKind("rebuilds of profiles", tag: 28)
 
     /// What only the last step has.
     package struct End: Sendable, Equatable {
@@ -87,22 +87,14 @@ public struct RebuildStep: Change {
 
 extension RebuildStep.End: ByteCodable {
     package func encode(into writer: inout ByteWriter) {
-        writer.put(index, shared, hasPayments, budgets)
-        for budget in [budgets.active, budgets.shadow] {
-            budget.encodeAdditions(into: &writer)
-            budget.ranking.encode(into: &writer)
-        }
+        writer.put(index, shared, hasPayments)
+        budgets.encodeWhole(into: &writer)
     }
 
     package init(from reader: inout ByteReader) throws(MalformedBytes) {
         index = try reader.next()
         shared = try reader.next()
         hasPayments = try reader.next()
-        var budgets = try AlertBudgets(from: &reader)
-        for part in [\AlertBudgets.active, \AlertBudgets.shadow] {
-            try budgets[keyPath: part].decodeAdditions(from: &reader)
-            budgets[keyPath: part].ranking = try reader.next()
-        }
-        self.budgets = budgets
+        budgets = try AlertBudgets(decodingWhole: &reader)
     }
 }

@@ -2,7 +2,7 @@ import Basics
 import Detection
 
 /// What the state keeps of a transaction id, a reference, an Idempotency-Key or a label's number, so that it knows them
-/// when they come again. From version 0.4 on.
+/// when they come again.
 struct IndexEntry {
     /// How long the entry stays. A `RecordSweep` removes it afterwards.
     enum Lifetime {

@@ -32,17 +32,11 @@ extension LedgerRecord {
     }
 }
 
-/// The index of ids, references, Idempotency-Keys and labels' numbers.
-///
-/// From version 0.4 on it is in the records and forgets nothing. Earlier versions keep the latest in bounded maps, and
-/// the leader looks the others up in PostgreSQL. After the upgrade those maps stay as they are, and so do the look-ups,
-/// until the records have all stored payments.
+/// The index of ids, references, Idempotency-Keys and labels' numbers. It is in the records, and forgets nothing.
 extension LedgerState {
-    var hasRecords: Bool { control.clusterVersion >= .v0_4 }
+    package func fingerprint(of id: TransactionID) -> UInt64? { records[entry: RecordKey(id)]?.content }
 
-    package func fingerprint(of id: TransactionID) -> UInt64? { records[entry: RecordKey(id)]?.content ?? ids[id] }
-
-    /// Whether the payment is newer than so many of `PrivacyState.deletions`. False before version 0.4.
+    /// Whether the payment is newer than so many of `PrivacyState.deletions`.
     public func wasStored(_ id: TransactionID, afterDeletions deletions: UInt64) -> Bool {
         guard case .payment(let payment) = records[entry: RecordKey(id)]?.lifetime else { return false }
         return payment.deletions >= deletions
@@ -50,19 +44,18 @@ extension LedgerState {
 
     /// The reference of a deleted payment stays until the next `RecordSweep`.
     package func knownKey(_ key: IdempotencyKey) -> KnownKey? {
-        guard let entry = records[entry: RecordKey(key)], let payments = entry.payments else { return keys[key] }
+        guard let entry = records[entry: RecordKey(key)], let payments = entry.payments else { return nil }
         let time: Int64 = if case .since(let start) = entry.lifetime { start } else { 0 }
         return KnownKey(
             first: payments.first, count: Int(payments.count), fingerprint: entry.content, acceptedAtMicroseconds: time)
     }
 
     func outcome(ofLabel number: UInt64) -> LabelOutcome? {
-        guard let entry = records[entry: RecordKey(.labelNumber, number)] else { return takenLabels[number] }
+        guard let entry = records[entry: RecordKey(.labelNumber, number)] else { return nil }
         return LabelOutcome(rawValue: UInt8(clamping: entry.content))
     }
 
     mutating func prefetch(_ payments: some Sequence<IndexedPayment>) {
-        guard hasRecords else { return }
         records.prefetch(
             payments.reduce(into: []) { keys, payment in
                 keys.append(RecordKey(payment.id))
@@ -70,41 +63,26 @@ extension LedgerState {
             })
     }
 
-    mutating func insertID(of payment: IndexedPayment, _ mark: EntryMark) {
+    mutating func insertID(of payment: IndexedPayment) {
         control.transactionCount += 1
-        guard hasRecords else { return ids.set(payment.id, payment.fingerprint, mark, at: timeMicroseconds) }
         records[entry: RecordKey(payment.id)] = payment.entry(deletions: control.privacy.deletions)
     }
 
-    mutating func insertReferences(of payment: IndexedPayment, _ mark: EntryMark) {
+    mutating func insertReferences(of payment: IndexedPayment) {
         for reference in payment.references {
-            guard hasRecords else {
-                let key = LedgerKey(key: reference, fingerprint: payment.fingerprint, first: payment.id, count: 1)
-                insert(key, at: 0, mark)
-                continue
-            }
             var entry = payment.entry(deletions: control.privacy.deletions)
             entry.payments = (payment.id, 1)
             records[entry: RecordKey(reference)] = entry
         }
     }
 
-    mutating func insert(_ key: LedgerKey, at time: Int64, _ mark: EntryMark) {
-        guard hasRecords else {
-            let known = KnownKey(
-                first: key.first, count: key.count, fingerprint: key.fingerprint, acceptedAtMicroseconds: time)
-            return keys.set(key.key, known, mark, at: timeMicroseconds)
-        }
+    mutating func insert(_ key: LedgerKey, at time: Int64) {
         records[entry: RecordKey(key.key)] = IndexEntry(
             content: key.fingerprint, lifetime: .since(time), payments: (key.first, UInt32(key.count)))
     }
 
     mutating func insertNumber(of label: LedgerLabel, at time: Int64) {
         guard let number = label.number else { return }
-        guard hasRecords else {
-            _ = takenLabels.set(number, label.outcome)
-            return
-        }
         records[entry: RecordKey(.labelNumber, number)] = IndexEntry(
             content: UInt64(label.outcome.rawValue), lifetime: .since(time))
     }

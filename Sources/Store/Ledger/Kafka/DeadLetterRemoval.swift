@@ -2,7 +2,7 @@ public import Basics
 
 /// Deletes dead letters that were replayed. They are only in PostgreSQL, so the state stays as it is.
 public struct DeadLetterRemoval: Change {
-    public static let kind = ChangeKind("replays of dead letters", tag: 25, since: .v0_4)
+    public static let kind = ChangeKind("replays of dead letters", tag: 25)
 
     /// A position that has no letter any more does no harm.
     public let positions: [EntryPosition]

@@ -5,7 +5,7 @@ public import Basics
 /// One node with a wrong file must not read another cluster's partitions or take its customers. So the nodes vote, and all
 /// follow the last setting that had a majority. A cluster whose nodes never had shards has no votes.
 public struct ShardVote: Change {
-    public static let kind = ChangeKind("shards", tag: 26, since: .v0_4)
+    public static let kind = ChangeKind("shards", tag: 26)
 
     public let node: UInt64
     public let shard: ClusterShard
@@ -25,7 +25,7 @@ public struct ShardVote: Change {
     }
 
     public func apply(to state: inout ControlState, _ entry: ChangeEntry) -> ChangeEffect {
-        guard state.clusterVersion >= Self.kind.since, members.contains(node) else { return .refused }
+        guard members.contains(node) else { return .refused }
         return state.shards.count(self, among: members) ? .changed : .unchanged
     }
 

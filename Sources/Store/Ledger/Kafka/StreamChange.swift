@@ -2,7 +2,7 @@ public import Basics
 
 /// An operator's change of how far a partition has come, for when the stream under it has been replaced.
 public struct StreamChange: Change {
-    public static let kind = ChangeKind("offsets of Kafka", tag: 7, since: .v0_1, plain: 10, reply: 11)
+    public static let kind = ChangeKind("offsets of Kafka", tag: 7, plain: 10, reply: 11)
 
     public let partition: StreamPartition
     /// The ledger goes on there; nil: it forgets the partition, and takes whatever comes of it next.

@@ -6,7 +6,7 @@ public struct StreamPosition: Sendable, Equatable {
     public let clusterID: String
     /// Everything before it has been taken.
     public let nextOffset: Int64
-    /// The last record that was taken. Nil before version 0.2, and after an operator has set the offset.
+    /// The last record that was taken. Nil after an operator has set the offset.
     public fileprivate(set) var lastRecord: RecordMark?
     /// The rising offsets of the records that wait: see `StreamWaits`. An operator who sets the offset ends their wait.
     public fileprivate(set) var waiting: [Int64] = []

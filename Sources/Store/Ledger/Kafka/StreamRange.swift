@@ -47,7 +47,7 @@ public struct StreamRange: Sendable, Equatable {
     /// A stretch that only ends waits is empty: its `lastOffset` is the one before `expectedOffset`.
     public let firstOffset: Int64
     public let lastOffset: Int64
-    /// Nil before version 0.2, and if the range holds only transaction markers.
+    /// Nil if the range holds only transaction markers.
     public let lastRecord: RecordMark?
     public let waits: StreamWaits
 

@@ -22,7 +22,7 @@ public enum KeyOutcome: UInt8, ChangeOutcome {
 
 extension KeyChange: Change {
     /// They have the tag of `PrivacyChange`.
-    public static let kind = ChangeKind("new keys", tag: 14, since: .v0_2, plain: 22, reply: 23)
+    public static let kind = ChangeKind("new keys", tag: 14, plain: 22, reply: 23)
 
     public var rowCount: Int { if case .reseal(let step) = self { Int(step.rows) } else { 0 } }
 
@@ -135,7 +135,7 @@ public struct ResealStep: Sendable, Equatable {
 
     func next(in version: ClusterVersion) -> Place? {
         guard last == .max else { return Place(table: first.table, row: last + 1) }
-        if first.table == .changes, version < .v0_4 { return nil }
+        if first.table == .changes, !version.isSupported { return nil }
         return Table(rawValue: first.table.rawValue + 1).map { Place(table: $0, row: 0) }
     }
 }

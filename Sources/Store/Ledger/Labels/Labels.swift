@@ -8,7 +8,7 @@ public struct ProposedLabel: Sendable, Equatable {
     public var number: UInt64
     /// The payment's.
     public var id: TransactionID
-    /// Nil takes a label back, from version 0.3 on: see `LedgerState.withdrawal`.
+    /// Nil takes a label back: see `LedgerState.withdrawal`.
     public let verdict: Verdict?
     /// Who says so; 1...`maximumSourceLength` characters, none of them a control character.
     public let source: String
@@ -17,7 +17,6 @@ public struct ProposedLabel: Sendable, Equatable {
 
     public static let maximumSourceLength = 64
     /// In place of a time: the leader dates it, so that the clocks of two nodes can't change the order of two labels.
-    /// From version 0.3 on.
     public static let undated = PaymentEvent.occurredAtRange.upperBound
 
     public init(
@@ -53,7 +52,7 @@ public enum LabelOutcome: UInt8, Sendable, CaseIterable, ByteCodable {
     /// The payment has this verdict already. At most its time has changed.
     case unchanged = 2
     case unknownTransaction = 3
-    /// The payment has the other verdict with a later time: nothing was done. From version 0.3 on.
+    /// The payment has the other verdict with a later time: nothing was done.
     case outdated = 4
 }
 
@@ -85,7 +84,7 @@ public struct LedgerLabel: Sendable, Equatable {
     public let userKey: UInt64
     /// Nil: the payment has no label any more.
     public let verdict: Verdict?
-    /// Of the same payment, by the label before. From version 0.3 on it equals `verdict` in a label without an effect.
+    /// Of the same payment, by the label before. It equals `verdict` in a label without an effect.
     public let previous: Verdict?
     public let source: String
     public let labelledAtMicroseconds: Int64

@@ -15,7 +15,7 @@ extension LedgerState {
     /// Drops labels that say nothing new, and makes the entry of the rest. One that comes again, because an election
     /// took the answer away, gets the same answer, and is not applied on top of what was said since.
     ///
-    /// From version 0.3 on the label with the latest time counts, and of two with the same time the one that came last.
+    /// The label with the latest time counts, and of two with the same time the one that came last.
     ///
     /// `known` must cover all payments: see `isCovered`. A payment that it does not have is unknown. Throws if the body
     /// of a payment cannot be opened or understood, and the state is then as before.
@@ -60,13 +60,12 @@ extension LedgerState {
         let latest = known.latestLabel(of: label.id, at: time)
         let isDated = label.labelledAtMicroseconds != ProposedLabel.undated
         if let latest {
-            let countsByTime = isDated && control.clusterVersion >= .v0_3
             if latest.verdict == label.verdict {
                 // Its time is news: a label with the other verdict may come that is dated between the two.
-                guard countsByTime, label.labelledAtMicroseconds > latest.labelledAtMicroseconds else {
+                guard isDated, label.labelledAtMicroseconds > latest.labelledAtMicroseconds else {
                     return (.unchanged, keeping(label, beneath: latest, payment, at: time))
                 }
-            } else if countsByTime, label.labelledAtMicroseconds < latest.labelledAtMicroseconds {
+            } else if isDated, label.labelledAtMicroseconds < latest.labelledAtMicroseconds {
                 return (.outdated, keeping(label, beneath: latest, payment, at: time))
             }
         }
@@ -74,7 +73,7 @@ extension LedgerState {
             number: label.number, id: label.id, userKey: payment.userKey, verdict: label.verdict,
             previous: latest?.verdict, source: label.source,
             labelledAtMicroseconds: isDated ? label.labelledAtMicroseconds : Self.date(after: latest, at: time),
-            judged: payment.judged, body: payment.body, progress: progress(of: payment))
+            judged: payment.judged, body: payment.body, progress: payment.progress)
         return (new.outcome, [new])
     }
 

@@ -1,7 +1,7 @@
 public import Basics
 public import Detection
 
-/// What a payment's body does not say about its `Course`. From version 0.4 on a label carries it, so that profiles and
+/// What a payment's body does not say about its `Course`. A label carries it, so that profiles and
 /// counters come to the same state whether the label or the outcome is first.
 public struct PaymentProgress: Sendable, Equatable {
     public var ruling: Ruling
@@ -25,11 +25,9 @@ extension PaymentProgress: ByteCodable {
     }
 }
 
-extension LedgerState {
+extension KnownPayment {
     /// For a label of this payment, which must be completed by memory.
-    func progress(of payment: KnownPayment) -> PaymentProgress? {
-        control.clusterVersion >= .v0_4 ? PaymentProgress(payment.ruling, outcome: payment.outcome) : nil
-    }
+    var progress: PaymentProgress { PaymentProgress(ruling, outcome: outcome) }
 }
 
 extension LabelEvent {

@@ -35,14 +35,14 @@ package struct LabelSources: Sendable, Equatable {
     }
 }
 
-/// From version 0.3 on. `payment` must be completed by memory.
+/// `payment` must be completed by memory.
 extension LedgerState {
     /// The label that takes the payment's present one back; nil if `source` can't. An analyst takes back any analyst's
     /// verdict, and another source only its own report.
     func withdrawal(
         of id: TransactionID, _ payment: KnownPayment, by source: String, number: UInt64? = nil, at time: Int64
     ) -> LedgerLabel? {
-        guard control.clusterVersion >= .v0_3, payment.verdict != nil, let present = payment.sources.newest else {
+        guard payment.verdict != nil, let present = payment.sources.newest else {
             return nil
         }
         let isVerdict = LabelSources.isAnalyst(present)
@@ -52,7 +52,7 @@ extension LedgerState {
             number: number, id: id, userKey: payment.userKey, verdict: report?.verdict, previous: payment.verdict,
             source: report?.source ?? source, labelledAtMicroseconds: report?.time ?? Self.date(after: nil, at: time),
             judged: payment.judged, body: payment.body,
-            course: payment.ruling.decision.course(after: payment.outcome?.outcome), progress: progress(of: payment)
+            course: payment.ruling.decision.course(after: payment.outcome?.outcome), progress: payment.progress
         )
     }
 
@@ -62,7 +62,7 @@ extension LedgerState {
     func keeping(_ label: ProposedLabel, beneath latest: LatestLabel, _ payment: KnownPayment, at time: Int64)
         -> [LedgerLabel]
     {
-        guard control.clusterVersion >= .v0_3, !LabelSources.isAnalyst(label.source),
+        guard !LabelSources.isAnalyst(label.source),
             let analyst = payment.sources.newest, LabelSources.isAnalyst(analyst)
         else { return [] }
         let isDated = label.labelledAtMicroseconds != ProposedLabel.undated

@@ -97,9 +97,6 @@ extension DetectionRegistry {
         let rates = rates
         valueLists = ValueLists()
         valueLists.rates = rates
-        // A checkpoint gives its version only after its lists, and the latest has the widest limits.
-        valueLists.version = .latest
-        defer { valueLists.version = version }
         for (name, list) in lists {
             do throws(RegistryRefusal) { try replace(name, by: list) } catch { return false }
         }

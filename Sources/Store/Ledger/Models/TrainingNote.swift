@@ -1,8 +1,8 @@
 public import Basics
 
-/// How the cluster's own training last went, so that every node can show it. From version 0.3 on.
+/// How the cluster's own training last went, so that every node can show it.
 public struct TrainingNote: Change {
-    public static let kind = ChangeKind("notes of the training", tag: 17, since: .v0_3)
+    public static let kind = ChangeKind("notes of the training", tag: 17)
     public static let maximumDetailBytes = 480
     /// The author of the changes that the training makes.
     public static let author = "redoubt"

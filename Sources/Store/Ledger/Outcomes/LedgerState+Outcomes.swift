@@ -10,19 +10,16 @@ struct OpenedOutcome {
 
 extension LedgerState {
     /// Makes the entry of the reports that say something new. `known` and errors are as in `proposeLabels`.
-    ///
-    /// - Parameter references: what the database knows of the providers' references. It must cover what memory has
-    ///   forgotten.
     public mutating func proposeOutcomes(
-        _ reports: [OutcomeReport], known: KnownPayments, references: KnownDuplicates = .none, nowMicroseconds: Int64,
+        _ reports: [OutcomeReport], known: KnownPayments, nowMicroseconds: Int64,
         sealer: Sealer
     ) throws(LedgerError) -> Taken<[ReportResult]> {
         let time = max(nowMicroseconds, timeMicroseconds)
         var draft = OutcomeDraft(
-            known: completing(known), version: control.clusterVersion, sealer: sealer, sealingKey: control.rotation?.key
+            known: completing(known), sealer: sealer, sealingKey: control.rotation?.key
         )
         for key in reports.referenceKeys(sealer.blindIndex) {
-            draft.holders[key] = (knownKey(key) ?? references.keys[key])?.first
+            draft.holders[key] = knownKey(key)?.first
         }
         var results: [ReportResult] = []
         for (position, report) in reports.enumerated() { results.append(try draft.add(report, at: position)) }
@@ -47,22 +44,22 @@ extension LedgerState {
             profiles.fold(opened.event)
             control.watches.count(opened.event, opened.outcome.predictions)
             remember(opened.outcome, mark)
-            insertReference(of: opened.outcome, opened.event, mark)
+            insertReference(of: opened.outcome, opened.event)
         }
     }
 
-    private mutating func insertReference(of new: LedgerOutcome, _ event: OutcomeEvent, _ mark: EntryMark) {
+    private mutating func insertReference(of new: LedgerOutcome, _ event: OutcomeEvent) {
         guard let amendment = new.amendment else { return }
         let payment = IndexedPayment(
             id: new.report.id, fingerprint: amendment.fingerprint, userKey: new.userKey,
             occurredAtMicroseconds: event.after.event.occurredAtMicroseconds,
             references: ReferenceKeys(amendment.reference))
-        insertReferences(of: payment, mark)
+        insertReferences(of: payment)
     }
 }
 
 extension [OutcomeReport] {
-    package func referenceKeys(_ blindIndex: BlindIndex) -> [IdempotencyKey] {
+    fileprivate func referenceKeys(_ blindIndex: BlindIndex) -> [IdempotencyKey] {
         compactMap(\.providerReference).map { IdempotencyKey(reference: $0, blindIndex) }
     }
 }
@@ -70,7 +67,6 @@ extension [OutcomeReport] {
 /// What is new of the reports of one entry. Each report meets its payment as those before it have left it.
 private struct OutcomeDraft {
     var known: KnownPayments
-    let version: ClusterVersion
     let sealer: Sealer
     /// The state's. The sealer learns of a new key only when its activation is committed.
     let sealingKey: KeyID?
@@ -94,8 +90,6 @@ private struct OutcomeDraft {
         let before = try TransactionBody.open(payment.body, of: id, sealer).with(payment.outcome)
         var after = before
         let result = after.add(report)
-        // Version 0.3 takes one report for a payment, and knows one kind of conflict.
-        if version < .v0_4, result != .unchanged, before.outcome != nil || report.hasDetails { return .conflict }
         guard result == .accepted else { return result }
 
         let reference = report.providerReference.flatMap { before.references.contains($0) ? nil : $0 }
@@ -107,12 +101,10 @@ private struct OutcomeDraft {
         var new = LedgerOutcome(
             OutcomeReport(id: id, outcome: report.outcome, code: after.outcomeCode), userKey: payment.userKey,
             ruling: payment.ruling, body: payment.body)
-        if version >= .v0_4 {
-            new.earlier = payment.outcome
-            new.verdict = payment.verdict
-            let course = Course(payment.ruling, report.outcome)
-            if before.outcome == nil, course != Course(payment.ruling, nil) { new.predictions = payment.predictions }
-        }
+        new.earlier = payment.outcome
+        new.verdict = payment.verdict
+        let course = Course(payment.ruling, report.outcome)
+        if before.outcome == nil, course != Course(payment.ruling, nil) { new.predictions = payment.predictions }
         if after.providerReference != before.providerReference || after.fields != before.fields {
             let body = try seal(after, of: id)
             new.amendment = Amendment(body: body, reference: key, fingerprint: payment.fingerprint)

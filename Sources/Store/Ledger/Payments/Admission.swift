@@ -37,7 +37,6 @@ struct Admission {
     }
 
     private var fates: [GroupFate] = []
-    private let lookedUp: KnownDuplicates
     /// The ids, references and keys of the entry so far.
     private var own = KnownDuplicates()
     /// As the entry so far leaves them.
@@ -47,11 +46,10 @@ struct Admission {
     private let blindIndex: BlindIndex?
 
     init(
-        _ groups: [ProposedGroup], in state: LedgerState, lookedUp: KnownDuplicates, at time: Int64, sealer: Sealer,
+        _ groups: [ProposedGroup], in state: LedgerState, at time: Int64, sealer: Sealer,
         judge: Judge
     ) throws(LedgerError) {
         entry = OpenedPayments(timeMicroseconds: time)
-        self.lookedUp = lookedUp
         streams = state.control.streams
         bodies = state.bodyReader(sealer, at: time, merchantNames: judge.merchantNames)
         self.sealer = sealer
@@ -183,7 +181,7 @@ struct Admission {
 
     /// Remembers the record if it is new.
     private mutating func admit(_ record: ProposedRecord, _ state: LedgerState) -> RecordFate {
-        if let fingerprint = own.ids[record.id] ?? state.fingerprint(of: record.id) ?? lookedUp.ids[record.id] {
+        if let fingerprint = own.ids[record.id] ?? state.fingerprint(of: record.id) {
             return fingerprint == record.fingerprint ? .dropped : .idReused
         }
         for reference in record.references {
@@ -199,7 +197,7 @@ struct Admission {
     }
 
     private func known(_ key: IdempotencyKey, _ state: LedgerState) -> KnownKey? {
-        own.keys[key] ?? state.knownKey(key) ?? lookedUp.keys[key]
+        own.keys[key] ?? state.knownKey(key)
     }
 
     // MARK: Results

@@ -8,7 +8,7 @@ package struct BodyReader {
     private var plain: [UInt8] = []
     /// Gives events the keys of merchants' names, which lists may hold.
     private let merchantNames: BlindIndex?
-    /// The time of the entry with the bodies; nil in a cluster that keeps to version 0.1.
+    /// The time of the entry with the bodies; nil leaves the time as the payment gives it, and leaves out the channel.
     package var arrival: Int64?
     /// Events get their texts.
     package var readsTexts: Bool

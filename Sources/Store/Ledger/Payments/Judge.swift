@@ -9,7 +9,7 @@ public final class Judge {
 
     private var identity: DetectionRegistry.Identity?
     /// What the detectors were made of, beside the lists.
-    private var adopted: (rules: String, inputs: [OwnInput], models: [ModelID?], version: ClusterVersion)?
+    private var adopted: (rules: String, inputs: [OwnInput], models: [ModelID?])?
     private var live: Detector
     private var shadow: Detector?
     private let cacheCapacity: Int
@@ -19,8 +19,6 @@ public final class Judge {
     private(set) var merchantNames: BlindIndex?
     /// Which models judge. A model that this program can't use does not, and rules alone decide.
     public private(set) var models = JudgingModels.none
-    /// Whether records name their rules, so that the state counts the hits.
-    private var namesRules = false
     /// How often each rule fired since rules or models changed or the thread began to judge.
     public private(set) var hits: [RuleHitKey: UInt64] = [:]
     /// Hears what could not be used of the registry, in words.
@@ -45,13 +43,12 @@ public final class Judge {
 
     /// Judges by this registry from now on. Costs next to nothing if it has not changed.
     public func adopt(_ registry: DetectionRegistry) {
-        namesRules = registry.version >= .v0_3
         guard registry.identity !== identity else { return }
         identity = registry.identity
         merchantNames = registry.readsMerchantNames ? blindIndex : nil
         let content = (
             registry.activeRulesText ?? registry.program.text, registry.modelInputs.carried,
-            [registry.activeModel, registry.shadowModel], registry.version
+            [registry.activeModel, registry.shadowModel]
         )
         // Lists change often, and new detectors cost time and their caches.
         if let adopted, adopted == content {
@@ -65,12 +62,10 @@ public final class Judge {
         let active = registry.activeModel.flatMap { model($0, registry) }
         let inShadow = registry.shadowModel.flatMap { model($0, registry) }
         live = Detector(
-            model: active, rules: rules, lists: registry.valueLists, cacheCapacity: active == nil ? 1 : cacheCapacity,
-            version: registry.version)
+            model: active, rules: rules, lists: registry.valueLists, cacheCapacity: active == nil ? 1 : cacheCapacity)
         shadow = inShadow.map {
             Detector(
-                model: $0, rules: rules, lists: registry.valueLists, cacheCapacity: cacheCapacity,
-                version: registry.version)
+                model: $0, rules: rules, lists: registry.valueLists, cacheCapacity: cacheCapacity)
         }
         models = JudgingModels(
             active: active == nil ? nil : registry.activeModel, shadow: shadow == nil ? nil : registry.shadowModel)
@@ -103,7 +98,7 @@ public final class Judge {
             var scores = RecordScores(
                 model: assessment.scores,
                 shadow: beside.isEmpty ? nil : beside[judged.count], choice: assessment.choice)
-            if namesRules { scores.fired = assessment.fired }
+            scores.fired = assessment.fired
             scores.missingInputs = assessment.missingInputs
             let decision = ScoredDecision(
                 decision: assessment.decision, score: assessment.score, reasons: json(of: assessment))
@@ -143,15 +138,10 @@ public final class Judge {
 
     /// Why the change can't be made by this program, whatever the registry holds, or by the cluster's version.
     static func refusal(of change: RegistryChange, in version: ClusterVersion) -> RegistryRefusal? {
-        if let refusal = change.refusal(in: version) { return refusal }
-        let isOld = version < .v0_2
         switch change {
         case .putRules(let text, _, _, _):
             do throws(RuleError) {
-                let program = try RuleProgram(yaml: text)
-                if isOld, program.mentions(.amountRank) {
-                    return .upgradeUnfinished(what: "rules with \(Feature.amountRank.name)")
-                }
+                _ = try RuleProgram(yaml: text)
             } catch {
                 return .unusable(reason: "\(error)")
             }

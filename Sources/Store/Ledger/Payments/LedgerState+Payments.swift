@@ -5,18 +5,17 @@ public import Security
 extension LedgerState {
     /// The leader's part: makes an entry of the payments that are new, with their decisions. `Admission` says which are.
     ///
-    /// `known` must cover what the memories have forgotten, for groups that need it: see `needsLookUp` and `isCovered`.
     /// The entry's time is `nowMicroseconds`, or that of the entry before if the clock is behind it.
     ///
     /// Throws if a body cannot be opened or understood, naming group and id. The state is then as before, and the other
     /// groups can be proposed without that one.
     public mutating func propose(
-        _ groups: [ProposedGroup], known: KnownDuplicates = .none, nowMicroseconds: Int64, sealer: Sealer, judge: Judge
+        _ groups: [ProposedGroup], nowMicroseconds: Int64, sealer: Sealer, judge: Judge
     ) throws(LedgerError) -> Taken<[GroupOutcome]> {
         let time = max(nowMicroseconds, timeMicroseconds)
         judge.adopt(control.registry)
         prefetch(groups.lazy.flatMap(\.records).map(\.indexed))
-        let admission = try Admission(groups, in: self, lookedUp: known, at: time, sealer: sealer, judge: judge)
+        let admission = try Admission(groups, in: self, at: time, sealer: sealer, judge: judge)
         guard admission.hasNews else { return Taken(admission.outcomes(with: [])) }
 
         var scoring = Scoring(admission.records, by: judge, at: time, mode: control.registry.observing.mode)
@@ -42,15 +41,15 @@ extension LedgerState {
         var labels = entry.labels[...]
         var completed: [ImportedLabel<LedgerLabel>] = []
         for position in 0...entry.payments.count {
-            while keys.first?.after == position { insert(keys.removeFirst().key, at: time, mark) }
+            while keys.first?.after == position { insert(keys.removeFirst().key, at: time) }
             while labels.first?.after == position {
                 let opened = decisions.complete(labels.removeFirst().label, in: &self)
                 apply([opened], at: time, mark)
                 completed.append(ImportedLabel(opened.label, after: position))
             }
             guard position < entry.payments.count else { break }
-            insertID(of: entry.payments[position], mark)
-            insertReferences(of: entry.payments[position], mark)
+            insertID(of: entry.payments[position])
+            insertReferences(of: entry.payments[position])
             profiles.prefetch(entry.events, from: position)
             decisions.add(paymentAt: position, of: entry, to: &self)
         }
@@ -80,9 +79,8 @@ extension LedgerState {
 
     /// For the bodies of an entry of this time.
     func bodyReader(_ sealer: Sealer, at time: Int64, merchantNames: BlindIndex? = nil) -> BodyReader {
-        // Version 0.1 folds any time that a payment gives, and no channel.
         BodyReader(
-            sealer: sealer, merchantNames: merchantNames, arrival: control.clusterVersion < .v0_2 ? nil : time,
+            sealer: sealer, merchantNames: merchantNames, arrival: time,
             readsTexts: control.registry.programWithInputs.readsTexts || control.registry.blocksFields)
     }
 }

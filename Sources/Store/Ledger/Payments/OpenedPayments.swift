@@ -64,10 +64,8 @@ extension LedgerState {
             streams.advance(range)
         }
         prefetch(entry.payments)
-        if entry.isImport, mayRestoreDeleted { return }
-        // The leaders of 0.1.0 and 0.2.0 repeat an id that the entry's own payments have pushed out of the memory.
-        let mayForget = ids.count + entry.payments.count > ids.map.generationCapacity
-        if control.clusterVersion < .v0_3, mayForget { return }
+        // The first releases repeated an id that the entry's own payments had pushed out of their memory.
+        if isBeingConverted || entry.isImport && mayRestoreDeleted { return }
         var seen = Set<TransactionID>(minimumCapacity: entry.payments.count)
         for payment in entry.payments {
             guard fingerprint(of: payment.id) == nil, seen.insert(payment.id).inserted else {

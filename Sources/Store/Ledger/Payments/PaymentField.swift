@@ -22,21 +22,18 @@ public enum PaymentField: Int, CaseIterable, Sendable {
         /// In JSON, and in the header of a table.
         public let key: StaticString
         public let form: Form
-        /// Version 0.2 required it, so bodies and answers always have it, even if it is empty.
+        /// Bodies and answers always have it, even if it is empty.
         public let isFixed: Bool
         /// Viewers don't see it.
         public let isPersonal: Bool
         /// The bit of a `TransactionBody` that says whether this optional text follows.
         let flag: UInt8
-        /// The first version whose nodes can read it.
-        let since: ClusterVersion
 
         fileprivate init(
-            _ key: StaticString, _ form: Form, isFixed: Bool = false, isPersonal: Bool = true, flag: UInt8 = 0,
-            since: ClusterVersion = .v0_1
+            _ key: StaticString, _ form: Form, isFixed: Bool = false, isPersonal: Bool = true, flag: UInt8 = 0
         ) {
             (self.key, self.form, self.isFixed, self.isPersonal) = (key, form, isFixed, isPersonal)
-            (self.flag, self.since) = (flag, since)
+            self.flag = flag
         }
     }
 
@@ -53,13 +50,13 @@ public enum PaymentField: Int, CaseIterable, Sendable {
         case .ip: Row("ip", .address, flag: 4)
         case .channel: Row("channel", .word, isPersonal: false)
         case .transactionID: Row("transaction_id", .transactionID, isPersonal: false)
-        case .reference: Row("reference", .id(limit: 128), flag: 8, since: .v0_3)
-        case .country: Row("country", .country, since: .v0_3)
-        case .kind: Row("kind", .word, isPersonal: false, since: .v0_3)
-        case .outcome: Row("outcome", .word, isPersonal: false, since: .v0_3)
-        case .outcomeCode: Row("outcome_code", .id(limit: 64), isPersonal: false, flag: 16, since: .v0_3)
-        case .fields: Row("fields", .object, since: .v0_3)
-        case .providerReference: Row("provider_reference", .id(limit: 128), flag: 32, since: .v0_4)
+        case .reference: Row("reference", .id(limit: 128), flag: 8)
+        case .country: Row("country", .country)
+        case .kind: Row("kind", .word, isPersonal: false)
+        case .outcome: Row("outcome", .word, isPersonal: false)
+        case .outcomeCode: Row("outcome_code", .id(limit: 64), isPersonal: false, flag: 16)
+        case .fields: Row("fields", .object)
+        case .providerReference: Row("provider_reference", .id(limit: 128), flag: 32)
         }
     }
 

@@ -31,7 +31,7 @@ extension Transaction {
     public var references: [String] { [reference, providerReference].compactMap(\.self) }
 }
 
-/// The two highest bits of a body's length say which references follow the body. From version 0.3 and 0.4 on.
+/// The two highest bits of a body's length say which references follow the body.
 private let hasReference: UInt32 = 1 << 31
 private let hasSecondReference: UInt32 = 1 << 30
 

@@ -41,7 +41,7 @@ public struct RecordScores: Sendable, Equatable {
     public var shadow: ShadowScore?
     /// Nil if the payment did not compete for the alert budget.
     public var choice: AlertChoice?
-    /// From version 0.3 on. Like the choice, only the log has it.
+    /// Like the choice, only the log has it.
     public var fired = FiredRules()
     /// The active model's. From version 0.4 on, and only in the log.
     public var missingInputs = MissingInputs()
@@ -108,10 +108,8 @@ extension RecordScores: ByteCodable {
     public static let minimumByteCount = 1
     private static let hasModel: UInt8 = 1
     private static let hasShadow: UInt8 = 2
-    // Since version 0.2.
     private static let hasChoice: UInt8 = 4
     private static let hasShadowChoice: UInt8 = 8
-    // Since version 0.3.
     private static let hasFired: UInt8 = 16
     // Since version 0.4.
     private static let hasMissingInputs: UInt8 = 32

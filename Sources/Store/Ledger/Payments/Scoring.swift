@@ -74,9 +74,7 @@ struct Scoring: Decisions {
 
     /// Brings the profiles and counters of this event up to date.
     private mutating func judgeWaiting(ifNeededBy event: PaymentEvent, _ state: inout LedgerState) {
-        if lessons.areDue(before: event, in: state.profiles)
-            || undecided.areDue(before: event, in: state.profiles.counters)
-        {
+        if lessons.areDue(before: event) || undecided.areDue(before: event, in: state.profiles.counters) {
             judgeWaiting(&state)
         }
     }

@@ -251,19 +251,6 @@ extension UnsafeRawBufferPointer {
     }
 }
 
-extension Transaction {
-    /// With the country that all nodes of this version find in its location.
-    public func asRead(in version: ClusterVersion) -> Transaction {
-        guard version < .v0_3, country == nil else { return self }
-        var read = self
-        read.country = Country.ofLocationIn0_2(location)
-        return read
-    }
-
-    /// Whether version 0.2 finds another country in its location, such as Israel in "Springfield, IL".
-    package var isReadDifferentlyIn0_2: Bool { asRead(in: .v0_2).understoodCountry != understoodCountry }
-}
-
 extension BlindIndex {
     /// That of `Transaction.customer(of:)`.
     package func customer(of event: PaymentEvent, _ id: TransactionID) -> UInt64 {

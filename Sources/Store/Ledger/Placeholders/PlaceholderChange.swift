@@ -59,9 +59,4 @@ extension DetectionRegistry {
         return true
     }
 
-    /// Gives a new cluster its placeholders. Call it before the registry has the new version.
-    mutating func foundPlaceholders(for new: ClusterVersion, isNew: Bool, author: String) {
-        let isFounding = version == .v0_1 && author == VersionChange.founder
-        if new >= .v0_4, isNew || isFounding { placeholders = .standard }
-    }
 }

@@ -8,7 +8,7 @@ public enum PrivacyChange: Sendable, Equatable {
     case hold(userKeys: [UInt64], sealedUser: [UInt8], reason: String)
     case release(userKeys: [UInt64])
     /// - Parameter unread: where the streams ended when it was requested; the user's records before that are dropped when
-    ///   they are read. Nil marks an erasure of version 0.2, which all nodes must make as that version does.
+    ///   they are read. Nil marks an erasure in the first form that logs have, which removes a little else.
     case erase(request: UInt64, userKeys: [UInt64], payments: UInt64, unread: [StreamEnd]? = nil)
     case erasuresBackedUp(through: UInt64)
 }
@@ -20,14 +20,14 @@ public enum PrivacyOutcome: UInt8, ChangeOutcome {
     /// The customer is under a legal hold.
     case held
     case tooManyHolds
-    /// So many erasures wait for the backup or for a stream that another one would push one out. From version 0.3 on.
+    /// So many erasures wait for the backup or for a stream that another one would push one out.
     case tooManyErasures = 6
 
     public var effect: ChangeEffect { self == .changed ? .changed : self == .unchanged ? .unchanged : .refused }
 }
 
 extension PrivacyChange: Change {
-    public static let kind = ChangeKind("retention, holds and erasures", tag: 14, since: .v0_2, plain: 22, reply: 23)
+    public static let kind = ChangeKind("retention, holds and erasures", tag: 14, plain: 22, reply: 23)
 
     public var rowCount: Int {
         switch self {
@@ -81,7 +81,7 @@ extension PrivacyChange: Change {
         case .setRetention(let policy): state.privacy.retention = policy
         case .expire(let expiry):
             state.privacy.deletions += 1
-            guard state.clusterVersion >= .v0_4 else { break }
+            guard state.clusterVersion.isSupported else { break }
             let cutoff = expiry.policy.cutoff(for: nil, at: time)
             state.privacy.expiredBeforeMicroseconds = max(state.privacy.expiredBeforeMicroseconds ?? .min, cutoff)
         case .hold(let keys, let sealedUser, let reason):
@@ -92,16 +92,14 @@ extension PrivacyChange: Change {
         case .release(let keys): state.privacy.removeHolds(of: keys)
         case .erase(let request, let keys, let payments, let unread):
             state.registry.erase(keys, withSharedReasons: unread == nil)
-            // A restore may repeat a later version's erasure, and version 0.3 can't read a checkpoint with more keys.
-            let own = state.clusterVersion < .v0_4 ? Array(keys.prefix(3)) : keys
-            if let unread { state.privacy.unread.add(own, before: unread, given: state.streams) }
+            if let unread { state.privacy.unread.add(keys, before: unread, given: state.streams) }
             state.approvals.erase(keys, at: time)
             state.privacy.removeHolds(of: keys)
             state.privacy.deletions += 1
             state.purges.due += 1
-            if state.clusterVersion >= .v0_4 { state.privacy.unsweptCount += 1 }
+            if state.clusterVersion.isSupported { state.privacy.unsweptCount += 1 }
             let erasure = Erasure(
-                number: state.privacy.erasureCount + 1, request: request, userKeys: own, payments: payments,
+                number: state.privacy.erasureCount + 1, request: request, userKeys: keys, payments: payments,
                 purge: state.purges.due, author: author, timeMicroseconds: time)
             // A restore may repeat more erasures than a leader would take, and each must stay until it is swept.
             let kept = max(PrivacyState.erasuresKept, Int(state.privacy.unsweptCount))
@@ -119,7 +117,6 @@ extension PrivacyChange: Change {
     private enum Tag: UInt8, ByteCodable {
         case setRetention = 4
         case expire, hold, release, erase, erasuresBackedUp
-        /// From version 0.3 on.
         case eraseWithUnread = 12
     }
 

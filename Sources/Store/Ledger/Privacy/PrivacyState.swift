@@ -1,6 +1,6 @@
 public import Basics
 
-/// How long payments stay, whose must stay, and whose were erased. From version 0.2 on.
+/// How long payments stay, whose must stay, and whose were erased.
 public struct PrivacyState: Sendable, Equatable {
     public static let holdsKept = 10_000
     public static let erasuresKept = 10_000

@@ -2,7 +2,7 @@ public import Basics
 public import Security
 
 /// An erasure or a new key changes the tables and the state, but old entries and checkpoints still have the old content.
-/// Each node removes those files in a *purge*, and reports it here. From version 0.2 on.
+/// Each node removes those files in a *purge*, and reports it here.
 public struct Purges: Sendable, Equatable, ByteCodable {
     private static let reportsKept = 32
 
@@ -38,7 +38,7 @@ public enum PurgeChange: Change {
     case report(NodeReport)
 
     /// They have the tag and the outcomes of `PrivacyChange`.
-    public static let kind = ChangeKind("purges", tag: 14, since: .v0_2, plain: 22, reply: 23)
+    public static let kind = ChangeKind("purges", tag: 14, plain: 22, reply: 23)
 
     public func resealed(by resealer: Resealer) -> Self { self }
 

@@ -7,7 +7,7 @@ public import Detection
 /// and the entry names the records that it has found. Each node examines them again, because a payment may have renewed
 /// one meanwhile.
 public struct RecordSweep: Change {
-    public static let kind = ChangeKind("sweeps of the state", tag: 21, since: .v0_4)
+    public static let kind = ChangeKind("sweeps of the state", tag: 21)
 
     /// A profile stays at least as long as its longest window, however soon retention deletes payments.
     private static let minimumProfileDays: UInt32 = 90

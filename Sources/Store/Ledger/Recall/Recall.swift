@@ -1,9 +1,9 @@
 public import Basics
 
-/// The progress of the recall, which brings back from the stored payments what versions before 0.4 have forgotten.
+/// The progress of the recall, by which version 0.4 brought back what earlier versions had forgotten.
 ///
-/// The upgrade of a cluster that has payments begins it. The leader reads one stretch after the other from its PostgreSQL,
-/// and proposes a `RecallStep` for each. The position is replicated, so the next leader goes on from there.
+/// This program proposes no `RecallStep`, but a node's newest checkpoint may be from before the last ones. If the log does not
+/// end the recall, the cluster needs the conversion.
 public struct Recall: Sendable, Equatable {
     /// Where the next stretch begins. The stages come in this order.
     public enum Position: Sendable, Equatable {
@@ -22,21 +22,6 @@ public struct Recall: Sendable, Equatable {
     let payments: UInt64
     let lastPurge: UInt64
 
-    public var hasIndex: Bool { if case .profiles = position { true } else { false } }
-
-    /// An estimate, 0 to 99. The index is the first half. Keys are hashes, so a position shows how many are done.
-    public var percent: Int {
-        switch position {
-        case .payments: Int(45 * min(Double(paymentsRead) / Double(max(payments, 1)), 1))
-        case .keys(let key): 45 + 5 * Int(key.digest >> 112) / 0x1_0000
-        case .profiles(let key): 50 + 50 * Int(key >> 48 + 0x8000) / 0x1_0000
-        }
-    }
-}
-
-extension ControlState {
-    /// Whether the records know every stored id, reference and Idempotency-Key, so that nobody asks PostgreSQL for them.
-    public var hasWholeIndex: Bool { clusterVersion >= .v0_4 && recall?.hasIndex != false }
 }
 
 extension Recall: ByteCodable {

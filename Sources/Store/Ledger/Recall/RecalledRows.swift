@@ -60,7 +60,17 @@ package struct RecalledKey: ByteCodable, Sendable, Equatable {
     package init(from reader: inout ByteReader) throws(MalformedBytes) { try self.init(reader.next(), reader.next()) }
 }
 
-/// A profile that was made again, with what the leader needs to notice that it is outdated.
+extension Records {
+    /// Adds stored rows to the index. An entry that is there already is the newer one.
+    package mutating func index(_ payments: [RecalledPayment], _ keys: [RecalledKey], afterDeletions deletions: UInt64)
+    {
+        let entries = payments.flatMap { $0.entries(deletions: deletions) } + keys.map(\.entry)
+        prefetch(entries.map(\.key))
+        for (key, entry) in entries where self[entry: key] == nil { self[entry: key] = entry }
+    }
+}
+
+/// A profile that was made again. Only its leader has read the other two parts.
 package struct RecalledCustomer: ByteCodable, Sendable, Equatable {
     /// What had been reported of a payment when it was read.
     package struct Facts: ByteCodable, Sendable, Equatable {
@@ -95,19 +105,11 @@ package struct RecalledCustomer: ByteCodable, Sendable, Equatable {
     let knownPayments: Int64
     var facts: [Facts]
 
-    package init(_ recalled: RecalledProfile, knownPayments: Int64, facts: [Facts]) {
-        self.recalled = recalled
-        self.knownPayments = knownPayments
-        self.facts = facts
-    }
-
-    var byteCount: Int {
-        Self.minimumByteCount + 96 * recalled.profile.sequence.length + Facts.minimumByteCount * facts.count
-    }
-
     package func encode(into writer: inout ByteWriter) { writer.put(recalled, knownPayments, facts) }
 
     package init(from reader: inout ByteReader) throws(MalformedBytes) {
-        try self.init(reader.next(), knownPayments: reader.next(), facts: reader.next())
+        recalled = try reader.next()
+        knownPayments = try reader.next()
+        facts = try reader.next()
     }
 }

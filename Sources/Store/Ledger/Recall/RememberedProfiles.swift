@@ -1,26 +1,9 @@
 public import Basics
 
-/// How many profiles a cluster has kept before version 0.4. A replay of that time must forget the same ones, but after the
-/// upgrade an operator may change or remove the settings.
+/// How many profiles a cluster has kept before version 0.4. Only that version's replays read it, from the state.
 public struct RememberedProfiles: Sendable, Equatable {
     let users: Int
     let merchants: Int
-
-    public init(_ configuration: LedgerConfiguration) {
-        users = configuration.users
-        merchants = configuration.merchants
-    }
-}
-
-extension ControlState {
-    /// A node's configuration with the limits that a replay of the history needs.
-    public func configurationForReplay(_ own: LedgerConfiguration) -> LedgerConfiguration {
-        guard let remembered else { return own }
-        var configuration = own
-        configuration.users = remembered.users
-        configuration.merchants = remembered.merchants
-        return configuration
-    }
 }
 
 extension RememberedProfiles: ByteCodable {

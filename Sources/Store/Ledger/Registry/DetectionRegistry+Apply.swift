@@ -35,7 +35,7 @@ extension DetectionRegistry {
         case .deleteList(let name):
             guard BlockKind(list: name) == nil, lists[name] != nil else { return nil }
             // The rules may no longer name a list that a model reads, so it would seem unused.
-            if version >= .v0_4, let id = modelInputs.model(reading: name) { throw .listInUse(name: name, by: id) }
+            if version.isSupported, let id = modelInputs.model(reading: name) { throw .listInUse(name: name, by: id) }
             lists.removeValue(forKey: name)
             _ = try? valueLists.apply(.delete(name: name))
             return mark.revision
@@ -70,9 +70,10 @@ extension DetectionRegistry {
         case .undoImport: return mark.revision
         case .changePlaceholders(let change): return try changePlaceholders(change) ? mark.revision : nil
         case .upgrade(let new, let isNew):
-            foundPlaceholders(for: new, isNew: isNew, author: mark.author)
-            let isFounding = version == .v0_1 && mark.author == VersionChange.founder
-            if new >= .v0_4, isNew || isFounding { alertRanking = .standard }
+            if new.isSupported, isNew || version == .initial && mark.author == VersionChange.founder {
+                placeholders = .standard
+                alertRanking = .standard
+            }
             version = new
             if isNew, alertLimitMark == nil { alertLimit = .standard }
             return mark.revision

@@ -23,13 +23,8 @@ public struct DetectionRegistry: Sendable, Equatable {
     public internal(set) var revision: UInt64 = 0
     /// Oldest first; the last one is active. Empty: the rules that the program ships are, as version 0.
     public internal(set) var rules: [RuleVersion] = []
-    /// The cluster's. The standard rules and the budget depend on it.
-    public internal(set) var version = ClusterVersion.v0_1 {
-        didSet {
-            valueLists.version = version
-            updateModelInputs()
-        }
-    }
+    /// The cluster's.
+    public internal(set) var version = ClusterVersion.initial
     /// The active rules, if there are own ones. Only a program of another version can have stored some that don't compile.
     var compiled: Result<RuleProgram, RuleError>?
     /// By name, in the order in which they came.
@@ -49,7 +44,6 @@ public struct DetectionRegistry: Sendable, Equatable {
     /// The last change of the rates; nil if there was none.
     public internal(set) var ratesMark: ChangeMark?
     public internal(set) var observing = Observing()
-    /// Valid values count as absent only from version 0.4 on.
     public internal(set) var placeholders = Placeholders.upgraded
     /// What the lists come to for the rules.
     public internal(set) var valueLists = ValueLists()
@@ -61,7 +55,7 @@ public struct DetectionRegistry: Sendable, Equatable {
 
     public final class Identity: Sendable {}
 
-    public init() { valueLists.version = version }
+    public init() {}
 
     /// One version of the rules.
     public struct RuleVersion: Sendable, Equatable {
@@ -187,8 +181,7 @@ public struct ChangeMark: Sendable, Equatable {
 }
 
 extension DetectionRegistry {
-    /// Equal content gives equal bytes. The alert limit and the details of entries stand apart: version 0.1 has
-    /// none.
+    /// Equal content gives equal bytes. The alert limit and the details of entries are in `encodeAdditions`.
     func encode(into writer: inout ByteWriter) {
         writer.put(revision, rules, UInt32(lists.count))
         for (name, list) in lists {
@@ -214,11 +207,11 @@ extension DetectionRegistry {
         activations = try reader.readArray(atMost: Self.activationsKept)
         compileRules()
         guard rebuildValueLists() else { throw MalformedBytes(offset: reader.offset, reason: "impossible lists") }
+        updateModelInputs()
     }
 }
 
 extension DetectionRegistry {
-    /// What version 0.2 has added.
     func encodeAdditions(into writer: inout ByteWriter) {
         writer.put(alertLimit, alertLimitMark)
         encodeDetails(into: &writer)

@@ -33,7 +33,7 @@ public enum RegistryChange: Sendable, Equatable {
     /// - Parameter extent: what it deletes, in words for that person.
     case undoImport(name: String, through: UInt64, extent: String)
     /// The cluster keeps to this version from now on: part of a `VersionChange`.
-    /// - Parameter isNew: the cluster leaves 0.1 without payments, and begins with an alert budget.
+    /// - Parameter isNew: the cluster has had neither a version nor a payment, and begins with an alert budget.
     case upgrade(ClusterVersion, isNew: Bool)
 }
 
@@ -62,7 +62,7 @@ public enum RegistryRefusal: Error, Sendable, Equatable, CustomStringConvertible
     case unknownList(name: String)
     case unknownModel(ModelID)
     case modelInUse(ModelID)
-    /// A counter of this model reads the list. From version 0.4 on.
+    /// A counter of this model reads the list.
     case listInUse(name: String, by: ModelID)
     case tooManyModels(limit: Int)
     case tooManyLists(limit: Int)
@@ -98,7 +98,7 @@ public enum RegistryRefusal: Error, Sendable, Equatable, CustomStringConvertible
 
 extension RegistryChange: Change {
     public static let kind = ChangeKind(
-        "rules, lists and models", tag: 5, since: .v0_1, plain: 6, conditional: 17, reply: 8)
+        "rules, lists and models", tag: 5, plain: 6, conditional: 17, reply: 8)
 
     public var rowCount: Int { 1 }
 
@@ -120,46 +120,6 @@ extension RegistryChange: Change {
         return outcome
     }
 
-    /// Why nodes of this version can't read the change; nil: they can.
-    public func refusal(in version: ClusterVersion) -> RegistryRefusal? {
-        if version < .v0_4, case .putRates = self { return .upgradeUnfinished(what: "an own exchange rate") }
-        if version < .v0_4, case .changePlaceholders = self {
-            return .upgradeUnfinished(what: "a change of placeholders")
-        }
-        if version < .v0_4, case .putRules(let text, _, _, _) = self,
-            (try? RuleProgram(yaml: text))?.needsVersion0_4 == true
-        {
-            return .upgradeUnfinished(what: "what version 0.4 adds to the rules")
-        }
-        if version < .v0_4, case .addToList(let name, _, _) = self, BlockKind(list: name)?.needsVersion0_4 == true {
-            return .upgradeUnfinished(what: "a block of a payee or a network")
-        }
-        if version < .v0_3, case .putList(_, let kind, _, _, _) = self, kind.holdsTexts {
-            return .upgradeUnfinished(what: "a list of the kind \(kind.name)")
-        }
-        if version < .v0_3, case .addToList(let name, _, _) = self, BlockKind(list: name) != nil {
-            return .upgradeUnfinished(what: "a block")
-        }
-        if version < .v0_3, case .putRules(let text, _, _, _) = self,
-            (try? RuleProgram(yaml: text))?.needsVersion0_3 == true
-        {
-            return .upgradeUnfinished(what: "what version 0.3 adds to the rules")
-        }
-        if version < .v0_4, case .setObserving = self { return .upgradeUnfinished(what: "observing") }
-        if version < .v0_4, case .undoImport = self { return .upgradeUnfinished(what: "undoing an import") }
-        switch self {
-        case .setAlertRanking, .setAlertLimit(_, .some):
-            if version < .v0_4 { return .upgradeUnfinished(what: "a ranking of the alert budget") }
-        default: break
-        }
-        guard version < .v0_2 else { return nil }
-        switch self {
-        case .setAlertLimit: return .upgradeUnfinished(what: "an alert budget")
-        case .putList(_, _, _, _, let details), .addToList(_, _, let details):
-            return details == ListEntryDetails() ? nil : .upgradeUnfinished(what: "an entry with a reason or an end")
-        default: return nil
-        }
-    }
 }
 
 // MARK: - Between nodes, in the log, and in the table of changes

@@ -18,9 +18,8 @@ extension RuleHits: ByteCodable {
 }
 
 extension ControlState {
-    /// The active rules that have fired since they were activated. Nil before version 0.3, when only the leader counts.
-    public var hitsByRule: [RuleHitKey: UInt64]? {
-        guard clusterVersion >= .v0_3 else { return nil }
+    /// The active rules that have fired since they were activated.
+    public var hitsByRule: [RuleHitKey: UInt64] {
         guard ruleHits.version == registry.activeRules else { return [:] }
         var hits: [RuleHitKey: UInt64] = [:]
         for (rule, count) in zip(registry.program.rules, ruleHits.counts) where count > 0 {
@@ -29,8 +28,12 @@ extension ControlState {
         return hits
     }
 
+    /// The first releases left no trace of payments here, so a conversion must leave none of those after a node's checkpoint.
+    mutating func forgetUncountedHits() {
+        if ruleHits.counts.isEmpty { ruleHits = RuleHits() }
+    }
+
     mutating func countHits(of records: [LedgerRecord]) {
-        guard clusterVersion >= .v0_3 else { return }
         let active = registry.activeRules
         if ruleHits.version != active { (ruleHits.version, ruleHits.counts) = (active, []) }
         for place in records.indices {

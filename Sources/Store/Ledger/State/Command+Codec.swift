@@ -26,7 +26,7 @@ extension Command {
         case namedImport = 29
     }
 
-    /// The payload of a log entry. Answers follow the command: one from version 0.3 on, several from 0.4 on.
+    /// The payload of a log entry. Answers follow the command.
     public func encode(with answers: [Answer] = []) -> [UInt8] {
         var writer = ByteWriter(reservingCapacity: encodedByteCountEstimate)
         func begin(_ tag: Tag) { begin(number: tag.rawValue) }

@@ -89,17 +89,17 @@ public enum Command: Sendable, Equatable {
     case verify(timeMicroseconds: Int64, id: UInt64)
     /// What became known of payments.
     case labels(timeMicroseconds: Int64, [LedgerLabel])
-    /// Whether payments were authorised. From version 0.3 on.
+    /// Whether payments were authorised.
     case outcomes(timeMicroseconds: Int64, [LedgerOutcome])
-    /// Imported payments and labels. From version 0.2 on.
+    /// Imported payments and labels.
     case `import`(timeMicroseconds: Int64, LedgerImport)
     /// What became of alerts.
     case reviews(timeMicroseconds: Int64, [LedgerReview])
-    /// Records of the audit log. From version 0.2 on.
+    /// Records of the audit log.
     case audit(timeMicroseconds: Int64, AuditBlock)
     /// `author` is a token's subject.
     case change(timeMicroseconds: Int64, author: String, any Change)
-    /// Only carries the `Answer` to a request that has changed nothing here. From version 0.3 on.
+    /// Only carries the `Answer` to a request that has changed nothing here.
     case answer(timeMicroseconds: Int64)
 
     /// Of the author of a change.

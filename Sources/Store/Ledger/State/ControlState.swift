@@ -15,19 +15,18 @@ public struct ControlState: Sendable, Equatable {
     ]
 
     /// What all nodes keep to.
-    public internal(set) var clusterVersion = ClusterVersion.v0_1
-    /// Nil before version 0.4.
+    public internal(set) var clusterVersion = ClusterVersion.initial
+    /// Nil until the cluster is founded.
     public internal(set) var timeline: Timeline?
-    /// Nil before version 0.4.
     var remembered: RememberedProfiles?
-    /// Nil unless one is under way.
+    /// Nil unless the log has a recall that has not ended yet.
     public internal(set) var recall: Recall?
     /// Nil unless one is under way.
     public internal(set) var importUndo: ImportUndo?
     public internal(set) var bookmarks = JobBookmarks()
     /// Payments taken since the log began.
     public internal(set) var transactionCount: UInt64 = 0
-    /// Payments over time. Nil before version 0.2.
+    /// Payments over time. Nil until the cluster is founded.
     public internal(set) var activity: Activity?
     /// What payments are judged by.
     public internal(set) var registry = DetectionRegistry()
@@ -57,44 +56,45 @@ public struct ControlState: Sendable, Equatable {
     /// The answers that had to make room for newer ones before their time was over.
     public internal(set) var droppedAnswers: UInt64 = 0
 
-    /// How a checkpoint holds what came after version 0.1, in this order. A new part goes at the end.
+    /// The last parts of a checkpoint, in their order. A new part goes at the end.
     static var parts: [Part] {
         [
-            Part(.v0_2, { $0.registry.encodeAdditions(into: &$1) }) { try $0.registry.decodeAdditions(from: &$1) },
-            Part(.v0_2, \.budgets),
-            Part(.v0_2, { $0.activity?.encode(into: &$1) }) { $0.activity = try Activity(from: &$1) },
-            Part(.v0_2, \.backups), Part(.v0_2, \.isPaused),
-            Part(.v0_2, { $0.streams.encodeLastRecords(into: &$1) }) { try $0.streams.decodeLastRecords(from: &$1) },
-            Part(.v0_2, \.revocations), Part(.v0_2, \.approvals), Part(.v0_2, \.audit),
-            Part(.v0_2, \.rotation), Part(.v0_2, \.privacy), Part(.v0_2, \.purges),
-            Part(.v0_3, \.privacy.unread), Part(.v0_3, \.training), Part(.v0_3, \.droppedAnswers),
-            Part(.v0_3, { $0.activity?.encodeChallenges(into: &$1) }) { try $0.activity?.decodeChallenges(from: &$1) },
-            Part(.v0_3, { $0.budgets.active.encodeAdditions(into: &$1) }) {
+            Part({ $0.registry.encodeAdditions(into: &$1) }) { try $0.registry.decodeAdditions(from: &$1) },
+            Part(\.budgets),
+            Part({ $0.activity?.encode(into: &$1) }) { $0.activity = try Activity(from: &$1) },
+            Part(\.backups), Part(\.isPaused),
+            Part({ $0.streams.encodeLastRecords(into: &$1) }) { try $0.streams.decodeLastRecords(from: &$1) },
+            Part(\.revocations), Part(\.approvals), Part(\.audit),
+            Part(\.rotation), Part(\.privacy), Part(\.purges),
+            Part(\.privacy.unread), Part(\.training), Part(\.droppedAnswers),
+            Part({ $0.activity?.encodeChallenges(into: &$1) }) { try $0.activity?.decodeChallenges(from: &$1) },
+            Part({ $0.budgets.active.encodeAdditions(into: &$1) }) {
                 try $0.budgets.active.decodeAdditions(from: &$1)
             },
-            Part(.v0_3, { $0.budgets.shadow.encodeAdditions(into: &$1) }) {
+            Part({ $0.budgets.shadow.encodeAdditions(into: &$1) }) {
                 try $0.budgets.shadow.decodeAdditions(from: &$1)
             },
-            Part(.v0_3, \.ruleHits),
-            Part(.v0_3, \.analystsMayBlock),
-            Part(.v0_4, \.timeline), Part(.v0_4, \.backups.unconfirmedSinceMicroseconds),
-            Part(.v0_4, \.registry.observing),
-            Part(.v0_4, \.registry.placeholders),
-            Part(.v0_4, \.registry.ownRates), Part(.v0_4, \.registry.ratesMark),
-            Part(.v0_4, \.registry.alertRanking), Part(.v0_4, \.budgets.active.ranking),
-            Part(.v0_4, \.budgets.shadow.ranking), Part(.v0_4, \.watches.all),
-            Part(.v0_4, \.privacy.unsweptCount), Part(.v0_4, \.recall), Part(.v0_4, \.shards),
-            Part(.v0_4, { $0.streams.encodeWaiting(into: &$1) }) { try $0.streams.decodeWaiting(from: &$1) },
-            Part(.v0_4, \.importUndo), Part(.v0_4, \.remembered), Part(.v0_4, \.privacy.expiredBeforeMicroseconds),
-            Part(.v0_5, \.bookmarks),
+            Part(\.ruleHits),
+            Part(\.analystsMayBlock),
+            Part(\.timeline), Part(\.backups.unconfirmedSinceMicroseconds),
+            Part(\.registry.observing),
+            Part(\.registry.placeholders),
+            Part(\.registry.ownRates), Part(\.registry.ratesMark),
+            Part(\.registry.alertRanking), Part(\.budgets.active.ranking),
+            Part(\.budgets.shadow.ranking), Part(\.watches.all),
+            Part(\.privacy.unsweptCount), Part(\.recall), Part(\.shards),
+            Part({ $0.streams.encodeWaiting(into: &$1) }) { try $0.streams.decodeWaiting(from: &$1) },
+            Part(\.importUndo), Part(\.remembered), Part(\.privacy.expiredBeforeMicroseconds),
+            Part(\.bookmarks, since: .v0_5),
         ]
     }
 
+    /// Whether a leader can go on from this state. If not, the cluster must be founded or converted first.
+    public var isCurrent: Bool { clusterVersion.isSupported && recall == nil }
+
     /// The last purge that nodes can make. That of an erasure waits until the records are swept.
     public var possiblePurge: UInt64 {
-        // Until then every checkpoint has the maps of earlier versions, with the references of erased customers.
-        if let recall, !recall.hasIndex { return recall.lastPurge }
-        return privacy.unswept.first.map { $0.purge - 1 } ?? purges.due
+        privacy.unswept.first.map { $0.purge - 1 } ?? purges.due
     }
 
     /// How this model does; nil: it is not kept.
@@ -111,13 +111,15 @@ extension ControlState {
 
 extension ControlState.Part {
     fileprivate init(
-        _ since: ClusterVersion, _ encode: @escaping (ControlState, inout ByteWriter) -> Void,
+        _ encode: @escaping (ControlState, inout ByteWriter) -> Void,
         _ decode: @escaping (inout ControlState, inout ByteReader) throws -> Void
     ) {
-        self.init(since: since, encode: encode, decode: decode)
+        self.init(since: .previous, encode: encode, decode: decode)
     }
 
-    fileprivate init(_ since: ClusterVersion, _ path: WritableKeyPath<ControlState, some ByteCodable>) {
-        self.init(since, { $0[keyPath: path].encode(into: &$1) }) { $0[keyPath: path] = try $1.next() }
+    fileprivate init(_ path: WritableKeyPath<ControlState, some ByteCodable>, since: ClusterVersion = .previous) {
+        self.init(
+            since: since, encode: { $0[keyPath: path].encode(into: &$1) }, decode: { $0[keyPath: path] = try $1.next() }
+        )
     }
 }

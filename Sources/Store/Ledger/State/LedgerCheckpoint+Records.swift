@@ -3,7 +3,7 @@ import Detection
 import DiskStore
 package import Raft
 
-/// From version 0.4 on, a checkpoint's file has the head of the state, and a folder beside it has the records. The folder
+/// A checkpoint's file has the head of the state, and a folder beside it has the records. The folder
 /// is written first, so a file always has its folder.
 extension LedgerCheckpoint {
     private static let folderSuffix = ".records"

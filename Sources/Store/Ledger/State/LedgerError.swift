@@ -19,6 +19,8 @@ public enum LedgerError: Error, Equatable, Sendable, CustomStringConvertible {
     case impossibleChange(index: LogIndex)
     /// An entry changes the sealing key, and this node lacks the new one or an old one.
     case sealingKey(index: LogIndex, cause: SecurityError)
+    /// An entry needs the computations of an unsupported version, or converts the cluster.
+    case needsConversion(index: LogIndex)
 
     public var description: String {
         switch self {
@@ -28,6 +30,7 @@ public enum LedgerError: Error, Equatable, Sendable, CustomStringConvertible {
         case .repeatedID(let index, let id): "entry \(index) brings \(id) a second time"
         case .streamOutOfPlace(let index, let partition, let refusal):
             "entry \(index) holds a stretch of \(partition) that does not fit: \(refusal)"
+        case .needsConversion(let index): "entry \(index) can't be applied without a conversion"
         case .timeWentBack(let index): "entry \(index) is older than the entry before it"
         case .sealingKey(let index, let cause): "entry \(index) changes the sealing key: \(cause)"
         case .impossibleChange(let index): "entry \(index) holds a change that can't be made"

@@ -41,6 +41,9 @@ extension LedgerState {
         }
         let time = command.timeMicroseconds
         guard time >= timeMicroseconds else { throw .timeWentBack(index: index) }
+        guard isBeingConverted || !command.needsConversion(in: control.clusterVersion) else {
+            throw .needsConversion(index: index)
+        }
         let mark = EntryMark.settled(index)
         var bodies: OpenedBodies?
         switch command {
@@ -64,7 +67,7 @@ extension LedgerState {
             let changed = try controlState(after: change, entry, at: index)
             let revision = changed.registry.revision
             if revision != control.registry.revision { changes.note(revision, at: index) }
-            apply(change, resulting: changed, at: time)
+            apply(change, resulting: changed)
         case .audit(_, let block):
             guard control.audit.append(block) else { throw .impossibleChange(index: index) }
         case .answer, .verify: break

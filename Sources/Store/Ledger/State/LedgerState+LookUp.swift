@@ -19,7 +19,7 @@ public struct KnownKey: Sendable, Equatable {
     }
 }
 
-/// A database's answer about ids and keys that the ledger's own memory does not cover any more.
+/// Ids and keys with their content, as a database or a part of an entry has them.
 public struct KnownDuplicates: Sendable, Equatable {
     /// Each known id and the fingerprint of its content.
     public var ids: [TransactionID: UInt64]
@@ -100,52 +100,16 @@ public struct KnownPayments: Sendable, Equatable {
 }
 
 extension LedgerState {
-    /// What the memories may have forgotten came from entries up to here; zero while nothing was forgotten. A database
-    /// that has applied the log through here knows all of it.
-    ///
-    /// `LogIndex(.max)` while the newest forgotten entry is itself a proposal that is not committed yet: no database
-    /// can know it. That takes more pending transactions than half the configured memory, and passes.
-    public var evictedThrough: LogIndex {
-        guard let ids = ids.stamps.evicted.index, let keys = keys.stamps.evicted.index else { return LogIndex(.max) }
-        return max(ids, keys)
-    }
-
-    /// How far the clocks of nodes and producers may be apart.
-    private static let clockToleranceMilliseconds: Int64 = 10_000
-
-    /// Whether the group's ids and key must be looked up in a database before it is taken: something was forgotten, and
-    /// the memories neither know all of its ids (if they may have come before) nor its key.
-    ///
-    /// What a stream brings may come again however old it is: an operator moves the stream back, or a request went
-    /// another way too. An id that was made later than all forgotten ones can't be among them.
-    ///
-    /// - Parameter forgotten: see `ForgottenIDs`.
-    public func needsLookUp(_ group: ProposedGroup, forgottenBefore forgotten: Int64 = .max) -> Bool {
-        if keys.stamps.evicted.index != .zero, group.allKeys.contains(where: { knownKey($0) == nil }) { return true }
-        guard ids.stamps.evicted.index != .zero else { return false }
-        if group.mayBeKnown { return group.records.contains { fingerprint(of: $0.id) == nil } }
-        guard group.stream != nil else { return false }
-        let latest = forgotten / 1_000 + Self.clockToleranceMilliseconds
-        return group.records.contains { $0.id.milliseconds <= latest && fingerprint(of: $0.id) == nil }
-    }
-
-    /// Whether a database's answer still covers all that was forgotten. To be asked right before `propose`: in the
-    /// meantime more may have been forgotten.
-    public func isCovered(by known: KnownDuplicates) -> Bool { evictedThrough <= known.through }
-
     /// Whether a database's answer has all that must be known of these payments, and of their alerts, to label them. If
     /// not, it lags behind what the memories have forgotten, or has not applied a payment that was taken: ask again
     /// later.
     public func isCovered(by known: KnownPayments, payments: some Sequence<TransactionID>) -> Bool {
         guard let labelsForgotten = verdicts.stamps.evicted.index, labelsForgotten <= known.through,
             let reviewsForgotten = standings.stamps.evicted.index, reviewsForgotten <= known.through,
-            let outcomesForgotten = outcomes.stamps.evicted.index, outcomesForgotten <= known.through,
-            let idsForgotten = ids.stamps.evicted.index
+            let outcomesForgotten = outcomes.stamps.evicted.index, outcomesForgotten <= known.through
         else { return false }
-        // Memory keeps the ids of deleted payments.
-        return payments.allSatisfy {
-            known.payments[$0] != nil
-                || ((fingerprint(of: $0) == nil || control.privacy.deletions > 0) && idsForgotten <= known.through)
-        }
+        // The index keeps the ids of deleted payments for a while.
+        return control.privacy.deletions > 0
+            || payments.allSatisfy { known.payments[$0] != nil || fingerprint(of: $0) == nil }
     }
 }

@@ -26,7 +26,7 @@ extension LedgerState {
     mutating func applyAhead(at time: Int64, _ apply: (inout LedgerState, EntryMark) -> Void) -> LedgerUndo {
         let undo = LedgerUndo(
             ordinal: nextOrdinal, timeMicroseconds: timeMicroseconds, control: control,
-            profiles: profiles.makeSavepoint(), takenLabels: takenLabels)
+            profiles: profiles.makeSavepoint())
         apply(&self, .pending(undo.ordinal))
         timeMicroseconds = time
         let revision = control.registry.revision
@@ -41,8 +41,6 @@ extension LedgerState {
         precondition(pendingCount > 0, "nothing is pending")
         precondition(index == applied.next, "entry \(index) confirmed after \(applied)")
         let oldest = pending.removeFirst()
-        ids.settle(oldest.ordinal, at: index)
-        keys.settle(oldest.ordinal, at: index)
         verdicts.settle(oldest.ordinal, at: index)
         standings.settle(oldest.ordinal, at: index)
         outcomes.settle(oldest.ordinal, at: index)
@@ -57,13 +55,9 @@ extension LedgerState {
         precondition(pendingCount > 0 && undo.ordinal == nextOrdinal - 1, "an undo out of order")
         pending.removeLast()
         nextOrdinal = undo.ordinal
-        if let retired = undo.retired { restore(retired) }
-        ids.undo(undo.ordinal)
-        keys.undo(undo.ordinal)
         verdicts.undo(undo.ordinal)
         standings.undo(undo.ordinal)
         outcomes.undo(undo.ordinal)
-        takenLabels = undo.takenLabels
         for (kind, removed) in undo.answers.reversed() { self[answers: kind].undo(restoring: removed) }
         profiles.rollBack(to: undo.profiles)
         if pending.isEmpty { records.releaseSavepoints() }

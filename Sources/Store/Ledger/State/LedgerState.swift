@@ -1,4 +1,4 @@
-import Basics
+public import Basics
 public import Detection
 public import Raft
 
@@ -18,14 +18,8 @@ public struct LedgerState: Sendable {
     public internal(set) var timeMicroseconds: Int64 = 0 {
         didSet { records.clock = timeMicroseconds }
     }
-    /// With the fingerprints of their content. For this map, `keys` and `takenLabels`, see `LedgerState+Index`.
-    var ids: StampedMap<TransactionID, UInt64>
-    /// Idempotency-Keys and references.
-    var keys: StampedMap<IdempotencyKey, KnownKey>
     /// The newest label of payments labelled lately.
     var verdicts: StampedMap<TransactionID, Recent<RecentLabel>>
-    /// What became of labels that were taken lately, by their numbers.
-    var takenLabels: GenerationalMap<UInt64, LabelOutcome>
     /// Where alerts stand that were reviewed lately.
     var standings: StampedMap<TransactionID, Recent<AlertStanding>>
     /// Those that were reported lately.
@@ -41,16 +35,26 @@ public struct LedgerState: Sendable {
     /// Oldest first.
     var pending: [PendingProposal] = []
     var nextOrdinal: UInt64 = 0
+    /// Only the control state is right: see `LedgerState+Conversion`.
+    package internal(set) var isBeingConverted = false
 
-    public init(configuration: LedgerConfiguration = LedgerConfiguration(), in storage: RecordStorage? = nil) {
+    /// An empty state.
+    ///
+    /// - Parameter version: a node begins with `initial`, and its log then founds the cluster.
+    public init(
+        configuration: LedgerConfiguration = LedgerConfiguration(), version: ClusterVersion = .latest,
+        in storage: RecordStorage? = nil
+    ) {
         self.configuration = configuration
-        ids = StampedMap(capacity: configuration.transactionIDs)
-        keys = StampedMap(capacity: configuration.idempotencyKeys)
         verdicts = StampedMap(capacity: configuration.labels)
-        takenLabels = GenerationalMap(capacity: configuration.labels)
         standings = StampedMap(capacity: configuration.labels)
         outcomes = StampedMap(capacity: configuration.labels)
-        profiles = Profiles(users: configuration.users, merchants: configuration.merchants, version: .v0_1, in: storage)
+        profiles = Profiles(in: storage)
+        control.clusterVersion = version
+        control.registry.version = version
+        guard version.isSupported else { return }
+        control.activity = Activity(startMicroseconds: 0)
+        adoptCounters()
     }
 
     /// For those who seal, write and copy them. Only entries change their content.
@@ -63,11 +67,6 @@ public struct LedgerState: Sendable {
 
     /// For each bounded memory a mark that changes when the memory turns.
     package var memoryTurns: [(memory: String, mark: UInt128?)] {
-        [
-            ("ids", ids.map.turnMark), ("keys", keys.map.turnMark), ("labels", verdicts.map.turnMark),
-            ("labels' numbers", takenLabels.turnMark), ("alerts", standings.map.turnMark),
-            ("users", profiles.users.turnMark), ("merchants", profiles.merchants.turnMark),
-            ("outcomes", outcomes.map.turnMark),
-        ]
+        [("labels", verdicts.map.turnMark), ("alerts", standings.map.turnMark), ("outcomes", outcomes.map.turnMark)]
     }
 }

@@ -8,8 +8,6 @@ public struct LedgerUndo: Sendable {
     let timeMicroseconds: Int64
     package let control: ControlState
     let profiles: Profiles.Savepoint
-    let takenLabels: GenerationalMap<UInt64, LabelOutcome>
-    var retired: RetiredMaps?
     /// For the `BodyHandover`, once the entry is committed.
     package var opened: OpenedBodies?
     var answers: [(kind: Answers.Kind, removed: [Answers.Kept])] = []

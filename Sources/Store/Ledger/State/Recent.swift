@@ -4,10 +4,11 @@ internal import Detection
 /// What memory knows of a payment's label, outcome or alert, for the time between a look-up in the database and its use.
 ///
 /// It counts only until the next deletion, which may have removed the payment. A look-up counts only if it began after
-/// that deletion, so the database then knows better.
-struct Recent<Value: ByteCodable & Sendable>: Sendable {
+/// that deletion, so the database then knows better. No checkpoint has it: a look-up waits for the entries that the
+/// node's state began with.
+struct Recent<Value: Sendable>: Sendable {
     let value: Value
-    // These three are not in a checkpoint. A look-up waits for the entries that the node's state began with.
+
     /// `PrivacyState.deletions` when it was written.
     var deletions: UInt64 = 0
     var labelledAtMicroseconds: Int64?
@@ -15,23 +16,11 @@ struct Recent<Value: ByteCodable & Sendable>: Sendable {
     var bodyBytes: Int32 = 0
 }
 
-extension Recent: ByteCodable {
-    static var minimumByteCount: Int { Value.minimumByteCount }
-    func encode(into writer: inout ByteWriter) { value.encode(into: &writer) }
-    init(from reader: inout ByteReader) throws(MalformedBytes) { self.init(value: try Value(from: &reader)) }
-}
-
 struct RecentLabel: Sendable {
     /// Nil: it was taken back.
     let verdict: Verdict?
-    /// As far as memory has seen them. Not in a checkpoint either.
+    /// As far as memory has seen them.
     var sources = LabelSources()
-}
-
-extension RecentLabel: ByteCodable {
-    static var minimumByteCount: Int { 1 }
-    func encode(into writer: inout ByteWriter) { writer.writeVerdict(verdict) }
-    init(from reader: inout ByteReader) throws(MalformedBytes) { self.init(verdict: try reader.readVerdict()) }
 }
 
 /// The label that counts for a payment.
@@ -51,7 +40,7 @@ extension KnownPayments {
     func latestLabel(of id: TransactionID, at time: Int64) -> LatestLabel? {
         guard let verdict = payments[id]?.verdict else { return nil }
         let labelled = labelledAtMicroseconds[id] ?? .min
-        // Version 0.2 took any time. A mistyped year must not keep a label from being corrected.
+        // Stored labels may have any time. A mistyped year must not keep a label from being corrected.
         let isPossible = distrustsClock || labelled <= time + 2 * PaymentEvent.maximumLeadMicroseconds
         return LatestLabel(verdict: verdict, labelledAtMicroseconds: isPossible ? labelled : .min)
     }
@@ -102,17 +91,17 @@ extension LedgerState {
         sources.note(label.verdict, source: label.source, at: time)
         let value = RecentLabel(verdict: label.verdict, sources: sources)
         let recent = Recent(value: value, deletions: control.privacy.deletions, labelledAtMicroseconds: time)
-        verdicts.set(label.id, recent, mark, at: timeMicroseconds)
+        verdicts.set(label.id, recent, mark)
     }
 
     mutating func remember(_ outcome: LedgerOutcome, _ mark: EntryMark) {
         let body = outcome.amendment?.body ?? outcome.body
         let recent = Recent(value: outcome.report, deletions: control.privacy.deletions, bodyBytes: Int32(body.count))
-        outcomes.set(outcome.report.id, recent, mark, at: timeMicroseconds)
+        outcomes.set(outcome.report.id, recent, mark)
     }
 
     mutating func remember(_ review: LedgerReview, _ mark: EntryMark) {
         let recent = Recent(value: review.standing, deletions: control.privacy.deletions)
-        standings.set(review.id, recent, mark, at: timeMicroseconds)
+        standings.set(review.id, recent, mark)
     }
 }

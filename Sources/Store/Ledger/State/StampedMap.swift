@@ -4,7 +4,7 @@ import Raft
 
 /// A bounded map that also knows through which entry of the log it may have forgotten what it held.
 ///
-/// A leader inserts before it knows the index of its entry, and all nodes must agree to the byte at each index. So a
+/// A leader inserts before it knows the index of its entry. So a
 /// generation is stamped with a proposal's ordinal first, which the index replaces when it becomes known.
 struct StampedMap<Key: MapKey, Value: Sendable>: Sendable {
     private(set) var map: GenerationalMap<Key, Value>
@@ -18,10 +18,9 @@ struct StampedMap<Key: MapKey, Value: Sendable>: Sendable {
 
     subscript(key: Key) -> Value? { map[key] }
 
-    /// `time` dates a turn: no key that the turn sets aside should be later.
-    mutating func set(_ key: Key, _ value: Value, _ entry: EntryMark, at time: Int64) {
+    mutating func set(_ key: Key, _ value: Value, _ entry: EntryMark) {
         let change = map.set(key, value)
-        stamps.mark(entry, rotating: change.isRotation, at: time)
+        stamps.mark(entry, rotating: change.isRotation)
         if case .pending(let ordinal) = entry { undoLog.append((ordinal, change)) }
     }
 
@@ -38,23 +37,8 @@ struct StampedMap<Key: MapKey, Value: Sendable>: Sendable {
     }
 }
 
-extension StampedMap where Key: ByteCodable, Value: ByteCodable {
-    /// The stamps are written apart.
-    func encode(into writer: inout ByteWriter, progress: (Int) -> Void) {
-        map.encode(into: &writer, progress: progress)
-    }
-
-    mutating func decode(capacity: Int, from reader: inout ByteReader) throws(MalformedBytes) {
-        map = try GenerationalMap(capacity: capacity, from: &reader)
-    }
-}
-
 extension TransactionID: MapKey {
     public var bits: UInt128 { rawValue }
-}
-
-extension IdempotencyKey: MapKey {
-    public var bits: UInt128 { digest }
 }
 
 /// Which entry touched a map: known by its index, or proposed and not committed yet.
@@ -99,39 +83,25 @@ struct EvictionStamps: Equatable {
     private(set) var old = InsertionStamp()
     /// Of the generation dropped last.
     private(set) var evicted = InsertionStamp()
-    /// When the young generation began. Only the format of the state needs these two times, for leaders of version 0.2.
-    private(set) var youngSinceMicroseconds: Int64 = .min
-    /// When the generation after the dropped ones began.
-    private(set) var evictedBeforeMicroseconds: Int64 = .min
     /// What `evicted` was before each rotation by a pending entry.
     private var displaced: [Displaced] = []
 
     private struct Displaced: Equatable {
         let ordinal: UInt64
         var evicted: InsertionStamp
-        let youngSinceMicroseconds: Int64
-        let evictedBeforeMicroseconds: Int64
     }
 
-    mutating func setTimes(youngSince: Int64, evictedBefore: Int64) {
-        (youngSinceMicroseconds, evictedBeforeMicroseconds) = (youngSince, evictedBefore)
-    }
-
-    /// `entry` wrote to the young generation; with `rotating`, it had the old one dropped first. `time` is that of the
-    /// entry before.
-    mutating func mark(_ entry: EntryMark, rotating: Bool, at time: Int64) {
+    /// `entry` wrote to the young generation; with `rotating`, it had the old one dropped first.
+    mutating func mark(_ entry: EntryMark, rotating: Bool) {
         if rotating {
             if case .pending(let ordinal) = entry {
                 displaced.append(
                     Displaced(
-                        ordinal: ordinal, evicted: evicted, youngSinceMicroseconds: youngSinceMicroseconds,
-                        evictedBeforeMicroseconds: evictedBeforeMicroseconds))
+                        ordinal: ordinal, evicted: evicted))
             }
             evicted = old
             old = young
             young = InsertionStamp()
-            evictedBeforeMicroseconds = youngSinceMicroseconds
-            youngSinceMicroseconds = time
         }
         young.mark(entry)
     }
@@ -152,15 +122,8 @@ struct EvictionStamps: Equatable {
             young = old
             old = evicted
             evicted = last.evicted
-            youngSinceMicroseconds = last.youngSinceMicroseconds
-            evictedBeforeMicroseconds = last.evictedBeforeMicroseconds
         }
         young.undo(ordinal)
-    }
-
-    /// The settled indexes: nothing may be pending.
-    func encode(into writer: inout ByteWriter) {
-        for stamp in [young, old, evicted] { writer.write(stamp.settled.rawValue) }
     }
 
     init() {}
@@ -172,9 +135,4 @@ struct EvictionStamps: Equatable {
         evicted = young
     }
 
-    init(from reader: inout ByteReader) throws(MalformedBytes) {
-        young = InsertionStamp(settled: LogIndex(try reader.read()))
-        old = InsertionStamp(settled: LogIndex(try reader.read()))
-        evicted = InsertionStamp(settled: LogIndex(try reader.read()))
-    }
 }

@@ -42,7 +42,9 @@ public struct StateStorage: Sendable {
     /// Removes the stores of processes that were killed.
     public func removeLeftovers() { DiskStore.removeLeftovers(in: directory) }
 
-    public func emptyState() -> LedgerState { LedgerState(configuration: configuration, in: makeRecordStorage()) }
+    public func emptyState() -> LedgerState {
+        LedgerState(configuration: configuration, version: .initial, in: makeRecordStorage())
+    }
 
     /// A working copy of the records that were saved in this folder. None if there is no such folder.
     public func records(savedIn folder: String) throws -> Records {

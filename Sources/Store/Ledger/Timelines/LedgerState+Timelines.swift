@@ -5,8 +5,7 @@ public import Raft
 extension LedgerState {
     /// Makes a restored state that of a new cluster, whose log goes on after `index`.
     public mutating func beginNewCluster(after index: LogIndex, timeline id: TimelineID = .random()) {
-        precondition(control.clusterVersion >= .v0_2, "only a backup is restored")
-        if control.timeline != nil { control.timeline = Timeline(id: id) }
+        control.timeline = Timeline(id: id)
         control.backups = BackupProgress()
         // The old cluster may still run.
         control.isPaused = true

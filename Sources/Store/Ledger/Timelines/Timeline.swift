@@ -1,6 +1,6 @@
 public import Basics
 
-/// The identity of a cluster's history. From version 0.4 on.
+/// The identity of a cluster's history.
 ///
 /// A cluster's id and an index do not name an entry: a cluster can be founded twice with one configuration, and a
 /// recovery goes on without the entries that only the lost members had. So a founding, a recovery and a restore each begin
@@ -16,7 +16,7 @@ public struct Timeline: Codable, Sendable, Equatable {
     public private(set) var id: TimelineID
     /// Oldest first.
     public private(set) var ancestors: [Ancestor] = []
-    /// The cluster ran version 0.2 or 0.3 before, so backups that name no timeline may be its own.
+    /// The cluster had backups before it had a timeline, so backups that name no timeline may be its own.
     public let isUpgraded: Bool
 
     public init(id: TimelineID, isUpgraded: Bool = false) {

@@ -5,7 +5,7 @@ import Postgres
 import Raft
 
 extension ApplyBatch {
-    /// - Parameter isFirst: the cluster is of version 0.1 and has no payments.
+    /// - Parameter isFirst: the cluster has had neither a version nor a payment.
     func insertChanges(isFirst: Bool, _ connection: PostgresConnection) throws(PostgresError) {
         for entry in entries {
             if case .change(_, _, let change) = entry.command, let fill = StoredFill(change) {
@@ -39,7 +39,7 @@ extension ApplyBatch {
         case .expire(let expiry):
             return try connection.expire(expiry, at: entries[0].time, readers)
         case .erase(_, let userKeys, _, let unread):
-            return try connection.erase(userKeys, asInVersion: unread == nil ? .v0_2 : .v0_3, &links)
+            return try connection.erase(userKeys, inFirstForm: unread == nil, &links)
         default: return 0
         }
     }

@@ -6,7 +6,7 @@ import Raft
 
 extension ApplyBatch {
     func insertLabels(schema: Int, _ connection: PostgresConnection) throws(PostgresError) {
-        let mark = schema >= ClusterVersion.v0_3.version(of: .schema) ? ImportPosition.mark : 0
+        let mark = schema >= LedgerSchema.countersVersion ? ImportPosition.mark : 0
         try copy(.labels, connection) { entry, encoder in
             for (position, label) in entry.labels.enumerated() {
                 encoder.beginRow(fields: 7)

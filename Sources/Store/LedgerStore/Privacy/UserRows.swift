@@ -95,13 +95,15 @@ extension PostgresConnection {
     }
 
     /// In the applier's transaction. Returns the number of deleted payments.
+    ///
+    /// - Parameter isFirstForm: see `PrivacyChange.erase`.
     func erase(
-        _ userKeys: [UInt64], asInVersion version: ClusterVersion, _ links: inout LinkReader
+        _ userKeys: [UInt64], inFirstForm isFirstForm: Bool, _ links: inout LinkReader
     ) throws(PostgresError) -> Int {
         // Dead letters come first, because some name only a payment.
         var position: EntryPosition? = .start
         while let after = position {
-            let page = try deadLetters(of: userKeys, after: after, links, readsUTF16: version >= .v0_3)
+            let page = try deadLetters(of: userKeys, after: after, links, readsUTF16: !isFirstForm)
             try deleteDeadLetters(at: page.letters.map(\.position))
             position = page.next
         }
@@ -123,7 +125,7 @@ extension PostgresConnection {
         try LinkWriter.rewrite(blocks, &links, self)
 
         try forEachListChange { (index, change) throws(PostgresError) in
-            let erased = change.erasing(userKeys, withSharedReasons: version < .v0_3)
+            let erased = change.erasing(userKeys, withSharedReasons: isFirstForm)
             guard erased != change else { return }
             try query(
                 "UPDATE detection_changes SET change = $2 WHERE log_index = $1",

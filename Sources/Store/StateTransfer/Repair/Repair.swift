@@ -48,7 +48,6 @@ package final class Repair: TransferPart {
                 code: .memberUnknown,
                 detail: "there is no other member; --from \(node.number) accepts this node's rows as they are")
         }
-        try await coordinator.require(.v0_3, for: "repairs")
         return progress.withLock { progress in
             if let progress, progress.state == .running { return progress }
             progress = RepairStatus()

@@ -16,7 +16,7 @@ package enum ScrubMessage: Codable, Equatable, Sendable {
     }
 }
 
-/// What a member asks others about their tables. From version 0.3 on.
+/// What a member asks others about their tables.
 package enum ScrubQuestion: Codable, Equatable, Sendable {
     /// Where the piece ends that begins with this key.
     case piece(LedgerTable, first: UInt128, bytes: Int)

@@ -45,8 +45,8 @@ package final class Scrubber: TransferPart {
 
     private var pace: ScrubPace { ScrubPace(bytesPerSecond: limits.scrubBytesPerSecond) }
 
-    /// False while a member may not know the questions.
-    private var isInUse: Bool { coordinator.clusterVersion >= .v0_3 }
+    /// False while the tables may lack their schema.
+    private var isInUse: Bool { coordinator.isFounded }
     private var isAlone: Bool { replica.overview.current.membership.members.count <= 1 }
 
     /// Runs until the task is cancelled.

@@ -54,7 +54,7 @@ extension ScrubExchange {
         bytesPerSecond: Int, dissenter: NodeID?
     ) async throws -> (BackupPoint, witness: NodeID?) {
         let overview = replica.overview.current
-        let voters = coordinator.clusterVersion < .v0_3 ? [] : others.filter(overview.membership.isVoter)
+        let voters = others.filter(overview.membership.isVoter)
         // The leader has enough to do.
         func rank(_ voter: NodeID) -> Int { voter == dissenter ? 2 : voter == overview.status.leader ? 1 : 0 }
         let source = installation.uncomparedSource

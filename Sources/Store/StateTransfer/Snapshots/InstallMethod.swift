@@ -10,7 +10,7 @@ protocol InstallMethod {
     func install(_ snapshot: ReceivedSnapshot) async throws
 }
 
-/// The snapshot's file has all rows, as in clusters before version 0.3. One transaction replaces the tables.
+/// The snapshot's file has all rows. One transaction replaces the tables.
 struct WholeInstall: InstallMethod {
     func install(_ snapshot: ReceivedSnapshot) async throws {
         try snapshot.writeNote()

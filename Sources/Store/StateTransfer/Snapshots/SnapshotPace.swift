@@ -30,7 +30,7 @@ package final class SnapshotPace: TransferPart {
         var before: [NodeID: LatencyWatch.Counts] = [:]
         while await sleepUntilNext(.milliseconds(before.isEmpty ? 1_000 : 250)) {
             guard replica.overview.current.incomingSnapshot == nil else { continue }
-            if coordinator.clusterVersion >= .v0_3, sendsSnapshot || store.isInstalling {
+            if sendsSnapshot || store.isInstalling {
                 await adjustRate(since: &before)
             } else {
                 store.pace.speedup = 1

@@ -24,7 +24,6 @@ package struct SnapshotReceiver: TransferPart {
 
     /// Stages the state's records, and returns the way in which the rows follow.
     private func prepare(_ snapshot: inout ReceivedSnapshot) async throws -> any InstallMethod {
-        guard snapshot.header.schemaVersion >= ClusterVersion.v0_3.version(of: .schema) else { return WholeInstall() }
         let content = try await onOwnThread("pieces") { [snapshot] in
             try LedgerSnapshot.load(path: snapshot.path, clusterID: snapshot.header.clusterID, pace: store.pace)
         }

@@ -60,7 +60,7 @@ package struct SnapshotSender: TransferPart {
             let (checkpoint, state) = try await newestCheckpoint()
             // There is no hold if the log was compacted up to a newer checkpoint meanwhile.
             if let hold = coordinator.retention.hold(after: checkpoint.index) {
-                let records = state.flatMap { RecordSource($0) }
+                let records = state.map { RecordSource($0) }
                 return Draft(directory: directory, checkpoint: checkpoint, records: records, logHold: hold)
             }
         }

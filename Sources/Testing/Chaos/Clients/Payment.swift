@@ -26,7 +26,7 @@ struct Payment: Sendable {
 
     /// - Parameters:
     ///   - isInvalid: no node may accept it.
-    ///   - isBare: it has nothing that needs version 0.3.
+    ///   - isBare: it has no reference.
     init(id: String?, user: String, isInvalid: Bool = false, isBare: Bool = false, using random: inout SeededRandom) {
         self.id = id
         self.user = user

@@ -52,7 +52,7 @@ final class BackupScheduler: Service, NodePart {
 
     private var isLeading: Bool {
         let status = replica.overview.status
-        return status.role == .leader && status.established && coordinator.clusterVersion >= .v0_2
+        return status.role == .leader && status.established && coordinator.known(\.isCurrent)
     }
 
     private var isAssigned: Bool { coordinator.backups.progress.node == configuration.nodeID.number }
@@ -241,7 +241,7 @@ final class BackupScheduler: Service, NodePart {
             guard isAssigned, full != last else { continue }
             let failure = await upkeep.run { self.isAssigned }
             guard !Task.isCancelled else { return }
-            if coordinator.clusterVersion >= .v0_3, failure != coordinator.backups.progress.pruneFailure {
+            if failure != coordinator.backups.progress.pruneFailure {
                 try? await coordinator.backups.note(.pruned(failure: failure))
             }
         }
@@ -283,9 +283,7 @@ final class BackupScheduler: Service, NodePart {
     ) async throws {
         let now = coordinator.clock.now
         try await coordinator.backups.note(
-            coordinator.clusterVersion < .v0_4
-                ? .succeeded(job, chain: chain, index: index)
-                : .completed(job, chain: chain, index: index, clockMicroseconds: now, lacksWitness: lacksWitness))
+            .completed(job, chain: chain, index: index, clockMicroseconds: now, lacksWitness: lacksWitness))
     }
 
     // MARK: Both

@@ -28,7 +28,6 @@ final class BackupsEnd: NodePart {
     func tick() async {
         let (overview, said) = (replica.overview.current, withoutTarget.withLock { $0 })
         guard configuration.backup == nil, coordinator.backups.progress.log != nil, overview.status.leader == node,
-            coordinator.clusterVersion >= .v0_3,
             overview.membership.members.allSatisfy({ member in
                 member == node || said[member].map { .now - $0 <= MemberVersions.validity } == true
             }), (try? await coordinator.backups.note(.ended)) != nil

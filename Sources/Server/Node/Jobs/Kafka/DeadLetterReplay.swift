@@ -41,7 +41,6 @@ struct DeadLetterReplay {
     mutating func run(after position: EntryPosition, topic: String?, isDryRun: Bool) async throws(BackendError)
         -> LetterReplayAnswer
     {
-        try await coordinator.require(.v0_4, for: DeadLetterRemoval.kind.name)
         if let topic, !kafka.incomingTopics.contains(topic) {
             throw .invalid([InvalidField(field: "topic", reason: "must be one that this node reads")])
         }

@@ -88,7 +88,7 @@ final class LearningService: Service, NodePart {
     /// The voter with the lowest number that does not lead; nil without a leader.
     private var responsibleNode: NodeID? {
         let overview = replica.overview
-        guard let leader = overview.status.leader, coordinator.clusterVersion >= .v0_2 else { return nil }
+        guard let leader = overview.status.leader, coordinator.isFounded else { return nil }
         let voters = overview.current.membership.voters
         return voters.filter { $0 != leader }.min() ?? voters.first
     }
@@ -130,7 +130,6 @@ final class LearningService: Service, NodePart {
 
     /// For `model list` at every node. The log has it already, and the next step notes its own.
     private func note(_ detail: String, hasFailed: Bool) async {
-        guard coordinator.clusterVersion >= .v0_3 else { return }
         let note = TrainingNote(
             node: node.number, hasFailed: hasFailed, detail: detail, timeMicroseconds: coordinator.clock.now)
         if let last = lastNote, last.hasFailed == hasFailed, last.detail == note.detail { return }

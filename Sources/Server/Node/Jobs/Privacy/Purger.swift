@@ -51,7 +51,7 @@ final class Purger: NodePart {
             return report != known && isOfUse ? report : nil
         }
         // A node that catches up passes through old states.
-        guard coordinator.clusterVersion >= .v0_2, news(coordinator.known(\.self)) != nil,
+        guard news(coordinator.known(\.self)) != nil,
             let report = news(try await coordinator.control())
         else { return }
         try await coordinator.change(PurgeChange.report(report))

@@ -19,9 +19,7 @@ package final class RecordSource: Sendable {
     private let pieceBytes: Int
     private let shards: Mutex<[RecordShard?]>
 
-    /// Nil before version 0.4.
-    package init?(_ state: LedgerState, pieceBytes: Int = RecordPiece.usualBytes) {
-        guard state.clusterVersion >= .v0_4 else { return nil }
+    package init(_ state: LedgerState, pieceBytes: Int = RecordPiece.usualBytes) {
         index = state.applied
         timeMicroseconds = state.timeMicroseconds
         unsweptErasures = state.privacy.unswept.count

@@ -22,7 +22,7 @@ package struct StateAssembly {
     /// - Parameter start: empty records, or a working copy that nothing else writes to.
     package init(_ head: LedgerState.Head, from start: consuming Records) {
         self.head = head
-        wanted = head.summaries ?? Records().summaries
+        wanted = head.summaries
         records = start
         // Nothing says when the copied records have changed, so the journal must start again.
         startMicroseconds = exchange(&records.clock, with: 0)

@@ -1,4 +1,5 @@
 import Basics
+import Conversion
 import Detection
 import Ledger
 import LedgerFixture
@@ -9,17 +10,15 @@ import Testing
 
 import class Security.Sealer
 
-/// A leader of version 0.3 with tiny memories, a follower, and their PostgreSQL.
-final class ForgetfulShop {
-    static let configuration = LedgerConfiguration(
-        transactionIDs: 8, idempotencyKeys: 8, users: 8, merchants: 100, labels: 8)
+/// A leader and its PostgreSQL, to be converted.
+final class ConvertedShop {
     static let day: Int64 = 86_400_000_000
+    static let labelNumber: UInt64 = 7
 
     let sealer = Sealer(key: testKey)
     let database: String
     let store: LedgerStore
-    var state = LedgerState(configuration: configuration)
-    private(set) var follower = LedgerState(configuration: configuration)
+    var state = LedgerState(version: .initial)
     /// Each has one payment with a reference, and an Idempotency-Key.
     private(set) var sent: [ProposedGroup] = []
     private let log = TestLog()
@@ -29,20 +28,17 @@ final class ForgetfulShop {
     init() throws {
         database = try SharedPostgres.get().makeDatabase()
         store = try openStore(database, log)
-        try make(VersionChange(to: .v0_3))
+        try make(VersionChange(to: .previous))
     }
 
     deinit { store.close() }
 
     func key(_ user: String) -> UInt64 { sealer.blindIndex.index(user, in: .user) }
-    func profile(_ user: String) -> UserProfile? { state.profiles[user: key(user)] }
     func settle() async throws { try await store.applyAll(log) }
 
     private func commit<Outcome>(_ taken: Taken<Outcome>) throws -> Outcome {
         guard let command = taken.command else { return taken.outcome }
-        let index = log.append(command)
-        state.confirm(at: index)
-        try follower.apply(.command, command.encode(), at: index, sealer: sealer)
+        state.confirm(at: log.append(command))
         return taken.outcome
     }
 
@@ -80,18 +76,9 @@ final class ForgetfulShop {
         return record.id
     }
 
-    /// So many others pay that all before them are forgotten.
+    /// Other customers pay.
     func crowd(_ count: Int64 = 20) throws {
         for number in 0..<count { try pay("other-\(sent.count)", euros: 20 + number % 150, daysAgo: 9 - number % 9) }
-    }
-
-    func takeover(of user: String) throws -> ScoredDecision {
-        let theft = record(user, euros: 90, number: sent.count) {
-            $0.merchant = "other"
-            $0.location = "Lagos, NG"
-            $0.deviceID = "thief"
-        }
-        return try state.dryRun(theft, nowMicroseconds: now, sealer: sealer, judge: judge)
     }
 
     private func known(_ id: TransactionID) async throws -> KnownPayments {
@@ -100,7 +87,8 @@ final class ForgetfulShop {
     }
 
     func label(_ id: TransactionID, _ verdict: Verdict) async throws {
-        let label = ProposedLabel(id: id, verdict: verdict, source: "test", labelledAtMicroseconds: now)
+        let label = ProposedLabel(
+            number: Self.labelNumber, id: id, verdict: verdict, source: "test", labelledAtMicroseconds: now)
         let known = try await known(id)
         _ = try commit(state.proposeLabels([label], known: known, nowMicroseconds: now, sealer: sealer))
     }
@@ -111,33 +99,14 @@ final class ForgetfulShop {
         _ = try commit(state.proposeOutcomes([report], known: known, nowMicroseconds: now, sealer: sealer))
     }
 
-    // MARK: The recall
+    // MARK: The conversion
 
-    func upgrade() throws { try make(VersionChange(to: .v0_4)) }
-
-    func read(limit: Int = 2_000) async throws -> RecallStep {
+    /// The state at the entry of a conversion, which PostgreSQL then has too.
+    func agree(_ storage: StateStorage) async throws -> LedgerState {
+        var target = try LedgerState(toConvert: state.encodeHead()[...], storage)
+        let command = Conversion.command(after: target, nowMicroseconds: now)
+        try target.apply(command, at: log.append(command), sealer: sealer)
         try await settle()
-        let blank = try #require(RecallStep(after: state))
-        let found = try await store.recall(blank, limit: limit, sealer: sealer) { users in
-            (blank, state.profiles.paymentCounts(of: users))
-        }
-        return try #require(found).step
-    }
-
-    func recallIndex(limit: Int = 2_000) async throws {
-        while !state.hasWholeIndex { try await step(limit: limit) }
-    }
-
-    func recall(limit: Int = 2_000) async throws {
-        while state.recall != nil { try await step(limit: limit) }
-        #expect(follower.digest() == state.digest())
-    }
-
-    private func step(limit: Int) async throws {
-        let step = try await read(limit: limit)
-        let percent = state.recall?.percent ?? 100
-        let effects = try [make(step), make(step)]
-        try #require(effects == [.changed, .refused])
-        #expect(percent <= state.recall?.percent ?? 100)
+        return target
     }
 }

@@ -6,6 +6,7 @@ import Raft
 /// A row of `counter_fills`: the stored payments that an entry has given to the state. A backtest reads them again.
 public enum StoredFill: Sendable, Equatable {
     case counters(FillStep)
+    /// A step of a `Recall`. A replay has never forgotten those customers, and skips it.
     case profiles(RecallStretch)
 
     /// Nil if the change needs no row.

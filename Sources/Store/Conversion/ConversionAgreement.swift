@@ -1,0 +1,171 @@
+import Basics
+import Foundation
+package import Ledger
+package import LedgerStore
+import Postgres
+package import Raft
+import RaftLog
+package import Replica
+package import Security
+
+/// The newest checkpoint of a node that converts.
+package struct ConversionStart: Sendable {
+    package fileprivate(set) var state: LedgerState
+    package fileprivate(set) var membership: Membership
+    fileprivate var term = Term.zero
+    fileprivate let clusterID: String
+
+    package var index: LogIndex { state.applied }
+
+    package init(checkpoints: String, clusterID: String, founding: Membership, _ storage: StateStorage) throws {
+        self.clusterID = clusterID
+        guard let checkpoint = try LedgerCheckpoint.newest(in: checkpoints, clusterID: clusterID).checkpoint else {
+            state = storage.emptyState()
+            membership = founding
+            return
+        }
+        state = try LedgerState(toConvert: checkpoint.state, storage)
+        membership = checkpoint.membership
+        term = checkpoint.term
+    }
+}
+
+/// A node's state machine during a conversion.
+///
+/// Members that were stopped one after the other have logs of different lengths, and Raft settles that as it always does. The
+/// leader appends one entry. Each node applies the log through it and no further, so that its tables stay as they are while it
+/// reads them. It goes on voting and replicating, and the members that have finished can serve as soon as one of them leads.
+package final class ConversionAgreement: Sendable {
+    /// The node can't convert at the entry at which the others have.
+    package struct LeftBehind: Error, CustomStringConvertible {
+        package let description: String
+    }
+
+    private static let pause: TimeInterval = 0.02
+    private static let reportInterval = Duration.seconds(10)
+
+    private let replica: Replica
+    private let store: LedgerStore
+    private let sealer: Sealer
+    private let storage: StateStorage
+    private let onFailure: @Sendable (any Error) -> Void
+
+    /// - Parameter onFailure: must end the process.
+    package init(
+        replica: Replica, store: LedgerStore, sealer: Sealer, storage: StateStorage,
+        onFailure: @escaping @Sendable (any Error) -> Void
+    ) {
+        self.replica = replica
+        self.store = store
+        self.sealer = sealer
+        self.storage = storage
+        self.onFailure = onFailure
+    }
+
+    /// Blocks until the converted state is the only checkpoint, and returns its index.
+    package func convert(
+        _ start: ConversionStart, savingIn directory: String, checkpoints: String, progress: (String) -> Void
+    ) throws -> LogIndex {
+        let end = try followLog(from: start, progress)
+        var state = try rebuild(end.state, savingIn: directory, progress)
+        try LedgerCheckpoint(
+            savingRecordsOf: &state, in: checkpoints, clusterID: end.clusterID, term: end.term,
+            membership: end.membership
+        ).write(in: checkpoints)
+        try LedgerCheckpoint.removeOld(in: checkpoints, keeping: 1)
+        return end.index
+    }
+
+    /// Through the entry of the conversion.
+    private func followLog(from start: ConversionStart, _ progress: (String) -> Void) throws -> ConversionStart {
+        var end = start
+        var proposedIn = Term.zero
+        var nextReport = ContinuousClock.now
+        while true {
+            store.follow(end.state.timeline, at: end.index)
+            store.commitAdvanced(to: end.index)
+            let overview = replica.overview.current
+            if nextReport <= .now {
+                progress(
+                    overview.status.leader == nil
+                        ? "It waits for a leader" : "It has read entry \(end.index) of \(overview.last)")
+                nextReport = .now + Self.reportInterval
+            }
+            guard end.index >= overview.commit else {
+                for entry in try replica.entries(from: end.index.next, through: overview.commit, maxBytes: 1 << 20) {
+                    if try apply(entry, to: &end) { return end }
+                }
+                continue
+            }
+            let status = overview.status
+            if status.role == .leader, status.established, end.index == replica.lastIndex, proposedIn < status.term {
+                proposedIn = status.term
+                let command = Conversion.command(after: end.state, nowMicroseconds: end.state.timeMicroseconds)
+                replica.propose(command.encode(), term: status.term, epoch: status.term.rawValue) { _ in }
+            }
+            Thread.sleep(forTimeInterval: Self.pause)
+        }
+    }
+
+    /// True for the entry of the conversion.
+    private func apply(_ entry: LogEntry, to end: inout ConversionStart) throws -> Bool {
+        try end.state.applyConverting(entry, sealer: sealer, storage)
+        end.term = entry.term
+        if entry.kind == .membership, let membership = Membership(decoding: entry.payload) {
+            end.membership = membership
+        }
+        return try entry.kind == .command && Command.decode(entry.payload).isConversion
+    }
+
+    /// Waits for PostgreSQL as long as it takes.
+    private func rebuild(_ state: LedgerState, savingIn directory: String, _ progress: (String) -> Void) throws
+        -> LedgerState
+    {
+        // Earlier programs refuse the log from now on.
+        replica.upgradeLog(to: .latest)
+        store.follow(state.timeline, at: state.applied)
+        store.commitAdvanced(to: state.applied)
+        while true {
+            do {
+                try blockUntilDone { [store, index = state.applied] in
+                    try await store.waitUntilApplied(index, deadline: .now + Self.reportInterval)
+                }
+                if store.appliedIndex > state.applied {
+                    onFailure(LeftBehind(description: "PostgreSQL has entries from after the conversion"))
+                }
+                var rebuild = StateRebuild(for: state, storage: storage, sealer: sealer, savingIn: directory)
+                return try rebuild.run(on: store.openHistory(interrupter: PostgresInterrupter()), progress: progress)
+            } catch LedgerStoreError.notAppliedInTime(_, let applied) {
+                progress("It waits for PostgreSQL, which has entry \(applied) of \(state.applied)")
+            } catch let error as PostgresError where error.isTemporary {
+                progress("It waits for PostgreSQL: \(error)")
+                Thread.sleep(forTimeInterval: 2)
+            }
+        }
+    }
+}
+
+/// `followLog` reads the replica's overview instead.
+extension ConversionAgreement: ReplicaDelegate {
+    package func statusChanged(_ status: Status) {}
+    package func committed(through index: LogIndex) {}
+    package func received(_ content: [UInt8], from node: NodeID) {}
+    package func timePassed() {}
+    package func peerConnected(_ node: NodeID) {}
+    package func peerLost(_ node: NodeID) {}
+    package func compactionFloorRose(to index: LogIndex) {}
+    package func failed(_ error: any Error) { onFailure(error) }
+}
+
+/// Only a converted state is sent, and only a node that runs can install one.
+extension ConversionAgreement: SnapshotDelegate {
+    package var unfinishedSnapshot: String? { nil }
+
+    package func snapshotWanted(_ answer: @escaping @Sendable (SnapshotFile?) -> Void) { answer(nil) }
+
+    package func install(_ outline: SnapshotOutline, path: String, _ answer: @escaping @Sendable (Bool) -> Void) {
+        onFailure(LeftBehind(description: "the leader's log begins after this node's, which is not converted"))
+    }
+
+    package func receivedPieceMessage(_ content: [UInt8], from node: NodeID) {}
+}

@@ -1,0 +1,36 @@
+package import Basics
+package import Detection
+import Raft
+
+/// What the module `Conversion` needs of the state.
+///
+/// The profiles, counters, index and budgets of an unsupported version can't be computed any more, but the rest of the control
+/// state can. So a state that is being converted applies any entry, and gets those parts from a replay at the end.
+extension LedgerState {
+    package mutating func beginConversion(in storage: RecordStorage?) {
+        isBeingConverted = true
+        profiles = Profiles(in: storage)
+    }
+
+    /// The last entry that the state has applied must be a `VersionChange.conversion`.
+    package mutating func finishConversion(profiles: Profiles, budgets: AlertBudgets) {
+        precondition(isBeingConverted && control.isCurrent, "a conversion ends with its entry")
+        isBeingConverted = false
+        self.profiles = profiles
+        records.clock = timeMicroseconds
+        control.budgets = budgets
+        // A restore from an earlier full backup would convert again, without the payments that were deleted since.
+        control.backups.make(.wanted(index: applied.rawValue), timeMicroseconds: timeMicroseconds)
+        adoptCounters()
+    }
+}
+
+extension Command {
+    /// Whether a state of this version can't apply it with today's computations.
+    package func needsConversion(in version: ClusterVersion) -> Bool {
+        if let change = change(as: VersionChange.self) { return change.isConversion || !change.version.isSupported }
+        // A cluster of version 0.4 may have changed its settings before its founding. Everything else follows a payment.
+        if case .transactions = self { return !version.isSupported }
+        return false
+    }
+}
