@@ -186,8 +186,9 @@ let package = Package(
             "Files/PaymentTables", ["API", "Tables", "Detection", "Basics", .product(name: "Yams", package: "Yams")]),
         .module(
             "Fraud/Training",
-            ["API", "PaymentTables", "Tables", "Detection", "Security", "DiskStore", "Basics", "COpenBLAS"],
+            ["API", "PaymentTables", "Tables", "Replay", "Detection", "Security", "DiskStore", "Basics", "COpenBLAS"],
             optimised: .always),
+        .module("Fraud/Replay", ["Detection"], optimised: .always),
         .module("Fraud/Generator", ["Detection", "Basics"], optimised: .always),
         .module("Consensus/RaftLog", ["Raft", "Basics", "CChecksum", deque, logging], optimised: .always),
         .module("Consensus/PeerTransport", ["Raft", "Basics", "EventLoop", "COpenSSL", "COpenSSLShims", logging]),
@@ -204,7 +205,8 @@ let package = Package(
         .module(
             "Store/LedgerStore",
             [
-                "API", "Ledger", "RaftLog", "Raft", "Detection", "Postgres", "Security", "DiskStore", "Basics",
+                "API", "Ledger", "RaftLog", "Raft", "Replay", "Detection", "Postgres", "Security", "DiskStore",
+                "Basics",
                 "CChecksum", logging,
                 metrics,
             ]),
@@ -342,7 +344,8 @@ let package = Package(
             "CLI/TrainingCommands",
             [
                 "NodeCommands", "DataCommands", "ClientCommands", "API", "Node", "Services", "LedgerStore", "Ledger",
-                "Training", "Generator", "Detection", "PaymentTables", "Tables", "Security", "Basics", arguments,
+                "Training", "Generator", "Replay", "Detection", "PaymentTables", "Tables", "Security", "Basics",
+                arguments,
                 signals,
             ]),
         .module(

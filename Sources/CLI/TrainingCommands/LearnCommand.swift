@@ -72,7 +72,7 @@ struct LearnCommand: AsyncParsableCommand {
             try Data(model.encode()).write(to: URL(fileURLWithPath: output), options: .atomic)
             answer.detail =
                 "trained on \(model.header.rows) payments, \(model.header.frauds) of them known frauds; \(step.detail)"
-            answer.warnings = step.warnings + survey.warnings(for: registry.program)
+            answer.warnings = step.warnings + survey.warnings(for: registry.program) + source.warnings
         }
         return answer
     }

@@ -18,7 +18,13 @@ struct StoredHistory: HistorySource {
     private let configuration: NodeConfiguration
     let history: LedgerHistory
     let sealer: Sealer
+    /// What the replay can't know.
+    let warnings: [String]
+    /// Those of the node's newest checkpoint. PostgreSQL has no trace of them.
+    let erasures: [Erasure]
     private(set) var isFromFile = false
+    private(set) var erasedUsers: [UInt64] = []
+    private var pendingErasures: PendingErasures
     private var place = LedgerHistory.Place()
     private var opener: HistoryOpener
     private var items: ArraySlice<LedgerHistoryItem> = []
@@ -29,11 +35,27 @@ struct StoredHistory: HistorySource {
     /// - Parameter configurationPath: the node's configuration names its PostgreSQL and the key that decrypts the payments.
     init(configurationPath: String) throws {
         configuration = try NodeConfiguration.load(path: configurationPath)
+        // Before the history, which must have applied them.
+        (erasures, warnings) = Self.erasures(of: configuration)
+        pendingErasures = PendingErasures(erasures)
         history = try LedgerHistory(connectionString: configuration.postgres)
         registry = try history.registry()
         sealer = Sealer(try KeyRing.load(path: configuration.sealingKeyPath))
         opener = HistoryOpener(sealer: sealer, readsTexts: true)
         frauds = Set(try history.latestFrauds(upTo: configuration.learning.payments).map(Self.number))
+    }
+
+    private static func erasures(of configuration: NodeConfiguration) -> ([Erasure], warnings: [String]) {
+        do {
+            return (try configuration.storedErasures(), [])
+        } catch {
+            return (
+                [],
+                [
+                    "erased customers keep the transfers that they received, because the node's checkpoint can't be read: \(error)"
+                ]
+            )
+        }
     }
 
     /// In the node's data directory, unless this user may not write there.
@@ -101,6 +123,7 @@ struct StoredHistory: HistorySource {
             let event = try opener.event(of: transaction)
             eventsRead += 1
             isFromFile = transaction.isImport(of: event)
+            erasedUsers = pendingErasures.removeUsers(erasedBefore: transaction, isImport: isFromFile)
             guard event.kind.isScored else { return .other(event, transaction.ruling) }
             return .payment(event, number: Self.number(transaction.id), ruling: transaction.ruling)
         case .label(let label):

@@ -58,12 +58,15 @@ public protocol HistorySource {
     var lists: ValueLists? { get }
     /// Whether the last payment is a row of a file. Its outcome then counts as reported right after the decision.
     var isFromFile: Bool { get }
+    /// The customers who were erased between the last payment and the one before it.
+    var erasedUsers: [UInt64] { get }
 }
 
 extension HistorySource {
     public func mayBeFraud(_ number: Int) -> Bool { false }
     public var lists: ValueLists? { nil }
     public var isFromFile: Bool { true }
+    public var erasedUsers: [UInt64] { [] }
 }
 
 /// Payments in memory. A label takes effect before the first payment that is not earlier than the label, or else after the last payment.
@@ -105,102 +108,5 @@ public struct RecordedHistory: HistorySource {
         let event = payments[nextPayment].event
         let ruling = payments[nextPayment].ruling
         return event.kind.isScored ? .payment(event, number: nextPayment, ruling: ruling) : .other(event, ruling)
-    }
-}
-
-/// Folds history into profiles, as a node does with its log, and shows each payment as it was observed at the time.
-public struct HistoryReplay: Sendable {
-    /// A payment with what was known before it.
-    public struct Visit {
-        public let number: Int
-        public let event: PaymentEvent
-        public let observation: Observation
-        /// The user's payments before this one.
-        public let history: TokenSequence
-        public let ruling: Ruling
-        /// See `HistorySource.mayBeFraud`.
-        let mayBeFraud: Bool
-        /// The lists of the payment's time. Today's would show who has been listed for this very fraud.
-        let lists: ValueLists?
-        /// Known right after the decision, also where `event` lacks it.
-        fileprivate(set) var outcome: PaymentOutcome?
-
-        package init(
-            number: Int, event: PaymentEvent, observation: Observation, history: TokenSequence,
-            ruling: Ruling = .approve, mayBeFraud: Bool = false, lists: ValueLists? = nil
-        ) {
-            outcome = event.outcome
-            self.lists = lists
-            self.ruling = ruling
-            self.mayBeFraud = mayBeFraud
-            self.number = number
-            self.event = event
-            self.observation = observation
-            self.history = history
-        }
-    }
-
-    private var profiles: Profiles
-    private let today: ValueLists
-
-    /// - Parameter storage: nil keeps all profiles and counters in memory.
-    public init(rules: RuleProgram = .standard, lists: ValueLists = ValueLists(), in storage: RecordStorage? = nil) {
-        profiles = Profiles(in: storage)
-        profiles.counters.adopt(rules, lists: lists)
-        today = lists
-    }
-
-    /// Reads the source to its end. `progress` is called from time to time.
-    public mutating func run(
-        _ source: inout some HistorySource, progress: (Double?) -> Void = { _ in }, payment: (Visit) -> Void,
-        label: (LabelEvent, _ number: Int) -> Void = { _, _ in },
-        outcome: (PaymentOutcome?, _ number: Int) -> Void = { _, _ in }
-    ) throws(TrainingError) {
-        var items = 0
-        followLists(of: source)
-        while let item = try source.next() {
-            try fold(item, of: source, payment: payment)
-            if case .label(let event, let number) = item { label(event, number) }
-            if case .outcome(let event, let number?) = item { outcome(event.after.event.outcome, number) }
-            items += 1
-            if items.isMultiple(of: 1 << 14) { progress(source.fraction) }
-        }
-    }
-
-    /// One step of `run`, with the item that the source has just returned.
-    package mutating func fold(
-        _ item: HistoryItem, of source: some HistorySource, payment: (Visit) -> Void = { _ in }
-    ) throws(TrainingError) {
-        switch item {
-        case .payment(let event, let number, let ruling):
-            let sent = source.isFromFile && event.outcome != nil ? event.withoutOutcome : event
-            profiles.prefetch(event)
-            var observation = profiles.observe(event)
-            observation.counts = profiles.counters.take(sent)
-            let history = profiles[user: event.userKey]?.sequence ?? TokenSequence()
-            var visit = Visit(
-                number: number, event: sent, observation: observation, history: history, ruling: ruling,
-                mayBeFraud: source.mayBeFraud(number), lists: source.lists)
-            visit.outcome = event.outcome
-            payment(visit)
-            profiles.fold(event, observation.token, ruling)
-            if profiles.counters.readDecisions { profiles.counters.note(ruling, of: sent) }
-            if sent.outcome != event.outcome {
-                profiles.counters.fold(OutcomeEvent(PaymentFacts(sent, ruling), becomes: event))
-            }
-        case .listsChanged: followLists(of: source)
-        case .other(let event, let ruling):
-            profiles.fold(event, .zero, ruling)
-            profiles.counters.fold(event, ruling)
-        case .outcome(let event, _): profiles.fold(event)
-        case .label(let event, _):
-            if event.isNews { profiles.fold(event) }
-            profiles.counters.fold(event)
-        }
-        do { try profiles.records.flushIfFull() } catch { throw TrainingError("the profiles on disk: \(error)") }
-    }
-
-    private mutating func followLists(of source: some HistorySource) {
-        if let lists = source.lists { profiles.counters.follow(lists, today: today) }
     }
 }

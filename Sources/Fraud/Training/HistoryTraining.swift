@@ -88,7 +88,7 @@ public struct HistoryTraining: Sendable {
         _ source: inout some HistorySource, into samples: inout TrainingSamples, firstNumber: Int = 0,
         progress: (Double) -> Void = { _ in }
     ) throws(TrainingError) -> ClosedRange<Int64> {
-        var replay = HistoryReplay(rules: samples.rules, lists: samples.lists, in: options.storage)
+        var replay = TrainingReplay(rules: samples.rules, lists: samples.lists, in: options.storage)
         var first = Int64.max
         var last: Int64 = 0
         try replay.run(

@@ -7,7 +7,7 @@ package import Raft
 package struct DataDirectory: Sendable {
     package let path: String
     var log: String { path + "/log" }
-    var checkpoints: String { path + "/checkpoints" }
+    var checkpoints: String { Self.checkpoints(in: path) }
     /// Snapshots that are being sent to or received from other nodes.
     var snapshots: String { path + "/snapshots" }
     /// Snapshots that operators requested.
@@ -41,6 +41,7 @@ package struct DataDirectory: Sendable {
     var mustConvert: String { path + "/must-convert" }
     /// The stores that processes work with. Only their copies in checkpoints outlast a process.
     static func state(in path: String) -> String { path + "/state" }
+    static func checkpoints(in path: String) -> String { path + "/checkpoints" }
 
     /// Creates missing directories, accessible only to the owner.
     package init(_ path: String) throws {

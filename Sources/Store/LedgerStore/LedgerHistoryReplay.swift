@@ -2,12 +2,13 @@ package import Basics
 public import Detection
 public import Ledger
 package import Raft
+import Replay
 public import Security
 
 /// Lives through the history again: the profiles and the registry as they were at each payment, by today's computations.
 /// So a payment is scored as it was then, unless an unsupported version has decided it.
 public struct LedgerHistoryReplay {
-    public package(set) var profiles: Profiles
+    private var replay: HistoryReplay
     public private(set) var registry = DetectionRegistry()
     /// Fills `Moment.countsBeforeOutcome`.
     package var countsImportsWithoutOutcome = false
@@ -18,6 +19,11 @@ public struct LedgerHistoryReplay {
     package private(set) var hasPayments = false
     private var hasOtherRulings = false
     private var erasures = PendingErasures()
+
+    public package(set) var profiles: Profiles {
+        _read { yield replay.profiles }
+        _modify { yield &replay.profiles }
+    }
 
     /// - Parameters:
     ///   - storage: nil keeps all profiles and counters in memory.
@@ -30,8 +36,8 @@ public struct LedgerHistoryReplay {
         today: ValueLists = ValueLists()
     ) {
         (self.sealer, self.trial) = (sealer, trial)
-        profiles = Profiles(in: storage)
-        if let trial { trialCounters = TrialCounters(trial, today: today, in: &profiles.counters) }
+        replay = HistoryReplay(in: storage)
+        if let trial { trialCounters = TrialCounters(trial, today: today, in: &replay.profiles.counters) }
         opener = HistoryOpener(sealer: sealer, merchantNames: merchantNames)
         followRegistry()
     }
@@ -41,8 +47,7 @@ public struct LedgerHistoryReplay {
 
     /// Makes the expected erasures that no payment has followed.
     public mutating func finishErasures() {
-        let erased = erasures.removeUsers { _ in true }
-        if !erased.isEmpty { profiles.removeUsers(erased) }
+        replay.erase(erasures.removeUsers { _ in true })
     }
 
     /// For a replay without a trial whose records are to replace a cluster's. To be called before the first item.
@@ -134,33 +139,26 @@ public struct LedgerHistoryReplay {
         switch item {
         case .transaction(let transaction):
             let event = try opener.event(of: transaction)
-            let erased = erasures.removeUsers(erasedBefore: transaction, isImport: transaction.isImport(of: event))
-            if !erased.isEmpty { profiles.removeUsers(erased) }
-            profiles.prefetch(event)
-            var observation = profiles.observe(event)
+            replay.erase(erasures.removeUsers(erasedBefore: transaction, isImport: transaction.isImport(of: event)))
             let earlyCounts = countsBeforeOutcome(of: event, transaction)
-            let counts = profiles.counters.take(event)
+            let encounter = replay.meet(event)
+            var observation = encounter.observation
+            let counts = observation.counts
             observation.counts = trialCounters?.ofTrial(counts) ?? counts
-            let tokens = profiles[user: event.userKey]?.sequence ?? TokenSequence()
             let ruling = try body(
                 Moment(
                     transaction: transaction, event: event, observation: observation,
                     countsOfTheTime: trialCounters?.ofTheTime(counts) ?? counts, countsBeforeOutcome: earlyCounts,
-                    history: tokens), self)
-            profiles.fold(event, observation.token, ruling)
+                    history: encounter.history), self)
+            replay.settle(encounter, as: ruling)
             hasPayments = true
             if ruling != transaction.ruling { self[otherRulingOf: transaction.id] = ruling }
-            guard profiles.counters.readDecisions else { return }
-            profiles.counters.note(ruling, of: event)
         case .label(var label):
             if let ruling = self[otherRulingOf: label.id] { label.progress.ruling = ruling }
-            let event = try opener.event(of: label)
-            guard event.isNews else { return }
-            profiles.fold(event)
-            profiles.counters.fold(event)
+            replay.take(try opener.event(of: label))
         case .outcome(var new, _):
             if let ruling = self[otherRulingOf: new.report.id] { new.ruling = ruling }
-            profiles.fold(try opener.event(of: new))
+            replay.take(try opener.event(of: new))
         case .fill(.profiles, _): break
         case .fill(.counters(let step), _):
             let parts = try profiles.counters.order(at: step.from).parts(of: history.payments(of: step), sealer)
@@ -183,6 +181,7 @@ public struct LedgerHistoryReplay {
     /// Leaves the counters as they are.
     private mutating func countsBeforeOutcome(of event: PaymentEvent, _ transaction: HistoryTransaction) -> Counts? {
         guard countsImportsWithoutOutcome, event.outcome != nil, transaction.isImport(of: event) else { return nil }
+        profiles.prefetch(event)
         let savepoint = profiles.makeSavepoint()
         let counts = profiles.counters.take(event.withoutOutcome)
         profiles.rollBack(to: savepoint)
@@ -191,11 +190,11 @@ public struct LedgerHistoryReplay {
     }
 
     private mutating func adoptCounters() {
-        guard trial != nil else { return profiles.counters.adopt(registry, hasHistory: hasPayments) }
+        guard trial != nil else { return replay.profiles.counters.adopt(registry, hasHistory: hasPayments) }
         let filling = hasPayments ? Filling(revision: registry.revision) : nil
         trialCounters?.follow(
             registry.programWithInputs, inputs: registry.modelInputs.carried, lists: registry.valueLists,
-            filling: filling, in: &profiles.counters)
+            filling: filling, in: &replay.profiles.counters)
     }
 }
 

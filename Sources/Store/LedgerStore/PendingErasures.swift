@@ -1,4 +1,4 @@
-import Ledger
+package import Ledger
 
 /// The erasures that a replay has yet to come to.
 ///
@@ -7,12 +7,14 @@ import Ledger
 ///
 /// The state has the time of each erasure, and the history has the time of each payment that came live. An imported payment
 /// has its own time instead. But if it is the erased customer's, it came after the erasure, or it would be deleted.
-struct PendingErasures {
+package struct PendingErasures {
     /// Oldest first.
     private var erasures: ArraySlice<Erasure> = []
     /// For each customer among them, the number and time of the latest erasure.
     private var latest: [UInt64: (number: UInt64, timeMicroseconds: Int64)] = [:]
     private var lastNumber: UInt64 = 0
+
+    package init(_ known: [Erasure] = []) { add(known) }
 
     var count: Int { erasures.count }
 
@@ -26,7 +28,7 @@ struct PendingErasures {
     }
 
     /// Removes the erasures that came before the payment, and returns their customers.
-    mutating func removeUsers(erasedBefore payment: HistoryTransaction, isImport: Bool) -> [UInt64] {
+    package mutating func removeUsers(erasedBefore payment: HistoryTransaction, isImport: Bool) -> [UInt64] {
         guard !erasures.isEmpty else { return [] }
         let time = payment.acceptedAtMicroseconds
         var ownErasure: UInt64 = 0

@@ -37,7 +37,7 @@ private struct SurveyedPayments {
         let rules = survey.extending(rules)
         var source = RecordedHistory(
             events.map { LabelledPayment(event: $0, isFraud: false, labelledAtMicroseconds: nil) })
-        var replay = HistoryReplay(rules: rules)
+        var replay = TrainingReplay(rules: rules)
         var samples = TrainingSamples(rules: rules, lists: ValueLists())
         try replay.run(&source, payment: { samples.append($0) })
         for row in events.indices { samples.label(row, row % 25 == 0 ? .fraud : .legitimate) }

@@ -48,7 +48,7 @@ private struct Shop {
         -> Learner.Step
     {
         var source = RecordedHistory(Array(payments.prefix(300 * day)))
-        var replay = HistoryReplay(rules: rules)
+        var replay = TrainingReplay(rules: rules)
         var samples = TrainingSamples(rules: rules, lists: ValueLists())
         try replay.run(
             &source, payment: { samples.append($0) },

@@ -40,7 +40,7 @@ struct PaymentTextsTests {
         #expect(found.rows?.map(\.line) == [3, 2])
         let rules = try RuleProgram(yaml: Self.rules)
         var source = RecordedHistory(found.payments)
-        var replay = HistoryReplay(rules: rules)
+        var replay = TrainingReplay(rules: rules)
         var fired: [[String]] = []
         try replay.run(
             &source,

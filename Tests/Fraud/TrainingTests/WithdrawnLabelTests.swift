@@ -31,7 +31,7 @@ private struct ListedHistory: HistorySource {
             previous = verdict
         }
         source.items.append(.payment(payment(hour: 1), number: 1))
-        var replay = HistoryReplay()
+        var replay = TrainingReplay()
         var samples = TrainingSamples(rules: .standard, lists: ValueLists())
         var isNew: Float = 0
         try replay.run(

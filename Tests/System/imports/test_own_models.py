@@ -225,6 +225,23 @@ class OwnModels(ImportTest):
         self.assertEqual(list(table["counters.listed"]), [0, 0, 0, 1])
         self.assertEqual(list(table["counters.week"]), [0, 1, 2, 4])
 
+    def test_an_erased_payee_returns_as_a_new_customer(self) -> None:
+        cluster = self.up()
+
+        def send(reference: str, payer: str) -> None:
+            transfer = {"user_id": payer, "merchant": "Bob", "merchant_id": "bob", "channel": "transfer"}
+            cluster.ask("POST", "/transactions", json.dumps(transfer | money | {"reference": reference}))
+
+        money = {"amount": "40.00", "currency": "EUR"}
+        cluster.ask("POST", "/transactions", json.dumps(money | {"user_id": "bob", "merchant": "Books"}))
+        send("stolen", "ada")
+        cluster.ask("POST", "/transactions/stolen/label", '{"label": "fraud"}')
+        send("before", "cem")
+        cluster.redoubt("users", "erase", "bob")
+        send("after", "dan")
+        table, _ = self.export(cluster)
+        self.assertEqual(list(table.loc[["before", "after"], "counterparty_received_frauds"]), [1, 0])
+
     def test_files_give_what_was_known_before_each_payment(self) -> None:
         (self.folder / "rules.yaml").write_text(RULES)
         (self.folder / "past.csv").write_text(

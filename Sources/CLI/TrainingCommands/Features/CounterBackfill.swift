@@ -9,7 +9,7 @@ import Training
 /// values come from a training's replay instead, which follows the lists through time.
 struct CounterBackfill {
     private var history: StoredHistory
-    private var replay: HistoryReplay
+    private var replay: TrainingReplay
     private let sources: [OwnSource?]
     private var counts = Counts()
 
@@ -17,7 +17,7 @@ struct CounterBackfill {
     init(_ definitions: FeatureDefinitions, rules: RuleProgram, history: StoredHistory) throws {
         self.history = history
         sources = definitions.sources(in: rules)
-        replay = HistoryReplay(
+        replay = TrainingReplay(
             rules: rules, lists: history.registry.valueLists, in: history.storage.makeRecordStorage())
         try replay.fold(.listsChanged, of: history)
     }

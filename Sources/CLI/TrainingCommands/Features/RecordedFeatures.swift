@@ -32,9 +32,9 @@ struct RecordedFeatures {
         let lists = ValueLists()
         var file = FeatureFile(output, definitions)
         var history = RecordedHistory(payments)
-        var replay = HistoryReplay(rules: rules)
+        var replay = TrainingReplay(rules: rules)
         var failure: (any Error)?
-        func append(_ visit: HistoryReplay.Visit) {
+        func append(_ visit: TrainingReplay.Visit) {
             guard failure == nil, period.contains(visit.event.occurredAtMicroseconds) else { return }
             let context = rules.context(for: visit.event, visit.observation, lists: lists).context
             let points = Float(rules.evaluate(context, phase: .beforeModel).points)

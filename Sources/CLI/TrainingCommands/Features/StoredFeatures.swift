@@ -37,6 +37,7 @@ struct StoredFeatures {
             in: storage.makeRecordStorage(), sealer: sealer,
             merchantNames: sealer.blindIndex)
         replay.countsImportsWithoutOutcome = true
+        replay.expect(source.erasures)
         var backfill = backfills ? try CounterBackfill(definitions, rules: rules, history: source) : nil
         // The replay's events have texts only if the rules of their time read any.
         var opener = HistoryOpener(sealer: sealer, readsTexts: true)
@@ -79,7 +80,8 @@ struct StoredFeatures {
             }
         }
         return try file.finish(
-            warnings: gaps.warnings(payments: file.payments) + survey.warnings(for: today.program) + leaks)
+            warnings: gaps.warnings(payments: file.payments) + survey.warnings(for: today.program) + leaks
+                + source.warnings)
     }
 
     private func read(progress: (Double) -> Void, _ body: (LedgerHistoryItem) throws -> Void) throws {

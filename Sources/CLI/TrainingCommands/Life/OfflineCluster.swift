@@ -2,6 +2,7 @@ import API
 import Basics
 import Detection
 import Ledger
+import Replay
 import Training
 
 /// A cluster without its servers: the registry, profiles, judge and learner of a node. Events are numbered from zero.
@@ -10,7 +11,7 @@ struct OfflineCluster {
     private let judge: Judge
     private let learner: Learner
     private var registry = DetectionRegistry()
-    private var profiles = Profiles()
+    private var replay = HistoryReplay()
     private var budgets = AlertBudgets()
     private var samples: TrainingSamples
     private var facts: [PaymentFacts] = []
@@ -19,7 +20,7 @@ struct OfflineCluster {
         self.options = options
         let first = try DetectionModel(decoding: model)
         let rules = options.rules.extended(for: [first])
-        profiles.counters.adopt(rules)
+        replay.profiles.counters.adopt(rules)
         judge = Judge(cacheCapacity: 50_000, trial: rules)
         samples = TrainingSamples(
             rules: rules, lists: ValueLists(),
@@ -39,21 +40,18 @@ struct OfflineCluster {
     ///   - ruledBefore: what a file says. A payment that was stopped then can't get its label now.
     ///   - mayBeFraud: see `HistorySource.mayBeFraud`.
     mutating func decide(_ event: PaymentEvent, ruledBefore: Ruling, mayBeFraud: Bool) -> Assessment {
-        var observation = profiles.observe(event)
-        observation.counts = profiles.counters.take(event)
-        let history = profiles[user: event.userKey]?.sequence ?? TokenSequence()
+        let encounter = replay.meet(event)
         judge.adopt(registry)
-        judge.stage(event, observation, history: history)
+        judge.stage(event, encounter.observation, history: encounter.history)
         let terms = AlertTerms(options.limit, at: event.occurredAtMicroseconds, ranking: options.ranking)
         let assessment = judge.judgeStaged(&budgets, terms)[0].assessment
         let ruling = Course(ruledBefore, nil) == .wentThrough ? assessment.ruling : ruledBefore
-        profiles.fold(event, observation.token, ruling)
-        profiles.counters.note(ruling, of: event)
+        replay.settle(encounter, as: ruling)
         if options.learns, event.kind.isScored {
             samples.append(
-                HistoryReplay.Visit(
-                    number: facts.count, event: event, observation: observation, history: history, ruling: ruling,
-                    mayBeFraud: mayBeFraud))
+                TrainingReplay.Visit(
+                    number: facts.count, event: event, observation: encounter.observation, history: encounter.history,
+                    ruling: ruling, mayBeFraud: mayBeFraud))
         }
         facts.append(PaymentFacts(event, ruling))
         return assessment
@@ -63,7 +61,7 @@ struct OfflineCluster {
     mutating func reportOutcome(of number: Int, _ event: PaymentEvent) {
         let outcome = OutcomeEvent(facts[number], becomes: event)
         facts[number] = outcome.after
-        profiles.fold(outcome)
+        replay.take(outcome)
         samples.setOutcome(event.outcome, of: number)
     }
 
@@ -75,8 +73,7 @@ struct OfflineCluster {
         let label = LabelEvent(
             payment: known.event, verdict: verdict, previous: known.verdict, labelledAtMicroseconds: time,
             ruling: known.ruling)
-        profiles.fold(label)
-        profiles.counters.fold(label)
+        replay.take(label)
         samples.label(number, verdict, atMicroseconds: time)
     }
 

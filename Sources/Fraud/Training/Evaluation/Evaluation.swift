@@ -149,14 +149,14 @@ public struct Evaluation: Sendable {
     /// The training samples, and the payments of the test window.
     package func replay(
         _ payments: [LabelledPayment], _ rules: RuleProgram, progress: (Double) -> Void
-    ) throws(TrainingError) -> (samples: TrainingSamples, tested: [HistoryReplay.Visit]) {
+    ) throws(TrainingError) -> (samples: TrainingSamples, tested: [TrainingReplay.Visit]) {
         let windows = options.windows
         let known = payments.prefix { $0.event.occurredAtMicroseconds < windows.test.endMicroseconds }
         let learnt = learntTimes(known.first(where: \.isPayment)?.day)
         var source = RecordedHistory(Array(known))
-        var replay = HistoryReplay(rules: rules)
+        var replay = TrainingReplay(rules: rules)
         var samples = TrainingSamples(rules: rules, lists: ValueLists())
-        var tested: [HistoryReplay.Visit] = []
+        var tested: [TrainingReplay.Visit] = []
         try replay.run(
             &source, progress: { progress($0 ?? 0) },
             payment: { visit in
@@ -190,7 +190,7 @@ public struct Evaluation: Sendable {
     /// Each engine's scores, by payment number. All engines run in a node's detector, except for the second
     /// transformer, which is not part of the model.
     package func judge(
-        _ visits: [HistoryReplay.Visit], _ model: DetectionModel, userOnly: Transformer, _ rules: RuleProgram
+        _ visits: [TrainingReplay.Visit], _ model: DetectionModel, userOnly: Transformer, _ rules: RuleProgram
     ) -> [Engine: [Int: Float]] {
         var scores: [Engine: [Int: Float]] = [:]
         let detector = Detector(model: model, rules: rules, lists: ValueLists(), cacheCapacity: visits.count + 1)

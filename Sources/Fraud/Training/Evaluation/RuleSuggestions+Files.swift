@@ -1,4 +1,5 @@
 package import Detection
+import Replay
 
 extension RuleSuggestions {
     /// For payments in memory, sorted by time. The rules, the model and the standard budget decide which get through.
@@ -11,16 +12,15 @@ extension RuleSuggestions {
         var rulings: [Ruling] = []
         var done = 0
 
-        // The first replay makes the decisions.
-        func replay(_ program: RuleProgram, _ end: Int64, _ visit: Visitor) {
-            var profiles = Profiles()
-            profiles.counters.adopt(program)
+        // The first pass makes the decisions.
+        func pass(_ program: RuleProgram, _ end: Int64, _ visit: Visitor) {
+            var replay = HistoryReplay()
+            replay.profiles.counters.adopt(program)
             var source = RecordedHistory(payments)
             var number = -1
             while let item = source.next() {
                 if case .label(let label, _) = item {
-                    profiles.fold(label)
-                    profiles.counters.fold(label)
+                    replay.take(label)
                     continue
                 }
                 // Other events are judged too, because counters may read their decisions.
@@ -28,25 +28,22 @@ extension RuleSuggestions {
                 let event = payments[number].event
                 let time = event.occurredAtMicroseconds
                 guard time < end else { return }
-                var observation = profiles.observe(event)
-                observation.counts = profiles.counters.take(event)
+                let encounter = replay.meet(event)
                 if number == rulings.count {
-                    detector.stage(
-                        event, observation, history: profiles[user: event.userKey]?.sequence ?? TokenSequence())
+                    detector.stage(event, encounter.observation, history: encounter.history)
                     detector.assessStaged(&budget, AlertTerms(.standard, at: time)) { rulings.append($0.ruling) }
                 }
                 if event.kind == .payment, rulings[number].decision == .approve {
-                    visit(event, observation, time, payments[number].isFraud)
+                    visit(event, encounter.observation, time, payments[number].isFraud)
                 }
-                profiles.fold(event, observation.token, rulings[number])
-                if profiles.counters.readDecisions { profiles.counters.note(rulings[number], of: event) }
+                replay.settle(encounter, as: rulings[number])
                 done += 1
                 if done.isMultiple(of: 1 << 14) { progress(Double(done) / Double(3 * payments.count)) }
             }
         }
 
         var fraudTimes: [Int64] = []
-        replay(rules, .max) { _, _, time, isFraud in if isFraud { fraudTimes.append(time) } }
-        return try RuleSuggestions(rules: rules, fraudTimes: fraudTimes, replay: replay)
+        pass(rules, .max) { _, _, time, isFraud in if isFraud { fraudTimes.append(time) } }
+        return try RuleSuggestions(rules: rules, fraudTimes: fraudTimes, replay: pass)
     }
 }

@@ -78,7 +78,7 @@ public struct TrainingSamples: Sendable {
     func samplingWeight(_ row: Int) -> Float { 1 / keptShares[facts[row].stratum.rawValue] }
 
     /// - Parameter number: the payment's, which `label` refers to.
-    public mutating func append(_ visit: HistoryReplay.Visit, number: Int? = nil) {
+    public mutating func append(_ visit: TrainingReplay.Visit, number: Int? = nil) {
         if count >= bounds.rows { thinOut() }
         let number = number ?? visit.number
         let event = visit.event

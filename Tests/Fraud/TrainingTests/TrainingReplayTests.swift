@@ -37,9 +37,36 @@ import Training
         _ = try today.apply(.create(name: "thieves", kind: .user))
         _ = try today.apply(.add(keys: [7], to: "thieves"))
         var story = Story(isFromFile: isFromFile, today: today)
-        var replay = HistoryReplay(rules: rules, lists: today)
+        var replay = TrainingReplay(rules: rules, lists: today)
         var counts: [Double] = []
         try replay.run(&story, payment: { counts += $0.observation.counts.values })
         #expect(counts == right)
+    }
+}
+
+@Suite struct `An erasure in a training` {
+    /// Three payments of one customer, who is erased before the third.
+    private struct Story: HistorySource {
+        var position = 0
+
+        var fraction: Double? { nil }
+        var erasedUsers: [UInt64] { position == 3 ? [7] : [] }
+
+        mutating func next() -> HistoryItem? {
+            position += 1
+            guard position <= 3 else { return nil }
+            let event = PaymentEvent(
+                userKey: 7, merchantKey: 1, amountMinor: 100, currency: CurrencyTag("EUR")!, minorUnitExponent: 2,
+                occurredAtMicroseconds: 20_000 * CalendarDay.microseconds + Int64(position) * 3_600_000_000)
+            return .payment(event, number: position)
+        }
+    }
+
+    @Test func `makes a new customer from its place on`() throws {
+        var story = Story()
+        var replay = TrainingReplay()
+        var gaps: [Float] = []
+        try replay.run(&story, payment: { gaps.append($0.observation.features[.gapSeconds]) })
+        #expect(gaps == [FeatureVector.unknown, 3_600, FeatureVector.unknown])
     }
 }

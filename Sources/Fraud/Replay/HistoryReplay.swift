@@ -1,0 +1,65 @@
+package import Detection
+
+/// Takes past events into new profiles and counters, one at a time, and shows what was known before each payment.
+///
+/// A node reaches the same profiles when it applies its log. Everything that lives through history again does it here, so
+/// a backtest, a training and an undo can't disagree about a payment. They differ only in which rules count:
+///
+/// - `LedgerHistoryReplay` follows the rules, lists and models of each time.
+/// - `TrainingReplay` keeps to the rules that a new model is to have.
+package struct HistoryReplay: Sendable {
+    /// A payment that is counted, and waits for its ruling.
+    package struct Encounter {
+        /// As it was when it was decided.
+        package let sent: PaymentEvent
+        package let observation: Observation
+        /// The user's payments before this one.
+        package let history: TokenSequence
+        fileprivate let event: PaymentEvent
+    }
+
+    package var profiles: Profiles
+
+    /// - Parameter storage: nil keeps all profiles and counters in memory.
+    package init(in storage: RecordStorage? = nil) { profiles = Profiles(in: storage) }
+
+    /// Shows an event that is to be decided. `settle` must follow.
+    ///
+    /// - Parameter outcomeFollows: the event's own outcome counts as reported right after the decision.
+    package mutating func meet(_ event: PaymentEvent, outcomeFollows: Bool = false) -> Encounter {
+        let sent = outcomeFollows && event.outcome != nil ? event.withoutOutcome : event
+        profiles.prefetch(event)
+        var observation = profiles.observe(event)
+        observation.counts = profiles.counters.take(sent)
+        let history = profiles[user: event.userKey]?.sequence ?? TokenSequence()
+        return Encounter(sent: sent, observation: observation, history: history, event: event)
+    }
+
+    package mutating func settle(_ encounter: Encounter, as ruling: Ruling) {
+        let event = encounter.event
+        let sent = encounter.sent
+        profiles.fold(event, encounter.observation.token, ruling)
+        if profiles.counters.readDecisions { profiles.counters.note(ruling, of: sent) }
+        if sent.outcome != event.outcome {
+            profiles.counters.fold(OutcomeEvent(PaymentFacts(sent, ruling), becomes: event))
+        }
+    }
+
+    /// For an event that no model scores, and that need not be shown.
+    package mutating func take(_ event: PaymentEvent, _ ruling: Ruling) {
+        profiles.fold(event, .zero, ruling)
+        profiles.counters.fold(event, ruling)
+    }
+
+    package mutating func take(_ outcome: OutcomeEvent) { profiles.fold(outcome) }
+
+    package mutating func take(_ label: LabelEvent) {
+        guard label.isNews else { return }
+        profiles.fold(label)
+        profiles.counters.fold(label)
+    }
+
+    package mutating func erase(_ users: [UInt64]) {
+        if !users.isEmpty { profiles.removeUsers(users) }
+    }
+}
