@@ -154,7 +154,8 @@ struct ModelTests {
                     if Bool.random(using: &random) {
                         disk.hold()
                         for _ in 0..<4 { begin() }
-                        if bench.ticket > bench.reports.durable { disk.waitForUnsynced() }
+                        // A request without steps writes nothing.
+                        if model.pending.suffix(4).contains(where: { !$0.steps.isEmpty }) { disk.waitForUnsynced() }
                     }
                     // Meanwhile more may become durable, but not less.
                     model.acknowledge(through: bench.reports.durable)
