@@ -99,6 +99,7 @@ let logging: Target.Dependency = .product(name: "Logging", package: "swift-log")
 let metrics: Target.Dependency = .product(name: "Metrics", package: "swift-metrics")
 let arguments: Target.Dependency = .product(name: "ArgumentParser", package: "swift-argument-parser")
 let signals: Target.Dependency = .product(name: "UnixSignals", package: "swift-service-lifecycle")
+let yams: Target.Dependency = .product(name: "Yams", package: "Yams")
 let deque: Target.Dependency = .product(name: "DequeModule", package: "swift-collections")
 
 /// The Swift runtime goes into the executable: its calls then cost a node 15 % less processor time than those into shared
@@ -178,12 +179,21 @@ let package = Package(
         .module("Base/DiskStore", ["Basics", "CRocksDB", "CXXHash"], optimised: .always),
         .module("Base/Postgres", ["CLibpq", "Basics", logging]),
         .module("Base/Kafka", ["CRdkafka", "CRdkafkaShims", "Basics", deque, logging]),
+        // What detectors see of a payment, and the names of its features.
+        .module("Fraud/Events", ["Basics", "Security"], optimised: .always),
+        // The state's records as bytes: keys, shards, digests and writes.
+        .module("Fraud/RecordStore", ["Events", "Basics", "CScoring", "CXXHash"], optimised: .always),
         .module(
-            "Fraud/Detection",
-            ["Basics", "Security", "CScoring", "CIdn2", "CRegex", "CXXHash", .product(name: "Yams", package: "Yams")],
+            "Fraud/Rules", ["Events", "Basics", "Security", "CIdn2", "CRegex", yams],
+            optimised: .always),
+        .module("Fraud/Profiles", ["Rules", "RecordStore", "Events", "Basics"], optimised: .always),
+        .module("Fraud/Models", ["Rules", "Events", "Basics", "CScoring"], optimised: .always),
+        // Decides a payment by all of them.
+        .module(
+            "Fraud/Detection", ["Models", "Profiles", "Rules", "RecordStore", "Events", "Basics", yams],
             optimised: .always),
         .module(
-            "Files/PaymentTables", ["API", "Tables", "Detection", "Basics", .product(name: "Yams", package: "Yams")]),
+            "Files/PaymentTables", ["API", "Tables", "Detection", "Basics", yams]),
         .module(
             "Fraud/Training",
             ["API", "PaymentTables", "Tables", "Replay", "Detection", "Security", "DiskStore", "Basics", "COpenBLAS"],

@@ -36,15 +36,17 @@ struct CounterBench {
 
     /// All counters stay until the end, because the process does not grow while it uses freed memory.
     func run() throws -> [CounterBenchResult] {
-        var (all, bytes) = ([(counters: Counters, keys: Int, seconds: Double)](), [Int]())
+        var all: [(profiles: Profiles, keys: Int, seconds: Double)] = []
+        var bytes: [Int] = []
         for measure in ["", "distinct: user,"] {
             let text = "fields: {card: id}\ncounters: {c: {by: fields.card, \(measure) within: 1d}}\nrules: []"
             for count in [keys, keys / 10] {
-                var (counters, before) = (Counters(), ProfileMemoryBench.residentBytes())
-                counters.adopt(try RuleProgram(yaml: text))
-                for card in 0..<count { counters.fold(try event(card: card), .approve) }
+                var profiles = Profiles()
+                let before = ProfileMemoryBench.residentBytes()
+                profiles.counters.adopt(try RuleProgram(yaml: text))
+                for card in 0..<count { profiles.count(try event(card: card), .approve) }
                 bytes.append(max(0, ProfileMemoryBench.residentBytes() - before))
-                all.append((counters, count, .infinity))
+                all.append((profiles, count, .infinity))
             }
         }
         // In turns. The best pass counts.
@@ -53,7 +55,7 @@ struct CounterBench {
         for place in repeatElement(all.indices, count: 5).joined() {
             let events = try (0..<length).map { _ in try event(card: random.next(below: all[place].keys)) }
             let start = BenchClock.processor()
-            for event in events { _ = all[place].counters.take(event) }
+            for event in events { _ = all[place].profiles.count(undecided: event) }
             all[place].seconds = min(all[place].seconds, BenchClock.processor() - start)
         }
         let times = all.map { ($0.seconds * 1e6 / Double(length)).rounded(places: 3) }

@@ -53,7 +53,7 @@ struct DetectionBench {
         world.profiles.counters.adopt(world.rules)
         for place in events.indices {
             events[place].event.texts = try bench.texts(ofUser: Int(events[place].event.userKey % 16_777_213))
-            if place < payments { world.profiles.counters.fold(events[place].event, .approve) }
+            if place < payments { world.profiles.count(events[place].event, .approve) }
         }
         return batchRate(world, model, Array(events.suffix(payments))).perProcessorSecond
     }

@@ -30,7 +30,7 @@ package struct HistoryReplay: Sendable {
         let sent = outcomeFollows && event.outcome != nil ? event.withoutOutcome : event
         profiles.prefetch(event)
         var observation = profiles.observe(event)
-        observation.counts = profiles.counters.take(sent)
+        observation.counts = profiles.count(undecided: sent)
         let history = profiles[user: event.userKey]?.sequence ?? TokenSequence()
         return Encounter(sent: sent, observation: observation, history: history, event: event)
     }
@@ -39,16 +39,16 @@ package struct HistoryReplay: Sendable {
         let event = encounter.event
         let sent = encounter.sent
         profiles.fold(event, encounter.observation.token, ruling)
-        if profiles.counters.readDecisions { profiles.counters.note(ruling, of: sent) }
+        if profiles.counters.readDecisions { profiles.count(ruling, of: sent) }
         if sent.outcome != event.outcome {
-            profiles.counters.fold(OutcomeEvent(PaymentFacts(sent, ruling), becomes: event))
+            profiles.count(OutcomeEvent(PaymentFacts(sent, ruling), becomes: event))
         }
     }
 
     /// For an event that no model scores, and that need not be shown.
     package mutating func take(_ event: PaymentEvent, _ ruling: Ruling) {
         profiles.fold(event, .zero, ruling)
-        profiles.counters.fold(event, ruling)
+        profiles.count(event, ruling)
     }
 
     package mutating func take(_ outcome: OutcomeEvent) { profiles.fold(outcome) }
@@ -56,7 +56,7 @@ package struct HistoryReplay: Sendable {
     package mutating func take(_ label: LabelEvent) {
         guard label.isNews else { return }
         profiles.fold(label)
-        profiles.counters.fold(label)
+        profiles.count(label)
     }
 
     package mutating func erase(_ users: [UInt64]) {

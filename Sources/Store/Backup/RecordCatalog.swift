@@ -79,7 +79,7 @@ extension RecordCatalog: ByteCodable {
     init(from reader: inout ByteReader) throws(MalformedBytes) {
         summaries = try ShardSummary.decodeAll(from: &reader)
         timeMicroseconds = try reader.read()
-        groups = try reader.readArray(atMost: Records.shardCount)
+        groups = try reader.readArray(atMost: RecordKey.shardCount)
         guard groups.flatMap(\.shards).elementsEqual(summaries.indices) else {
             throw MalformedBytes(offset: reader.offset, reason: "groups that do not cover the shards")
         }

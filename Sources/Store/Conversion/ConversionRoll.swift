@@ -24,7 +24,7 @@ package struct ConversionRoll: Sendable {
 
     /// Nil until the node has looked at its data.
     package var own: ConversionStage?
-    /// Of the connected nodes, by their numbers.
+    /// What the connected nodes have announced, by their numbers.
     package var others: [UInt64: ConversionStage] = [:]
 
     package init() {}

@@ -54,7 +54,7 @@ extension LedgerState {
 }
 
 extension ByteReader {
-    /// Of a map that knew through which entry it had forgotten.
+    /// The size of the stamp by which a map knew through which entry it had forgotten.
     fileprivate static let stampBytes = 24
 
     /// Ids, keys, the latest verdicts, the labels' numbers, and the states of alerts.
@@ -86,7 +86,7 @@ extension ByteReader {
         }
     }
 
-    /// Its shape, its marks and its cells.
+    /// Skips a counter's shape, its marks and its cells.
     private mutating func skipCounter() throws(MalformedBytes) {
         _ = try take(15 + 20)
         _ = try take(32 * readCount(elementsOfAtLeast: 32))

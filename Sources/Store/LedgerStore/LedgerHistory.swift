@@ -26,6 +26,8 @@ public struct HistoryTransaction: Sendable, Equatable {
     public let judging: StoredScores
     /// Sealed, as in `LedgerRecord`.
     public let body: [UInt8]
+    /// It was doubtful, and approved because the alert budget had no room.
+    let wasHeldBack: Bool
 }
 
 public struct HistoryLabel: Sendable, Equatable {
@@ -279,7 +281,7 @@ public final class LedgerHistory {
             """
             SELECT id, log_index, accepted_at, user_key, \(LedgerStore.ruling), score, body, model_id, rules_score,
                 forest_score, transformer_score, probability, shadow_model_id, shadow_probability, shadow_decision,
-                position
+                position, t.reasons @> '[{"code":"no_budget"}]'
             FROM (SELECT * FROM transactions WHERE log_index > $1 AND log_index <= $2 LIMIT $3) t
             ORDER BY log_index, position
             """, range)
@@ -291,7 +293,7 @@ public final class LedgerHistory {
                 userKey: try result.bits(row, 3),
                 ruling: try result.ruling(row, 4),
                 score: try result.float4(row, 5), judging: try StoredScores(result, row, 7),
-                body: try result.bytea(row, 6))
+                body: try result.bytea(row, 6), wasHeldBack: try result.bool(row, 16))
             return (.transaction(transaction), ImportPosition.rank(ofPayment: try result.int4(row, 15)))
         }
     }

@@ -21,7 +21,8 @@ public struct LedgerHistoryReplay {
     private var erasures = PendingErasures()
 
     public package(set) var profiles: Profiles {
-        _read { yield replay.profiles }
+        // With `_read`, Swift 6.3 without optimisation releases `profiles.counters` in the accessor's freed frame.
+        get { replay.profiles }
         _modify { yield &replay.profiles }
     }
 
@@ -52,10 +53,10 @@ public struct LedgerHistoryReplay {
 
     /// For a replay without a trial whose records are to replace a cluster's. To be called before the first item.
     package mutating func useNumbers(of counters: Counters, at index: LogIndex, _ history: LedgerHistory) throws {
-        var unplanned = profiles.counters.withoutRecords
+        var unplanned = profiles.counters
         _ = try history.registry(after: index) { unplanned.adopt($0, hasHistory: false) }
         // The standard rules' counters have their numbers already, so the plan must begin without them.
-        profiles.resetCounters()
+        profiles.counters = Counters()
         profiles.counters.planNumbers(toReach: counters, insteadOf: unplanned)
         followRegistry()
     }
@@ -88,12 +89,13 @@ public struct LedgerHistoryReplay {
         followRegistry()
     }
 
-    /// Takes an item with its stored ruling, and moves the budgets as that payment would today.
+    /// Takes an item with its stored ruling, and moves the budgets by it.
     package mutating func take(
-        _ item: LedgerHistoryItem, of history: LedgerHistory, charging budgets: inout AlertBudgets, by judge: Judge
+        _ item: LedgerHistoryItem, of history: LedgerHistory, charging budgets: inout AlertBudgets, by judge: Judge,
+        _ charge: BudgetCharge
     ) throws {
         try take(item, of: history) { moment, replay in
-            judge.charge(&budgets, for: moment, replay.registry)
+            judge.charge(&budgets, for: moment, replay.registry, charge)
             return moment.transaction.ruling
         }
         if case .change = item, registry.alertLimit == nil { budgets = AlertBudgets() }
@@ -162,7 +164,7 @@ public struct LedgerHistoryReplay {
         case .fill(.profiles, _): break
         case .fill(.counters(let step), _):
             let parts = try profiles.counters.order(at: step.from).parts(of: history.payments(of: step), sealer)
-            profiles.counters.fill(step, with: parts)
+            profiles.fill(step, with: parts)
             adoptCounters()
         case .change(let change):
             let outcome = registry.apply(
@@ -183,7 +185,7 @@ public struct LedgerHistoryReplay {
         guard countsImportsWithoutOutcome, event.outcome != nil, transaction.isImport(of: event) else { return nil }
         profiles.prefetch(event)
         let savepoint = profiles.makeSavepoint()
-        let counts = profiles.counters.take(event.withoutOutcome)
+        let counts = profiles.count(undecided: event.withoutOutcome)
         profiles.rollBack(to: savepoint)
         profiles.records.releaseSavepoints()
         return trialCounters?.ofTheTime(counts) ?? counts
@@ -201,20 +203,6 @@ public struct LedgerHistoryReplay {
 extension LedgerHistoryReplay.Position {
     package init(from reader: inout ByteReader) throws(MalformedBytes) {
         try self.init(hasPayments: reader.next(), arrival: reader.next(), pendingErasures: reader.next())
-    }
-}
-
-extension Judge {
-    /// Moves the budgets by a stored payment, if there was a limit at its time.
-    package func charge(
-        _ budgets: inout AlertBudgets, for moment: LedgerHistoryReplay.Moment, _ registry: DetectionRegistry
-    ) {
-        guard let terms = registry.alertTerms(at: moment.transaction.acceptedAtMicroseconds) else { return }
-        var observation = moment.observation
-        observation.counts = moment.countsOfTheTime
-        adopt(registry)
-        stage(moment.event, observation, history: moment.history)
-        _ = judgeStaged(&budgets, terms, mode: moment.transaction.ruling.mode)
     }
 }
 

@@ -29,7 +29,7 @@ extension LedgerClients {
 
     private func search(_ state: LedgerState, erasures: [Erasure], _ store: MemoryStore) throws -> RecordSweep {
         var sweep = RecordSweep(of: state, erasures: erasures)
-        for shard in 0..<Records.shardCount {
+        for shard in 0..<RecordKey.shardCount {
             let search = SweepSearch(shard: shard, of: state, erasures: erasures)
             var next: RecordKey?
             repeat {

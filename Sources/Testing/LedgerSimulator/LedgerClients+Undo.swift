@@ -67,7 +67,7 @@ extension LedgerClients {
         var wanted = try store.profiles(for: state.registry, sealer)
         var comparison = ProfileComparison()
         var records: [RecordReplacement] = []
-        for shard in 0..<Records.shardCount {
+        for shard in 0..<RecordKey.shardCount {
             records += try comparison.replacements(inShard: shard, of: state.records, by: &wanted, erasedUsers: [])
         }
         guard records.count <= 4 else { return RebuildStep(Array(records.prefix(40)), comparedWith: state) }
@@ -98,11 +98,11 @@ extension MemoryStore {
             let body = row.amendments.newest() ?? row.body
             let event = try bodies.event(id, row.userKey, body, group: 0).with(row.outcomes.newest())
             profiles.fold(event, nil, row.ruling)
-            profiles.counters.fold(event, row.ruling)
+            profiles.count(event, row.ruling)
             guard let verdict = row.label?.verdict else { continue }
             let label = LabelEvent(payment: event, verdict: verdict, labelledAtMicroseconds: 0, ruling: row.ruling)
             profiles.fold(label)
-            profiles.counters.fold(label)
+            profiles.count(label)
         }
         return profiles
     }

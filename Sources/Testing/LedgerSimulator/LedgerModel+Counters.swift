@@ -26,7 +26,8 @@ extension LedgerModel {
                     $0.user == user && now / slot - $0.occurredAt / slot <= 60 && isMeant($0)
                 }
                 try require(
-                    counters.value(at: place, of: user, at: now), is: Double(own), "counters: the count of \(name)")
+                    state.profiles.value(ofCounter: place, for: user, at: now), is: Double(own),
+                    "counters: the count of \(name)")
             }
         }
     }

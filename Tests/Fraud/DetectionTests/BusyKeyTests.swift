@@ -61,7 +61,7 @@ import Testing
             let past = events.randomElement(using: &random)?.occurredAtMicroseconds ?? now
             let time = [past, min(past + 60 * Self.minute, now), now][min(random.below(12), 2)]
             events.append(payment(at: time, &random))
-            let counts = profiles.counters.take(events[step])
+            let counts = profiles.count(undecided: events[step])
             try #require(counts.values.map { $0.isNaN ? -1 : $0 } == recount(events), "step \(step)")
             try #require(counts.inexact.isEmpty)
 
@@ -69,7 +69,7 @@ import Testing
             guard random.below(3) == 0, events[index].outcome == nil else { continue }
             let before = PaymentFacts(events[index], .approve)
             events[index].outcome = random.below(80) == 0 ? .authorised : .declined
-            profiles.counters.fold(OutcomeEvent(before, becomes: events[index]))
+            profiles.count(OutcomeEvent(before, becomes: events[index]))
         }
         try profiles.records[shard: RecordKey(.user, 1).shard].scan { _, bytes in
             #expect(bytes.count < 4_000)

@@ -35,9 +35,9 @@ struct DecodingFuzzTests {
         var random = SeededRandom(seed: 16)
         var original = Profiles()
         original.counters.adopt(try RuleProgram(yaml: BusyKeyTests.rules))
-        for position in 0..<200 { original.counters.fold(Self.payment(position, &random), .approve) }
+        for position in 0..<200 { original.count(Self.payment(position, &random), .approve) }
         var all: [(key: RecordKey, bytes: [UInt8])] = []
-        for shard in 0..<Records.shardCount {
+        for shard in 0..<RecordKey.shardCount {
             try original.records[shard: shard].scan { key, bytes in
                 all.append((key, Array(bytes)))
                 return true
@@ -50,7 +50,7 @@ struct DecodingFuzzTests {
             let mutated = Self.mutated(bytes, &random)
             guard (try? mutated.withUnsafeBytes { try profiles.records.replace(key, by: $0) }) != nil else { continue }
             read += 1
-            _ = profiles.counters.take(Self.payment(200, &random))
+            _ = profiles.count(undecided: Self.payment(200, &random))
             profiles.trim(key, profiles.expiry(erasedUsers: [1], cutoff: .max))
             let again = try profiles.records[shard: key.shard].read([key])[0]
             try again.withUnsafeBytes { try profiles.records.replace(key, by: $0) }

@@ -65,7 +65,7 @@ private struct Story {
             case .payment:
                 if tokens.count == number { tokens.append(profiles.observe(now.event).token) }
                 profiles.fold(now.event, tokens[number], now.ruling)
-                profiles.counters.fold(now.event, now.ruling)
+                profiles.count(now.event, now.ruling)
             case .outcome:
                 profiles.fold(OutcomeEvent(now, becomes: end.event))
                 known[number].event = end.event
@@ -77,7 +77,7 @@ private struct Story {
                         labelledAtMicroseconds: 0,
                         ruling: now.ruling)
                     profiles.fold(label)
-                    profiles.counters.fold(label)
+                    profiles.count(label)
                     known[number].verdict = verdict
                 }
             }
@@ -92,7 +92,7 @@ struct FactOrderTests {
     private func view(_ profiles: Profiles, of payment: PaymentEvent) -> [Double] {
         var profiles = profiles
         let observation = profiles.observe(payment)
-        let counts = profiles.counters.take(payment).values
+        let counts = profiles.count(undecided: payment).values
         let features = [observation.features, observation.modelFeatures].flatMap { $0.withUnsafeValues(Array.init) }
         return counts.map { $0.isNaN ? -1 : $0 } + features.map(Double.init)
     }

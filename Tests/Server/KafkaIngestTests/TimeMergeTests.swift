@@ -76,9 +76,10 @@ extension ProposedGroup {
     }
 
     private func counts(of events: [PaymentEvent], in order: [Int]) throws -> [Int: [UInt64]] {
-        var counters = Counters()
-        counters.adopt(try RuleProgram(yaml: Self.rules))
-        return Dictionary(uniqueKeysWithValues: order.map { ($0, counters.take(events[$0]).values.map(\.bitPattern)) })
+        var profiles = Profiles()
+        profiles.counters.adopt(try RuleProgram(yaml: Self.rules))
+        return Dictionary(
+            uniqueKeysWithValues: order.map { ($0, profiles.count(undecided: events[$0]).values.map(\.bitPattern)) })
     }
 
     @Test(arguments: [1, 3, 12], 1...5) func `gives the same counter values live and as a backlog`(

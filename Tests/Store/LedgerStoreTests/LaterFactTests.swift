@@ -42,7 +42,7 @@ import Testing
 
     private func count(in profiles: Profiles) throws -> Double? {
         let place = try #require(history.state.registry.program.counterNames["bad"])
-        return profiles.counters.value(at: place, of: history.user(1).key, at: TestCommands.start + 1_000_000_000)
+        return profiles.value(ofCounter: place, for: history.user(1).key, at: TestCommands.start + 1_000_000_000)
     }
 
     @Test(arguments: [

@@ -55,6 +55,22 @@ import Testing
         #expect(converted.control.isCurrent && converted.clusterVersion == .latest)
     }
 
+    @Test func `counts what became of the day's payments, also where it would decide otherwise`() async throws {
+        defer { try? FileManager.default.removeItem(atPath: directory) }
+        let heldBack = try shop.pay("bo")
+        let blocked = try shop.pay("cy")
+        let target = try await shop.agree(storage)
+        let connection = try connect(shop.database)
+        _ = try connection.query(
+            #"UPDATE transactions SET reasons = '[{"code":"no_budget"}]' WHERE id = $1"#, [.uuid(heldBack.rawValue)])
+        _ = try connection.query("UPDATE transactions SET decision = 'block' WHERE id = $1", [.uuid(blocked.rawValue)])
+
+        let before = shop.state.budgets.active.volume
+        let converted = try rebuild(target, saves: false).budgets.active.volume
+        let growth = [.approved, .heldBack, .blocked].map { converted.total($0) - before.total($0) }
+        #expect(growth == [-2, 1, 1])
+    }
+
     @Test func `goes on after a crash at any point, and comes to the same bytes`() async throws {
         defer { try? FileManager.default.removeItem(atPath: directory) }
         // The erased customer has an account only by this transfer, which stays.

@@ -19,7 +19,7 @@ extension Business {
         let erasures = Array(leader.privacy.unswept)
         var sweep = RecordSweep(of: leader, erasures: erasures)
         sweep.finishedErasures = erasures.last?.number ?? 0
-        for shard in 0..<Records.shardCount {
+        for shard in 0..<RecordKey.shardCount {
             let search = SweepSearch(shard: shard, of: leader, erasures: erasures)
             var next: RecordKey?
             repeat {
@@ -37,7 +37,7 @@ extension Business {
     /// The follower's number of records of each of these kinds.
     func recordCounts(_ kinds: RecordKey.Kind...) throws -> [Int] {
         var counts: [RecordKey.Kind: Int] = [:]
-        for shard in 0..<Records.shardCount {
+        for shard in 0..<RecordKey.shardCount {
             try follower.records[shard: shard].scan { key, _ in
                 counts[key.kind, default: 0] += 1
                 return true

@@ -52,10 +52,10 @@ import Testing
             payment.occurredAtMicroseconds -= 1_000 * Int64(delay)
             var new = Event(record: business.record(payment), user: user, card: card, cents: cents)
 
-            var (probe, bodies) = (
-                business.follower.profiles.counters, BodyReader(sealer: business.ledger.sealer, readsTexts: true)
-            )
-            let counts = probe.take(try bodies.event(new.record.id, new.record.userKey, new.record.body, group: 0))
+            var probe = business.follower.profiles
+            var bodies = BodyReader(sealer: business.ledger.sealer, readsTexts: true)
+            let counts = probe.count(
+                undecided: try bodies.event(new.record.id, new.record.userKey, new.record.body, group: 0))
             let own = (events + [new]).filter { $0.user == user && 0...60 ~= new.time / slot - $0.time / slot }
             func sum(_ events: [Event]) -> Double { Double(events.reduce(0) { $0 + $1.cents }) / 100 }
             let exact = own.filter { 0...window ~= new.time - $0.time }

@@ -87,12 +87,14 @@ import Testing
                 try business.label(isBad[index] ? .fraud : .legitimate, records[index].id)
             }
             #expect(business.agrees)
-            let counters = try LedgerState(decoding: business.follower.encode(), configuration: LedgerConfiguration())
-                .profiles.counters
+            let profiles = try LedgerState(decoding: business.follower.encode(), configuration: LedgerConfiguration())
+                .profiles
             let times = records.map(\.occurredAtMicroseconds)
             var all: [UInt64] = []
             for time in times + times.map({ $0 + 3_600_001_000 }) {
-                let values = counters.entries.indices.map { counters.value(at: $0, of: records[0].userKey, at: time) }
+                let values = profiles.counters.entries.indices.map {
+                    profiles.value(ofCounter: $0, for: records[0].userKey, at: time)
+                }
                 let seen = times.indices.filter { 0...3_600_000_000 ~= time - times[$0] }
                 let wanted = [seen.first { !isBad[$0] }, seen.last { !isBad[$0] }, seen.last { isBad[$0] }]
                 let seconds = wanted.map { $0.map { Double((time - times[$0]) / 1_000) / 1_000 } }

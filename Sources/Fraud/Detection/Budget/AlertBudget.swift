@@ -1,4 +1,5 @@
 public import Basics
+import Events
 
 /// How many alerts a team can work.
 public enum AlertLimit: Sendable, Equatable {

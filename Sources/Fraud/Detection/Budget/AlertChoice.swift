@@ -1,4 +1,5 @@
 public import Basics
+import Events
 
 /// How suspicious a payment is that no rule decides and that is not blocked.
 public enum Suspicion: Sendable {

@@ -1,3 +1,6 @@
+import Events
+import Models
+
 /// A payment's claim on the alert budget: whether it competes, and with which rank.
 ///
 /// The probability decides whether a payment competes, under either ranking. If the expected loss did, a business

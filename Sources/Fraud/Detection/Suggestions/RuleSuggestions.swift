@@ -1,3 +1,6 @@
+import Events
+import Rules
+
 /// Rules against the frauds that got through: found on earlier days, and judged on later ones.
 package struct RuleSuggestions: Sendable {
     /// Whole days in UTC, with their approved payments.

@@ -1,3 +1,5 @@
+import Events
+import Rules
 import Yams
 
 /// A rule in shadow mode, and how it gets into a text of rules.

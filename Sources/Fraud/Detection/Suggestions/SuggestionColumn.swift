@@ -1,3 +1,6 @@
+import Events
+import Rules
+
 /// A value that a suggested rule may ask about.
 struct SuggestionColumn {
     enum Source {

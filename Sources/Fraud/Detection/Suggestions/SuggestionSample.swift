@@ -1,4 +1,6 @@
 import Basics
+import Events
+import Rules
 
 /// An even sample of the approved payments of the earlier days. Its size does not depend on theirs.
 struct SuggestionSample {

@@ -1,4 +1,6 @@
+import Events
 import Glibc
+import Rules
 
 /// What a rule does with all approved payments of the later days.
 package struct SuggestionResult: Sendable {

@@ -28,7 +28,7 @@ struct StateWatch: NodePart {
         let pace = Pace(bytesPerSecond: configuration.limits.scrubBytesPerSecond, share: store.backgroundShare)
         await repeating("the state's store can't be checked") {
             var next = 0
-            while next < Records.shardCount { next += try await scrubShards(from: next, pace) }
+            while next < RecordKey.shardCount { next += try await scrubShards(from: next, pace) }
             try await Task.sleep(for: .seconds(configuration.limits.scrubRestSeconds))
         }
     }
@@ -44,7 +44,7 @@ struct StateWatch: NodePart {
             Gauge(label: "redoubt_state_cached_bytes").record(cachedBytes)
             var bytes: Int64 = 0
             var next = first
-            while next < Records.shardCount, bytes < Self.bytesOfStep {
+            while next < RecordKey.shardCount, bytes < Self.bytesOfStep {
                 try stored.scrub(shard: next, pace: pace)
                 bytes += stored.summaries[next].byteCount
                 next += 1

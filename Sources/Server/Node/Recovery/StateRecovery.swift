@@ -63,7 +63,7 @@ struct StateRecovery {
 
     private func readRecords(of checkpoint: LedgerCheckpoint) throws {
         let records = try checkpoint.open(in: directory.checkpoints, storage.secondary).records
-        for shard in 0..<Records.shardCount { try records.stored.scrub(shard: shard) }
+        for shard in 0..<RecordKey.shardCount { try records.stored.scrub(shard: shard) }
     }
 
     private func setAside(_ damage: FileError) {

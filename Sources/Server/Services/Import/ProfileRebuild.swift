@@ -44,7 +44,7 @@ final class ProfileRebuild: @unchecked Sendable {
         self.isWanted = isWanted
         start = state.applied
         lastErasure = state.privacy.erasureCount
-        countersAtStart = state.profiles.counters.withoutRecords
+        countersAtStart = state.profiles.counters
         replay = LedgerHistoryReplay(
             in: coordinator.storageForReplay(givesWay: false),
             sealer: coordinator.sealer, merchantNames: coordinator.blindIndex)
@@ -130,7 +130,7 @@ final class ProfileRebuild: @unchecked Sendable {
         replay.finishErasures()
         reached = state.applied
         var records: [RecordReplacement] = []
-        for shard in 0..<Records.shardCount {
+        for shard in 0..<RecordKey.shardCount {
             records += try replacements(inShard: shard, of: state)
         }
         let step = RebuildStep(
@@ -140,7 +140,7 @@ final class ProfileRebuild: @unchecked Sendable {
 
     private func apply(_ item: LedgerHistoryItem, of history: LedgerHistory) throws {
         isSound = false
-        try replay.take(item, of: history, charging: &budgets, by: judge)
+        try replay.take(item, of: history, charging: &budgets, by: judge, .asJudgedAgain)
         if case .transaction = item { payments += 1 }
         isSound = true
     }

@@ -100,14 +100,14 @@ package struct ProfileRebuildJob: LeaderJob {
         try await onOwnThread("rebuild") { try rebuild.catchUp(with: state) }
         var current = pass ?? Pass(start: state.applied)
         var waiting: [RecordReplacement] = []
-        while current.shard < Records.shardCount {
+        while current.shard < RecordKey.shardCount {
             guard rebuild.isWanted() else { throw CancellationError() }
             waiting += try await onOwnThread("rebuild") { [shard = current.shard] in
                 try rebuild.replacements(inShard: shard, of: state)
             }
             current.shard += 1
             pass = current
-            while waiting.count >= (current.shard == Records.shardCount ? 1 : Self.recordsOfEntry) {
+            while waiting.count >= (current.shard == RecordKey.shardCount ? 1 : Self.recordsOfEntry) {
                 let start = ContinuousClock.now
                 let records = Array(waiting.prefix(Self.recordsOfEntry))
                 waiting.removeFirst(records.count)

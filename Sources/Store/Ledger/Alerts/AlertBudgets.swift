@@ -26,15 +26,22 @@ public struct AlertBudgets: Sendable, Equatable {
         guard let terms else { return }
         adopt(models)
         for (position, record) in records.enumerated() {
-            guard let turn = terms.turn(of: events[position], at: position) else { continue }
-            if let choice = record.scores.choice {
-                active.note(choice, turn)
-            } else {
-                active.note(record.ruling.decisionForAlerts, turn)
-            }
-            guard let scores = record.scores.shadow else { continue }
-            if let choice = scores.choice { shadow.note(choice, turn) } else { shadow.note(scores.decision, turn) }
+            if let turn = terms.turn(of: events[position], at: position) { note(record.ruling, record.scores, turn) }
         }
+    }
+
+    /// The same for one payment of a replay.
+    package mutating func note(
+        _ event: PaymentEvent, _ ruling: Ruling, _ scores: RecordScores, by models: JudgingModels, _ terms: AlertTerms
+    ) {
+        adopt(models)
+        if let turn = terms.turn(of: event, at: 0) { note(ruling, scores, turn) }
+    }
+
+    private mutating func note(_ ruling: Ruling, _ scores: RecordScores, _ turn: AlertBudget.Turn) {
+        if let choice = scores.choice { active.note(choice, turn) } else { active.note(ruling.decisionForAlerts, turn) }
+        guard let scores = scores.shadow else { return }
+        if let choice = scores.choice { shadow.note(choice, turn) } else { shadow.note(scores.decision, turn) }
     }
 }
 

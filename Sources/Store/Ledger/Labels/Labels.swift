@@ -84,7 +84,7 @@ public struct LedgerLabel: Sendable, Equatable {
     public let userKey: UInt64
     /// Nil: the payment has no label any more.
     public let verdict: Verdict?
-    /// Of the same payment, by the label before. It equals `verdict` in a label without an effect.
+    /// The payment's verdict by the label before. It equals `verdict` in a label without an effect.
     public let previous: Verdict?
     public let source: String
     public let labelledAtMicroseconds: Int64

@@ -99,7 +99,7 @@ extension LedgerState {
             if let event = opened.event {
                 if event.isNews {
                     profiles.fold(event)
-                    profiles.counters.fold(event)
+                    profiles.count(event)
                 }
                 control.watches.count(event, of: opened.label.judged)
             }

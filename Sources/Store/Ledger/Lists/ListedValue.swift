@@ -110,6 +110,11 @@ extension DetectionRegistry {
         for list in lists.values.indices { lists.values[list].values.replaceTexts(replace) }
     }
 
+    /// Whether a list has one of these keys, with a text that no erasure has removed.
+    package func listsName(anyOf keys: [UInt64]) -> Bool {
+        lists.values.contains { list in keys.contains { list[$0]?.value.sealed.isEmpty == false } }
+    }
+
     /// As `RegistryChange.erasing`. Only entries that came together have the same sealed reason.
     mutating func erase(_ userKeys: [UInt64], withSharedReasons: Bool) {
         let entries = lists.values.flatMap { list in userKeys.compactMap { list[$0] } }

@@ -24,7 +24,7 @@ struct RecordedDecisions: Decisions {
 
     func add(paymentAt position: Int, of entry: OpenedPayments, to state: inout LedgerState) {
         state.profiles.fold(entry.events[position], records[position].token, records[position].ruling)
-        state.profiles.counters.fold(entry.events[position], records[position].ruling)
+        state.profiles.count(entry.events[position], records[position].ruling)
     }
 
     func complete(_ label: OpenedLabel, in state: inout LedgerState) -> OpenedLabel { label }

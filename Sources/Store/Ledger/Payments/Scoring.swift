@@ -84,7 +84,7 @@ struct Scoring: Decisions {
         let latest = judge.judgeStaged(&state.control.budgets, terms, mode: mode)
         let rulings = latest.map(\.decision.ruling)
         state.profiles.learn(&lessons, rulings)
-        undecided.count(rulings, in: &state.profiles.counters)
+        undecided.count(rulings, in: &state.profiles)
         judged += latest
         ownTimes = []
     }

@@ -22,7 +22,7 @@ extension LedgerState {
     /// Nothing may be pending.
     package func encodeHead(pace: Pace = .unlimited) -> [UInt8] {
         precondition(pendingCount == 0, "a state with pending proposals belongs to no index")
-        let summaries = (0..<Records.shardCount).map { index in
+        let summaries = (0..<RecordKey.shardCount).map { index in
             pace.share.giveWay()
             return records[shard: index].summary
         }
@@ -44,7 +44,7 @@ extension LedgerState {
         return writer.bytes
     }
 
-    /// Of the retired maps of ids and keys.
+    /// The format still has room for the retired maps of ids and keys.
     private static let retiredStampBytes = 48
 
     private static func format(of version: ClusterVersion) -> Int { max(version, .previous).version(of: .state) }

@@ -32,7 +32,7 @@ package enum RecordPiece {
 
 /// Computes the summaries of a base and its changes without a store. It keeps only the changed keys in memory.
 package struct RecordTally {
-    package private(set) var summaries = [ShardSummary](repeating: ShardSummary(), count: Records.shardCount)
+    package private(set) var summaries = [ShardSummary](repeating: ShardSummary(), count: RecordKey.shardCount)
     private var superseded = Set<RecordKey>()
 
     package init() {}

@@ -24,11 +24,11 @@ package final class RecordSource: Sendable {
         timeMicroseconds = state.timeMicroseconds
         unsweptErasures = state.privacy.unswept.count
         self.pieceBytes = pieceBytes
-        shards = Mutex((0..<Records.shardCount).map { state.records[shard: $0] })
+        shards = Mutex((0..<RecordKey.shardCount).map { state.records[shard: $0] })
     }
 
     /// Reading these shards fails from now on.
-    package func release(_ range: Range<Int> = 0..<Records.shardCount) {
+    package func release(_ range: Range<Int> = 0..<RecordKey.shardCount) {
         shards.withLock { for index in range { $0[index] = nil } }
     }
 
@@ -37,7 +37,7 @@ package final class RecordSource: Sendable {
         return shard
     }
 
-    package func summaries() throws -> [ShardSummary] { try (0..<Records.shardCount).map { try shard($0).summary } }
+    package func summaries() throws -> [ShardSummary] { try (0..<RecordKey.shardCount).map { try shard($0).summary } }
 
     /// Nil if that is not known, or if an erasure has changed the shard.
     package func changedKeys(inShard index: Int, since earlier: EarlierShard) throws -> [RecordKey]? {
@@ -58,7 +58,7 @@ package final class RecordSource: Sendable {
 
     /// All records of these shards. Throws if they do not fit their digests, so that damage does not spread.
     package func forEachPiece(
-        ofShards range: Range<Int> = 0..<Records.shardCount, _ take: ([UInt8]) throws -> Void
+        ofShards range: Range<Int> = 0..<RecordKey.shardCount, _ take: ([UInt8]) throws -> Void
     ) throws {
         var piece = ByteWriter()
         for index in range {

@@ -1,0 +1,175 @@
+import Events
+import Rules
+
+/// A candidate's result for one payment.
+public struct BacktestVerdict: Sendable, Equatable {
+    public let decision: Decision
+    /// Ids of the live rules that fired. The codes of all reasons may be passed, because other codes are ignored.
+    public let fired: [String]
+    /// Ids of the rules in shadow mode that fired.
+    public let inShadow: [String]
+
+    public init(decision: Decision, fired: [String], inShadow: [String] = []) {
+        self.decision = decision
+        self.fired = fired
+        self.inShadow = inShadow
+    }
+}
+
+/// Compares a candidate's decisions on past payments with the decisions of the time.
+///
+/// The caller judges the payments, with the engine for live payments. Verdicts depend only on their context, so a
+/// candidate that equals the rules of the time makes the same decisions.
+public struct Backtest: Sendable {
+    /// Days with their own counts. Payments of further days count only in the totals.
+    public static let maximumDays = 400
+    /// Examples of each change of decision.
+    public static let examplesPerChange = 10
+
+    /// Rules with their own counts if no candidate is given.
+    public static let maximumRules = 2 * RuleProgram.maximumRules
+
+    private var positions: [String: Int] = [:]
+    private let takesAnyRule: Bool
+    private var totals: BacktestReport
+    private var dayPositions: [Int64: Int] = [:]
+
+    /// - Parameter rules: the candidate; nil: the rules of the time, which are collected as they fire.
+    public init(rules candidate: RuleProgram?) {
+        let rules = candidate?.rules ?? []
+        for (position, rule) in rules.enumerated() { positions[rule.id] = position }
+        takesAnyRule = candidate == nil
+        totals = BacktestReport(
+            fingerprint: candidate?.fingerprint ?? "",
+            rules: rules.map { BacktestReport.Rule(id: $0.id, mode: $0.mode, hits: 0) })
+    }
+
+    /// Counts one payment's verdict; `stored` is the decision of the time. Not for times before 1970.
+    public mutating func note(
+        _ verdict: BacktestVerdict, stored: Decision, id: String, atMicroseconds: Int64
+    ) {
+        totals.payments += 1
+        totals.overlap[Int(stored.rawValue)][Int(verdict.decision.rawValue)] += 1
+        let day = dayPosition(atMicroseconds / 86_400_000_000)
+        if let day {
+            totals.days[day].payments += 1
+            totals.days[day].decisions[Int(verdict.decision.rawValue)] += 1
+        } else {
+            totals.paymentsOfFurtherDays += 1
+        }
+        for rule in verdict.fired { count(rule, .live, day) }
+        for rule in verdict.inShadow { count(rule, .shadow, day) }
+        if stored != verdict.decision { noteExample(id, stored, verdict) }
+    }
+
+    public mutating func note(_ assessment: Assessment, stored: Decision, id: String, atMicroseconds: Int64) {
+        let verdict = BacktestVerdict(
+            decision: assessment.decision, fired: assessment.reasons.map(\.code),
+            inShadow: assessment.shadowHits.map(\.rule))
+        note(verdict, stored: stored, id: id, atMicroseconds: atMicroseconds)
+    }
+
+    public var report: BacktestReport {
+        var report = totals
+        report.days.sort { $0.day < $1.day }
+        for day in report.days.indices { report.days[day].makeRoom(for: report.rules.count) }
+        return report
+    }
+
+    private mutating func count(_ rule: String, _ mode: RuleMode, _ day: Int?) {
+        guard let position = position(of: rule, mode) else { return }
+        totals.rules[position].hits += 1
+        guard let day else { return }
+        totals.days[day].makeRoom(for: position + 1)
+        totals.days[day].hits[position] += 1
+    }
+
+    private mutating func position(of rule: String, _ mode: RuleMode) -> Int? {
+        if let known = positions[rule] { return known }
+        guard takesAnyRule, Ruling.Note(rawValue: rule) == nil, !RuleProgram.isReserved(rule),
+            !RuleProgram.laterReasons.contains(rule),
+            totals.rules.count < Self.maximumRules
+        else { return nil }
+        positions[rule] = totals.rules.count
+        totals.rules.append(BacktestReport.Rule(id: rule, mode: mode, hits: 0))
+        return totals.rules.count - 1
+    }
+
+    private mutating func noteExample(_ identifier: String, _ then: Decision, _ verdict: BacktestVerdict) {
+        let alike = totals.examples.count { $0.then == then && $0.now == verdict.decision }
+        guard alike < Self.examplesPerChange else { return }
+        totals.examples.append(
+            BacktestReport.Example(
+                identifier: identifier, then: then, now: verdict.decision,
+                fired: (verdict.fired + verdict.inShadow).filter { positions[$0] != nil }))
+    }
+
+    private mutating func dayPosition(_ day: Int64) -> Int? {
+        if let known = dayPositions[day] { return known }
+        guard totals.days.count < Self.maximumDays else { return nil }
+        dayPositions[day] = totals.days.count
+        totals.days.append(BacktestReport.Day(day: day))
+        return totals.days.count - 1
+    }
+}
+
+public struct BacktestReport: Sendable, Equatable {
+    public struct Rule: Sendable, Equatable {
+        public let id: String
+        public let mode: RuleMode
+        /// Payments on which it fired.
+        public internal(set) var hits: UInt64
+    }
+
+    public struct Day: Sendable, Equatable {
+        /// Days since 1970-01-01 UTC.
+        public let day: Int64
+        public internal(set) var payments: UInt64 = 0
+        /// The candidate's decisions, by `Decision.rawValue`.
+        public internal(set) var decisions: [UInt64]
+        /// One for each of `rules`, in their order.
+        public internal(set) var hits: [UInt64] = []
+
+        init(day: Int64) {
+            self.day = day
+            decisions = Array(repeating: 0, count: Decision.allCases.count)
+        }
+
+        mutating func makeRoom(for ruleCount: Int) {
+            while hits.count < ruleCount { hits.append(0) }
+        }
+    }
+
+    /// A payment on which the candidate decides differently.
+    public struct Example: Sendable, Equatable {
+        public let identifier: String
+        public let then: Decision
+        public let now: Decision
+        /// Ids of the candidate's rules that fired, shadow mode included.
+        public let fired: [String]
+    }
+
+    /// The fingerprint of the candidate's text; empty without a candidate.
+    public let fingerprint: String
+    public internal(set) var payments: UInt64 = 0
+    /// Payments of days beyond `Backtest.maximumDays`. They count everywhere except in `days`.
+    public internal(set) var paymentsOfFurtherDays: UInt64 = 0
+    /// In the order of the text, or without a candidate in the order of their first hits.
+    public internal(set) var rules: [Rule]
+    /// Sorted by day.
+    public internal(set) var days: [Day] = []
+    /// Payments by the decision of the time (row) and the candidate's (column), both by `Decision.rawValue`.
+    public internal(set) var overlap: [[UInt64]]
+    /// The first `Backtest.examplesPerChange` of each change of decision.
+    public internal(set) var examples: [Example] = []
+
+    init(fingerprint: String, rules: [Rule]) {
+        self.fingerprint = fingerprint
+        self.rules = rules
+        let count = Decision.allCases.count
+        overlap = Array(repeating: Array(repeating: 0, count: count), count: count)
+    }
+
+    /// Payments with the same decision.
+    public var agreements: UInt64 { Decision.allCases.reduce(0) { $0 + overlap[Int($1.rawValue)][Int($1.rawValue)] } }
+}

@@ -1,0 +1,64 @@
+import Basics
+package import Security
+
+/// What accounts can have in common beside their origins. Known fraud spreads along it.
+///
+/// The first three are own fields with usual names, so that they count without any rules. Each value has the profile of an
+/// origin, in the record in which counters by that field have their cells.
+///
+/// A value that many customers share is harmless. A ring could use that, and open accounts until its address looks like a
+/// parcel locker. So once a value has a known fraud, a further customer counts only if the event is no alert, or when the
+/// alert is dismissed.
+package enum SharedDetail: Int, CaseIterable, Sendable {
+    case card, email, address
+    /// Where a payout goes.
+    case payee
+
+    package var users: Feature { Feature(rawValue: Feature.cardUsers.rawValue + 2 * UInt8(rawValue))! }
+    package var frauds: Feature { Feature(rawValue: users.rawValue + 1)! }
+
+    package var noun: String {
+        switch self {
+        case .card: "card"
+        case .email: "e-mail address"
+        case .address: "delivery address"
+        case .payee: "payee"
+        }
+    }
+
+    fileprivate init?(field name: UnsafeRawBufferPointer) {
+        func isNamed(_ text: StaticString) -> Bool {
+            name.count == text.utf8CodeUnitCount && text.withUTF8Buffer { $0.elementsEqual(name) }
+        }
+        if isNamed("card") || isNamed("card_fingerprint") || isNamed("card_id") {
+            self = .card
+        } else if isNamed("email") || isNamed("customer_email") {
+            self = .email
+        } else if isNamed("shipping_address") || isNamed("delivery_address") {
+            self = .address
+        } else {
+            return nil
+        }
+    }
+}
+
+extension OwnFields {
+    /// The field that holds this detail. Of several the last counts, as in `PaymentEvent.setDetails`.
+    package func field(of detail: SharedDetail) -> Field? {
+        all.last { field in
+            let isNamed = Array(field.name.utf8).withUnsafeBytes { SharedDetail(field: $0) == detail }
+            return isNamed && field.form != .boolean && !field.value.isEmpty
+        }
+    }
+}
+
+extension PaymentEvent {
+    /// - Parameter fields: the valid bytes of `OwnFields`.
+    package mutating func setDetails(from fields: UnsafeRawBufferPointer, _ hash: SipHash) {
+        OwnFields.forEach(in: fields) { name, value in
+            guard !value.isEmpty, let detail = SharedDetail(field: name) else { return }
+            detailKeys[detail.rawValue] =
+                detail == .card ? hash.hash64(value) : hash.key(of: ArraySlice(value).lowercased)
+        }
+    }
+}

@@ -1,0 +1,65 @@
+package import Security
+
+/// The texts of a payment, while rules and counters read them. Only keyed hashes of them get into the state.
+public final class PaymentTexts: Sendable, Equatable {
+    package enum Part: Int, Sendable {
+        case user, merchant, location, merchantID, device, ip, reference, outcomeCode
+    }
+
+    /// Where each part is in the bytes; empty if it is absent.
+    package typealias Places = InlineArray<8, Range<Int>>
+
+    private let bytes: [UInt8]
+    private let places: Places
+    /// The own fields go from here to the end.
+    private let fieldsStart: Int
+    /// Counts instead of the part.
+    private let laterCode: [UInt8]?
+    package let hash: SipHash
+
+    package init(_ bytes: [UInt8], _ places: Places, fieldsFrom start: Int, hash: SipHash, laterCode: [UInt8]? = nil) {
+        (self.bytes, self.places, fieldsStart, self.hash, self.laterCode) = (bytes, places, start, hash, laterCode)
+    }
+
+    package subscript(part: Part) -> ArraySlice<UInt8>? {
+        if part == .outcomeCode, let laterCode { return laterCode[...] }
+        return text(at: places[part.rawValue])
+    }
+
+    package subscript(field name: [UInt8]) -> ArraySlice<UInt8>? {
+        text(at: OwnFields.value(of: name, in: bytes, from: fieldsStart))
+    }
+
+    /// The own fields that have a value.
+    package func forEachField(_ body: (_ name: ArraySlice<UInt8>, _ value: ArraySlice<UInt8>) -> Void) {
+        var start = fieldsStart
+        while start < bytes.count {
+            let value = OwnFields.value(ofFieldAt: start, in: bytes)
+            if !value.isEmpty { body(bytes[start + 4..<value.lowerBound], bytes[value]) }
+            start = value.upperBound
+        }
+    }
+
+    package var outcomeCode: String? { self[.outcomeCode].map { String(decoding: $0, as: UTF8.self) } }
+
+    func with(outcomeCode code: String) -> PaymentTexts {
+        PaymentTexts(bytes, places, fieldsFrom: fieldsStart, hash: hash, laterCode: Array(code.utf8))
+    }
+
+    var withoutOutcomeCode: PaymentTexts {
+        var places = places
+        places[Part.outcomeCode.rawValue] = 0..<0
+        return PaymentTexts(bytes, places, fieldsFrom: fieldsStart, hash: hash)
+    }
+
+    private func text(at place: Range<Int>) -> ArraySlice<UInt8>? { place.isEmpty ? nil : bytes[place] }
+
+    public static func == (one: PaymentTexts, other: PaymentTexts) -> Bool {
+        one.bytes == other.bytes && one.laterCode == other.laterCode
+    }
+}
+
+extension SipHash {
+    package func key(of text: ArraySlice<UInt8>) -> UInt64 { text.withUnsafeBytes(hash64) }
+    package func key(of number: UInt128) -> UInt64 { withUnsafeBytes(of: number.littleEndian, hash64) }
+}

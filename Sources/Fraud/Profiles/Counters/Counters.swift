@@ -1,0 +1,204 @@
+public import Basics
+import Events
+import RecordStore
+public import Rules
+
+/// The counters of the rules and models in use. Equal events in equal order give equal counters on every node.
+///
+/// Their cells are in the records, beside the profiles of the same keys. So callers count through `Profiles+Counters`.
+public struct Counters: Sendable {
+    public struct Entry: Sendable {
+        public let identity: UInt64
+        public internal(set) var counter: Counter
+        /// Nil unless it still lacks stored history.
+        public internal(set) var filling: Filling?
+
+        /// Events up to this time may be missing; negative if none is.
+        @inline(__always)
+        public var missingThroughMicroseconds: Int64 {
+            max(counter.missingThroughMicroseconds, filling?.reached.occurredAtMicroseconds ?? -1)
+        }
+
+        /// Whether it has all events of the window that ends at this time.
+        @inline(__always)
+        public func isExact(at time: Int64) -> Bool {
+            let missing = missingThroughMicroseconds
+            // The first test spares most events a division.
+            return time - (counter.reach + 1) * counter.slotMicroseconds > missing
+                || counter.window(endingAt: time).lowerBound * counter.slotMicroseconds > missing
+        }
+    }
+
+    /// One for each entry.
+    public private(set) var definitions: [CounterDefinition] = []
+    public internal(set) var entries: [Entry] = []
+    /// An event's counts then depend on the decision about the one before it.
+    public private(set) var readDecisions = false
+
+    /// The `CellStore.number` of the next new counter.
+    private var nextNumber = HourOverflow.number + 1
+    /// The numbers of the next new counters, the last one first: see `planNumbers`.
+    private var plannedNumbers: [UInt32] = []
+    private(set) var plan = CounterPlan([])
+    /// The keys that have no profile, and so are not fetched with the profiles.
+    private var otherKeys: [CounterPlan.Step] = []
+    /// The keys of the counters that read the decision. Nil if a key itself may depend on it.
+    private(set) var decisionKeys: [CounterPlan.Step]?
+
+    public init() {}
+
+    /// Counts for these rules from now on. Counters whose definitions stay the same keep their content.
+    ///
+    /// - Parameter filling: for new counters; nil if there is no history that they could lack.
+    public mutating func adopt(_ rules: RuleProgram, lists: ValueLists = ValueLists(), filling: Filling? = nil) {
+        let bound = rules.counters.map { $0.bound(to: lists, reusing: definitions) }
+        let kept = bound.map { entry(for: $0, among: entries, filling: filling) }
+        run(bound, kept)
+    }
+
+    /// The one that runs already, or a new one.
+    mutating func entry(for definition: CounterDefinition, among running: [Entry], filling: Filling?) -> Entry {
+        if let kept = running.first(where: { $0.identity == definition.identity && !$0.counter.needsRefill }) {
+            return kept
+        }
+        let counter = Counter(definition.shape, in: CellStore(number: newNumber(), ownerKind: definition.ownerKind))
+        return Entry(identity: definition.identity, counter: counter, filling: filling)
+    }
+
+    private mutating func newNumber() -> UInt32 {
+        plannedNumbers.popLast() ?? exchange(&nextNumber, with: nextNumber + 1)
+    }
+
+    /// Has the counters of a replay end with the numbers that they have in a cluster, so that it can take over records.
+    ///
+    /// The numbers differ if the cluster has begun with other computations, and so has had other counters.
+    /// - Parameter unplanned: what the same changes of the rules lead to without a plan.
+    package mutating func planNumbers(toReach cluster: Counters, insteadOf unplanned: Counters) {
+        var wanted: [UInt32: UInt32] = [:]
+        for entry in unplanned.entries {
+            let same = cluster.entries.first { $0.identity == entry.identity }
+            wanted[entry.counter.store.number] = same?.counter.store.number
+        }
+        guard unplanned.nextNumber != cluster.nextNumber || wanted.contains(where: { $0 != $1 }) else { return }
+        // The counters that end on the way get numbers that no cluster reaches.
+        plannedNumbers = (nextNumber..<unplanned.nextNumber).reversed().map { wanted[$0] ?? .max - $0 }
+        nextNumber = cluster.nextNumber
+    }
+
+    mutating func run(_ definitions: [CounterDefinition], _ entries: [Entry]) {
+        self.definitions = definitions
+        self.entries = entries
+        plan = CounterPlan(definitions)
+        otherKeys = plan.distinctKeys { $0.ownerKind == .value }
+        let deciding = definitions.filter { $0.reads.contains(.decision) }
+        readDecisions = !deciding.isEmpty
+        let hasComputedKey = deciding.contains { $0.parts.keys.contains(where: \.isComputed) }
+        decisionKeys = hasComputedKey ? nil : plan.distinctKeys { $0.reads.contains(.decision) }
+    }
+
+    /// Adds the records that the event needs beside those of its profiles.
+    func addKeys(of event: PaymentEvent, to keys: inout [RecordKey]) {
+        guard !otherKeys.isEmpty else { return }
+        var reader = CounterPlan.Reader(plan, RuleContext(event))
+        for step in otherKeys {
+            if let key = reader.key(step) { keys.append(RecordKey(.value, key.owner)) }
+        }
+    }
+
+    /// What a counter with a single key holds for the window that ends at this time.
+    func value(at place: Int, of key: UInt64, at time: Int64, in records: borrowing Records) -> Double {
+        entries[place].counter.value(of: CellKey(owner: key, key: key), at: time, in: records)
+    }
+
+    mutating func count(undecided event: PaymentEvent, in records: inout Records) -> Counts {
+        var counts = Counts()
+        guard !entries.isEmpty else { return counts }
+        counts.values = Array(repeating: .nan, count: entries.count)
+        let counterparty = CellKey(owner: event.counterpartyKey, key: event.counterpartyKey)
+        if counterparty.key != 0 { counts.ofCounterparty = counts.values }
+        let time = event.occurredAtMicroseconds
+        var reader = CounterPlan.Reader(plan, RuleContext(event))
+        forEachCounter { place, entry, step in
+            entry.counter.advance(to: time)
+            let hasCounterparty = counterparty.key != 0 && step.shape.isByUser
+            if hasCounterparty {
+                counts.ofCounterparty[place] = entry.counter.value(of: counterparty, at: time, in: records) / step.scale
+            }
+            guard let key = reader.key(step) else {
+                if hasCounterparty, !entry.isExact(at: time) { counts.inexact.append(place) }
+                return
+            }
+            let own = step.reads.contains(.decision) ? nil : reader.contribution(step)
+            if let own, step.includesPresent { entry.counter.add(own, to: &records) }
+            counts.values[place] = entry.counter.value(of: key, at: time, in: records) / step.scale
+            if !entry.isExact(at: time) { counts.inexact.append(place) }
+            if let own, !step.includesPresent { entry.counter.add(own, to: &records) }
+        }
+        return counts
+    }
+
+    mutating func count(_ ruling: Ruling, of event: PaymentEvent, in records: inout Records) {
+        var reader = CounterPlan.Reader(plan, RuleContext(PaymentFacts(event, ruling)))
+        forEachCounter { _, entry, step in
+            guard step.reads.contains(.decision), let own = reader.contribution(step) else { return }
+            entry.counter.add(own, to: &records)
+        }
+    }
+
+    mutating func count(_ event: PaymentEvent, _ ruling: Ruling, in records: inout Records) {
+        guard !entries.isEmpty else { return }
+        var reader = CounterPlan.Reader(plan, RuleContext(PaymentFacts(event, ruling)))
+        forEachCounter { _, entry, step in
+            entry.counter.advance(to: event.occurredAtMicroseconds)
+            if let own = reader.contribution(step) { entry.counter.add(own, to: &records) }
+        }
+    }
+
+    mutating func count(_ label: LabelEvent, in records: inout Records) {
+        replace(RuleContext(label.before), by: RuleContext(label.after), after: .label, &records)
+    }
+
+    /// An outcome may bring fields, which any counter may read.
+    mutating func count(_ outcome: OutcomeEvent, in records: inout Records) {
+        let bringsTexts = outcome.before.event.texts != outcome.after.event.texts
+        replace(
+            RuleContext(outcome.before), by: RuleContext(outcome.after), after: bringsTexts ? [] : .outcome, &records)
+    }
+
+    @inline(__always)
+    private mutating func forEachCounter(_ body: (Int, inout Entry, CounterPlan.Step) -> Void) {
+        for (place, step) in plan.steps.enumerated() { body(place, &entries[place], step) }
+    }
+
+    private mutating func replace(
+        _ old: RuleContext, by new: RuleContext, after fact: CounterDefinition.LaterFacts, _ records: inout Records
+    ) {
+        var oldReader = CounterPlan.Reader(plan, old)
+        var newReader = CounterPlan.Reader(plan, new)
+        forEachCounter { _, entry, step in
+            guard step.reads.contains(fact) else { return }
+            let before = oldReader.contribution(step)
+            let after = newReader.contribution(step)
+            guard before != after else { return }
+            if let before, step.shape.measure != .last { entry.counter.add(before, sign: -1, to: &records) }
+            if let after { entry.counter.add(after, to: &records) }
+        }
+    }
+}
+
+extension Counters: ByteCodable {
+    public func encode(into writer: inout ByteWriter) {
+        writer.put(nextNumber, UInt8(entries.count))
+        for entry in entries { writer.put(entry.identity, entry.filling, entry.counter) }
+    }
+
+    /// `adopt` must follow: the definitions come from the rules.
+    public init(from reader: inout ByteReader) throws(MalformedBytes) {
+        nextNumber = try reader.read()
+        for _ in 0..<(try reader.read(UInt8.self)) {
+            let identity = try reader.read(UInt64.self)
+            let filling = try reader.readOptional(Filling.self)
+            entries.append(Entry(identity: identity, counter: try reader.next(), filling: filling))
+        }
+    }
+}

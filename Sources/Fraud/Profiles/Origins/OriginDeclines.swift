@@ -1,0 +1,72 @@
+import Basics
+import Events
+import RecordStore
+
+/// The declined attempts of a device, IP address or network, from version 0.4 on.
+///
+/// A guest has no profile, so only the origin can show that an attempt is a retry. It remembers its latest order: the
+/// attempts in a row with the same customer, merchant and amount.
+struct OriginDeclines: BitwiseCopyable, Sendable, Equatable {
+    static let byteCount = 18
+    /// More attempts are no honest retries.
+    private static let mostRetries: UInt8 = 8
+
+    private(set) var orderSince: Int64 = 0
+    private var order: UInt32 = 0
+    /// All declines of the origin.
+    private(set) var count: UInt32 = 0
+    private var orderAttempts: UInt8 = 0
+    private var orderDeclines: UInt8 = 0
+
+    private static func order(of event: borrowing PaymentEvent) -> UInt32 {
+        let parties = Mathematics.mixed(event.userKey &+ Mathematics.mixed(event.merchantKey))
+        return UInt32(truncatingIfNeeded: Mathematics.mixed(parties &+ UInt64(event.amountMinor)))
+    }
+
+    private func isOfOrder(_ event: borrowing PaymentEvent) -> Bool {
+        0..<Limits.hourMicroseconds ~= event.occurredAtMicroseconds - orderSince && order == Self.order(of: event)
+    }
+
+    /// The declined attempts that the event repeats.
+    func retries(before event: borrowing PaymentEvent) -> UInt32 {
+        guard orderDeclines == orderAttempts, orderAttempts < Self.mostRetries, isOfOrder(event) else { return 0 }
+        return UInt32(orderDeclines)
+    }
+
+    mutating func addAttempt(_ event: borrowing PaymentEvent) {
+        if !isOfOrder(event), event.occurredAtMicroseconds > orderSince {
+            forgetOrder()
+            order = Self.order(of: event)
+            orderSince = event.occurredAtMicroseconds
+        }
+        if isOfOrder(event), orderAttempts < .max { orderAttempts += 1 }
+        if event.outcome == .declined { addDecline(event) }
+    }
+
+    mutating func addDecline(_ event: borrowing PaymentEvent) {
+        if count < .max { count += 1 }
+        if isOfOrder(event), orderDeclines < orderAttempts { orderDeclines += 1 }
+    }
+
+    mutating func forgetOrder() { self = OriginDeclines(count: count) }
+
+    mutating func removeOrder() { self = OriginDeclines(count: count - min(count, UInt32(orderDeclines))) }
+
+    init(count: UInt32 = 0) { self.count = count }
+
+    func encode(into writer: inout ProfileWriter) {
+        writer.write(orderSince)
+        writer.write(order)
+        writer.write(count)
+        writer.write(orderAttempts)
+        writer.write(orderDeclines)
+    }
+
+    init(from reader: inout ByteReader) throws(MalformedBytes) {
+        orderSince = try reader.readTime()
+        order = try reader.read()
+        count = try reader.read()
+        orderAttempts = try reader.read()
+        orderDeclines = try reader.read()
+    }
+}

@@ -1,0 +1,194 @@
+package import Basics
+import Events
+import RecordStore
+
+/// The attempts of one device, IP address or network. It has a fixed size.
+///
+/// A stranger is a customer who is not among the last ones here, and does not pay from a device that they are known to
+/// use. A mobile carrier's address has many customers and few strangers.
+package struct OriginProfile: BitwiseCopyable, Sendable {
+    static let maximumUsers = Limits.usersOfOrigin
+    /// So long after the latest fraud none counts: addresses and devices change hands.
+    private static let fraudMemory = 90 * Limits.dayMicroseconds
+
+    /// Attempts with weights that fade to 1/e in an hour, a day or a week.
+    struct Pace: BitwiseCopyable, Sendable {
+        var all: Float = 0
+        var strangers: Float = 0
+        var strangersOfDay: Float = 0
+        var strangersOfWeek: Float = 0
+
+        func faded(by microseconds: Int64) -> Pace {
+            let halvings = Float(microseconds.magnitude) * (-1.442_695 / 3.6e9)
+            // Tiny numbers are slow.
+            func fade(_ value: Float, _ weight: Float) -> Float { weight < 1e-9 || value < 1e-9 ? 0 : value * weight }
+            let hour = Mathematics.exp2(halvings)
+            return Pace(
+                all: fade(all, hour), strangers: fade(strangers, hour),
+                strangersOfDay: fade(strangersOfDay, Mathematics.exp2(halvings / 24)),
+                strangersOfWeek: fade(strangersOfWeek, Mathematics.exp2(halvings / 168)))
+        }
+
+        static func of(stranger: Bool) -> Pace {
+            stranger ? Pace(all: 1, strangers: 1, strangersOfDay: 1, strangersOfWeek: 1) : Pace(all: 1)
+        }
+
+        static func + (one: Pace, other: Pace) -> Pace {
+            Pace(
+                all: one.all + other.all, strangers: one.strangers + other.strangers,
+                strangersOfDay: one.strangersOfDay + other.strangersOfDay,
+                strangersOfWeek: one.strangersOfWeek + other.strangersOfWeek)
+        }
+    }
+
+    private var firstAt: Int64 = 0
+    private var lastAt: Int64 = 0
+    private var lastFraudAt: Int64 = 0
+    private(set) var payments: UInt32 = 0
+    /// Attempts of customers who were not among `users`.
+    private(set) var arrivals: UInt32 = 0
+    private var frauds: UInt32 = 0
+    /// At `lastAt`.
+    private var pace = Pace()
+    /// Marks of the last customers, the latest first; zero is free.
+    private var users = InlineArray<12, UInt32>(repeating: 0)
+
+    var declines = OriginDeclines()
+
+    /// All guests have one mark.
+    static let guest: UInt32 = 1
+    static func mark(ofUser key: UInt64) -> UInt32 { key == 0 ? guest : max(UInt32(truncatingIfNeeded: key), 2) }
+
+    @inline(__always)
+    func forEachUser(_ body: (UInt32) -> Void) {
+        withUnsafeBytes(of: users) { bytes in
+            for mark in bytes.assumingMemoryBound(to: UInt32.self) {
+                if mark == 0 { return }
+                body(mark)
+            }
+        }
+    }
+
+    func has(_ mark: UInt32) -> Bool {
+        var isThere = false
+        forEachUser { if $0 == mark { isThere = true } }
+        return isThere && mark != Self.guest
+    }
+
+    /// For a late payment it fades backwards in the same way.
+    func pace(at time: Int64) -> Pace { payments == 0 ? pace : pace.faded(by: time - lastAt) }
+    func hours(at time: Int64) -> Float { payments == 0 ? 0 : Float(max(time - firstAt, 0)) / 3.6e9 }
+    func frauds(at time: Int64) -> UInt32 { time - lastFraudAt > Self.fraudMemory ? 0 : frauds }
+
+    /// Strangers in an hour, on average before the last hour. A young origin counts as a day old, so that an attack
+    /// does not become usual at once.
+    func usualStrangers(_ pace: Pace, at time: Int64) -> Float {
+        max(pace.strangersOfWeek - pace.strangers, 0) / min(max(hours(at: time), 24), 168)
+    }
+
+    var lastUseMicroseconds: Int64 { max(lastAt, lastFraudAt) }
+    var declineShare: Float { payments == 0 ? 0 : min(Float(declines.count) / Float(payments), 1) }
+
+    /// As it would be without the declined attempts that the event repeats.
+    func withoutRetries(before event: borrowing PaymentEvent) -> OriginProfile {
+        let retries = declines.retries(before: event)
+        guard retries > 0 else { return self }
+        guard retries < payments || frauds > 0 else { return OriginProfile() }
+        // Each attempt of a guest has counted as a stranger.
+        let one = Pace.of(stranger: event.userKey == 0).faded(by: (lastAt - declines.orderSince) / 2)
+        var rest = self
+        rest.payments -= min(retries, payments)
+        rest.pace.all = max(pace.all - Float(retries) * one.all, 0)
+        rest.pace.strangers = max(pace.strangers - Float(retries) * one.strangers, 0)
+        rest.pace.strangersOfDay = max(pace.strangersOfDay - Float(retries) * one.strangersOfDay, 0)
+        rest.declines.removeOrder()
+        return rest
+    }
+
+    mutating func addAttempt(at time: Int64, isStranger: Bool, becomesUsual: Bool) {
+        var own = Pace.of(stranger: isStranger)
+        if !becomesUsual { own.strangersOfWeek = 0 }
+        pace = time >= lastAt ? pace(at: time) + own : pace + own.faded(by: lastAt - time)
+        (firstAt, lastAt) = (payments == 0 ? time : min(firstAt, time), max(lastAt, time))
+        if payments < .max { payments += 1 }
+    }
+
+    /// Counts an attempt with its customer, who is a stranger unless they are among the last ones.
+    mutating func addUse(by event: borrowing PaymentEvent) {
+        let mark = Self.mark(ofUser: event.userKey)
+        addAttempt(at: event.timeUpToArrival, isStranger: !has(mark), becomesUsual: true)
+        add(user: mark)
+    }
+
+    mutating func add(user mark: UInt32) {
+        if !has(mark), arrivals < .max { arrivals += 1 }
+        var moved = mark
+        for place in 0..<Self.maximumUsers {
+            swap(&users[place], &moved)
+            if moved == mark || moved == 0 { return }
+        }
+    }
+
+    /// Reverts `add(user:)`. The first customer stays counted.
+    mutating func takeBack(user mark: UInt32) {
+        guard arrivals > 1 else { return }
+        arrivals -= 1
+        _ = remove(users: [mark])
+    }
+
+    /// False if nobody is left.
+    mutating func remove(users marks: Set<UInt32>) -> Bool {
+        var (kept, count) = (InlineArray<12, UInt32>(repeating: 0), 0)
+        forEachUser { mark in
+            guard !marks.contains(mark) else { return }
+            kept[count] = mark
+            count += 1
+        }
+        if marks.contains(where: has) { declines.forgetOrder() }
+        users = kept
+        return count > 0
+    }
+
+    mutating func addFraud(at time: Int64) {
+        (frauds, lastFraudAt) = (min(frauds(at: time), .max - 1) + 1, max(lastFraudAt, time))
+    }
+
+    mutating func removeFraud() {
+        frauds -= min(frauds, 1)
+        if frauds == 0 { lastFraudAt = 0 }
+    }
+}
+
+extension OriginProfile: ByteCodable {
+    package static let minimumByteCount = 52 + 4 * maximumUsers
+
+    /// In the place of the first time, which is never negative. The declines follow.
+    private static let hasDeclines: Int64 = -1
+
+    package func encode(into writer: inout ByteWriter) {
+        ProfileWriter.append(to: &writer, atMost: Self.minimumByteCount + 8 + OriginDeclines.byteCount) { writer in
+            if declines != OriginDeclines() {
+                writer.write(Self.hasDeclines)
+                declines.encode(into: &writer)
+            }
+            for time in [firstAt, lastAt, lastFraudAt] { writer.write(time) }
+            for count in [payments, arrivals, frauds] { writer.write(count) }
+            for sum in [pace.all, pace.strangers, pace.strangersOfDay, pace.strangersOfWeek] { writer.write(sum) }
+            for place in 0..<Self.maximumUsers { writer.write(users[place]) }
+        }
+    }
+
+    package init(from reader: inout ByteReader) throws(MalformedBytes) {
+        var ahead = reader
+        if try ahead.read(Int64.self) == Self.hasDeclines {
+            reader = ahead
+            declines = try OriginDeclines(from: &reader)
+        }
+        (firstAt, lastAt, lastFraudAt) = try (reader.readTime(), reader.readTime(), reader.readTime())
+        (payments, arrivals, frauds) = try (reader.read(), reader.read(), reader.read())
+        pace = try Pace(
+            all: reader.readAmount(), strangers: reader.readAmount(), strangersOfDay: reader.readAmount(),
+            strangersOfWeek: reader.readAmount())
+        for place in 0..<Self.maximumUsers { users[place] = try reader.read() }
+    }
+}

@@ -1,0 +1,157 @@
+import Basics
+import Events
+import RecordStore
+
+/// The profiles of devices, IP addresses and networks, which are in `Records`.
+struct Origins: Sendable {
+    /// From this surge on, an origin's payments have no part in what is usual for a merchant or for the cluster.
+    private static let crowd: Float = 8
+
+    /// All payments as if they had one origin. In a sale every origin has more strangers than usual.
+    private var everybody = OriginProfile()
+
+    @inline(__always)
+    static func forEach(of event: borrowing PaymentEvent, _ body: (Origin, UInt64) -> Void) {
+        if event.deviceKey != 0 { body(.device, event.deviceKey) }
+        guard event.ipKey != 0 else { return }
+        body(.ip, event.ipKey)
+        body(.network, event.networkKey)
+    }
+
+    private func profile(_ origin: Origin, _ key: UInt64, _ records: borrowing Records) -> OriginProfile? {
+        records.read(RecordKey(origin.kind, key)) { $0.origin?.value }
+    }
+
+    /// Known frauds on this device.
+    func frauds(onDevice key: UInt64, at time: Int64, _ records: borrowing Records) -> Float {
+        Float(profile(.device, key, records)?.frauds(at: time) ?? 0)
+    }
+
+    /// - Parameter isVouchedFor: the customer is known to use the payment's device.
+    /// - Returns: whether the event repeats declined attempts.
+    func observe(
+        _ event: borrowing PaymentEvent, isVouchedFor: Bool, withoutRetries: Bool, _ records: Records,
+        into features: inout FeatureVector
+    ) -> Bool {
+        var isRetry = false
+        let (time, mark) = (event.timeUpToArrival, OriginProfile.mark(ofUser: event.userKey))
+        Self.forEach(of: event) { origin, key in
+            func set(_ measure: Origin.Measure, _ value: Float) {
+                features[position: origin.firstFeature + measure.rawValue] = value
+            }
+            var profile = profile(origin, key, records) ?? OriginProfile()
+            if profile.declines.retries(before: event) > 0 { isRetry = true }
+            if withoutRetries { profile = profile.withoutRetries(before: event) }
+            let pace = profile.pace(at: time) + .of(stranger: !isVouchedFor && !profile.has(mark))
+            var (users, linked): (Float, Float) = (1, 0)
+            profile.forEachUser { other in
+                guard other != mark else { return }
+                users += 1
+                if records[fraudsOf: other] > 0 { linked += 1 }
+            }
+            let frauds = Float(profile.frauds(at: time))
+            set(.payments, Float(profile.payments))
+            set(.knownHours, profile.hours(at: time))
+            set(.users, users)
+            set(.pace, pace.all)
+            set(.strangers, pace.strangers)
+            set(.strangersOfDay, pace.strangersOfDay)
+            set(.strangerShare, min(pace.strangers / pace.all, 1))
+            // Strangers who are nearly all declined never become usual, however long they come.
+            let surge = Self.surge(of: origin, profile, pace, beside: everybody, at: time)
+            set(.surge, profile.declineShare >= 0.75 ? pace.strangers : surge)
+            set(.frauds, frauds)
+            set(.fraudShare, min(frauds / Float(max(profile.arrivals, 1)), 1))
+            set(.linkedFrauds, linked)
+            features[origin.declineShare] = profile.declineShare
+        }
+        return isRetry
+    }
+
+    /// The strangers of the hour, as a multiple of one more than are to be expected.
+    private static func surge(
+        of origin: Origin, _ profile: OriginProfile, _ pace: OriginProfile.Pace, beside everybody: OriginProfile,
+        at time: Int64
+    ) -> Float {
+        guard pace.strangers > 1 else { return pace.strangers }
+        let (usual, all) = (profile.usualStrangers(pace, at: time), everybody.pace(at: time))
+        let elsewhere = (all.strangers - pace.strangers) / max(everybody.usualStrangers(all, at: time) - usual, 0.2)
+        // A till may do most of a day's business in an hour.
+        let peak = origin == .device ? min(profile.hours(at: time) / 8, 8) : 1
+        return pace.strangers / (1 + usual * max(elsewhere, peak, 1))
+    }
+
+    /// Counts an attempt. True if it is part of a crowd.
+    /// - Parameter isProbe: it is tiny. A crowd of those never becomes usual, however long it goes on.
+    mutating func fold(
+        _ event: borrowing PaymentEvent, isVouchedFor: Bool, isProbe: () -> Bool,
+        _ records: inout Records
+    ) -> Bool {
+        let (time, mark) = (event.timeUpToArrival, OriginProfile.mark(ofUser: event.userKey))
+        var (isCrowd, isStranger) = (false, false)
+        Self.forEach(of: event) { [everybody] origin, key in
+            records.changeOrigin(RecordKey(origin.kind, key)) { profile in
+                let isStrangerHere = !isVouchedFor && !profile.has(mark)
+                if isStrangerHere, !isCrowd {
+                    let pace = profile.pace(at: time) + .of(stranger: true)
+                    (isStranger, isCrowd) = (
+                        true, Self.surge(of: origin, profile, pace, beside: everybody, at: time) >= Self.crowd
+                    )
+                }
+                profile.addAttempt(at: time, isStranger: isStrangerHere, becomesUsual: !(isCrowd && isProbe()))
+                profile.add(user: mark)
+                profile.declines.addAttempt(event)
+            }
+        }
+        if isStranger { everybody.addAttempt(at: time, isStranger: true, becomesUsual: true) }
+        return isCrowd
+    }
+
+    /// A decline was reported after its payment.
+    func foldDecline(_ payment: PaymentEvent, _ records: inout Records) {
+        Self.forEach(of: payment) { origin, key in
+            guard profile(origin, key, records) != nil else { return }
+            records.changeOrigin(RecordKey(origin.kind, key)) { $0.declines.addDecline(payment) }
+        }
+    }
+
+    /// The payment has become a known fraud, or has ceased to be one.
+    func fold(_ payment: PaymentEvent, isFraud: Bool, _ records: inout Records) {
+        let mark = OriginProfile.mark(ofUser: payment.userKey)
+        Self.forEach(of: payment) { origin, key in
+            records.changeOrigin(RecordKey(origin.kind, key)) {
+                // An erasure finds the profile by the mark.
+                if $0.payments == 0 { $0.add(user: mark) }
+                if isFraud { $0.addFraud(at: payment.occurredAtMicroseconds) } else { $0.removeFraud() }
+            }
+        }
+        guard payment.userKey != 0 else { return }
+        records[fraudsOf: mark] = UInt32(clamping: Int(records[fraudsOf: mark]) + (isFraud ? 1 : -1))
+    }
+}
+
+extension Origins: ByteCodable {
+    func encode(into writer: inout ByteWriter) {
+        everybody.encode(into: &writer)
+        writer.writeRetiredMaps(1)
+    }
+
+    init(from reader: inout ByteReader) throws(MalformedBytes) {
+        everybody = try reader.next()
+        try reader.readRetiredMaps(1)
+    }
+}
+
+extension Records {
+    mutating func changeOrigin(_ key: RecordKey, _ change: (inout OriginProfile) -> Void) {
+        update(key) { record in
+            var profile = record.origin.take() ?? Box(OriginProfile())
+            change(&profile.value)
+            record.origin = profile
+        }
+    }
+}
+
+extension Origin {
+    var kind: RecordKey.Kind { self == .device ? .device : self == .ip ? .ip : .network }
+}

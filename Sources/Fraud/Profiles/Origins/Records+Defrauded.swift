@@ -1,0 +1,38 @@
+import RecordStore
+
+/// The number of known frauds of each customer, by the mark with which origins name their customers.
+///
+/// A payment asks about up to 36 other customers, and nearly none of them has a fraud. With a record for each, those would
+/// be reads from disk. So the marks share a few records, which stay in memory: sorted numbers of eight bytes, with the
+/// mark in the upper half and the count in the lower.
+extension Records {
+    static func key(ofDefrauded mark: UInt32) -> RecordKey { RecordKey(.defrauded, UInt64(mark & 0x3FF)) }
+
+    subscript(fraudsOf mark: UInt32) -> UInt32 {
+        get { Self.find(mark, in: self[bytes: Self.key(ofDefrauded: mark)]).frauds }
+        set {
+            update(Self.key(ofDefrauded: mark)) { record in
+                let (offset, frauds) = Self.find(mark, in: record.bytes)
+                withUnsafeBytes(of: (UInt64(mark) << 32 | UInt64(newValue)).littleEndian) { entry in
+                    let old = offset..<offset + (frauds == 0 ? 0 : entry.count)
+                    record.bytes.replaceSubrange(old, with: entry.prefix(newValue == 0 ? 0 : entry.count))
+                }
+            }
+        }
+    }
+
+    /// Where the mark is or belongs.
+    private static func find(_ mark: UInt32, in bytes: [UInt8]) -> (offset: Int, frauds: UInt32) {
+        bytes.withUnsafeBytes { bytes in
+            var low = 0
+            var high = bytes.count / 8
+            while low < high {
+                let middle = (low + high) / 2
+                let entry = UInt64(littleEndian: bytes.loadUnaligned(fromByteOffset: 8 * middle, as: UInt64.self))
+                if entry >> 32 == mark { return (8 * middle, UInt32(truncatingIfNeeded: entry)) }
+                if entry >> 32 < mark { low = middle + 1 } else { high = middle }
+            }
+            return (8 * low, 0)
+        }
+    }
+}

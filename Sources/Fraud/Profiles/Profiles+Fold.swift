@@ -1,0 +1,179 @@
+import Basics
+public import Events
+import RecordStore
+
+/// Attempts that wait for their decisions before they may teach their profiles. Judging several at once costs less.
+public struct Lessons: Sendable {
+    fileprivate var attempts: [(event: PaymentEvent, waits: Profiles.Waiting)] = []
+    /// The users, merchants, origins and shared details whose features depend on these decisions.
+    fileprivate var keys: [UInt64] = []
+    /// From this time on the features of every merchant do: see `MerchantState+Courses`.
+    fileprivate var nextDayMicroseconds = Int64.max
+
+    public init() {}
+
+    /// Whether the decisions are needed before this event, or a label of it, is folded.
+    public func areDue(before event: borrowing PaymentEvent) -> Bool {
+        guard !attempts.isEmpty else { return false }
+        if event.occurredAtMicroseconds >= nextDayMicroseconds { return true }
+        let parties = SIMD4(event.userKey, event.merchantKey, event.counterpartyKey, event.deviceKey)
+        let others = SIMD4(event.detailKeys, event.networkKey)
+        return attempts.count >= 64 || keys.contains { any(parties .== $0) || any(others .== $0) }
+    }
+}
+
+/// How payments, labels and outcomes change the profiles.
+///
+/// Every payment counts as an attempt, for the pace and for comparisons with other customers. That part reads only the
+/// payment and its token. All that depends on the payment's `Course` or label can be revised exactly, so a fact has the
+/// same effect whether it comes with its payment or later.
+extension Profiles {
+    /// The profiles that need an attempt's decision.
+    struct Waiting {
+        var user = false
+        var merchant = false
+        var details: [RecordKey] = []
+    }
+
+    // MARK: Payments
+
+    /// Adds a payment in place. `token` comes from its observation.
+    public mutating func fold(_ event: PaymentEvent, _ token: Token? = nil, _ ruling: Ruling = .approve) {
+        learn(event, foldAttempt(event, token ?? observe(event).token), ruling)
+    }
+
+    /// The first half of `fold`; `learn` must follow.
+    public mutating func foldAttempt(_ event: PaymentEvent, _ token: Token, _ lessons: inout Lessons) {
+        let waits = foldAttempt(event, token)
+        let nextDay = Int64(Moment(event.occurredAtMicroseconds).day + 1) * Limits.dayMicroseconds
+        lessons.nextDayMicroseconds = min(lessons.nextDayMicroseconds, nextDay)
+        lessons.attempts.append((event, waits))
+        if waits.user { lessons.keys.append(event.userKey) }
+        if waits.merchant { lessons.keys.append(event.merchantKey) }
+        if event.counterpartyKey != 0 { lessons.keys.append(event.counterpartyKey) }
+        for key in waits.details { lessons.keys.append(key.high) }
+        if event.kind == .login { Origins.forEach(of: event) { lessons.keys.append($1) } }
+    }
+
+    /// - Parameter rulings: one for each attempt.
+    public mutating func learn(_ lessons: inout Lessons, _ rulings: [Ruling]) {
+        for (attempt, ruling) in zip(lessons.attempts, rulings) { learn(attempt.event, attempt.waits, ruling) }
+        lessons.attempts.removeAll(keepingCapacity: true)
+        lessons.keys.removeAll(keepingCapacity: true)
+        lessons.nextDayMicroseconds = .max
+    }
+
+    private mutating func learn(_ event: PaymentEvent, _ waits: Waiting, _ ruling: Ruling) {
+        let facts = PaymentFacts(event, ruling)
+        foldAccounts(from: nil, to: facts)
+        records.addCustomer(of: facts, to: waits.details)
+        guard event.kind == .payment else { return }
+        if waits.user { changeUser(event.userKey) { $0.state.conclude(facts) } }
+        changeMerchant(event.merchantKey) { $0.state.move(event, from: event.courseBeforeDecision, to: facts.course) }
+    }
+
+    @inline(__always)
+    mutating func changeUser(_ key: UInt64, _ change: (inout UserProfile) -> Void) {
+        records.update(RecordKey(.user, key)) { record in
+            var user = record.user.take() ?? UserProfile()
+            change(&user)
+            record.user = user
+        }
+    }
+
+    @inline(__always)
+    mutating func changeMerchant(_ key: UInt64, _ change: (inout MerchantProfile) -> Void) {
+        records.update(RecordKey(.merchant, key)) { record in
+            var merchant = record.merchant.take() ?? MerchantProfile()
+            change(&merchant)
+            record.merchant = merchant
+        }
+    }
+
+    private mutating func foldAttempt(_ event: PaymentEvent, _ token: Token) -> Waiting {
+        var waits = Waiting(user: event.userKey != 0, details: records.foldDetails(of: event))
+        if event.kind == .payout { foldAmount(ofPayout: event) }
+        guard event.kind == .payment else { return waits }
+        let isHigh = foldUser(event, token)
+        let isCrowd = foldOrigins(event, token)
+        var isNewPayee = false
+        changeMerchant(event.merchantKey) { merchant in
+            merchant.state.foldAttempt(event, isHigh: isHigh, isCrowd: isCrowd)
+            isNewPayee = merchant.state.additions?.attempts == 1
+            let day = Moment(event.occurredAtMicroseconds).day
+            waits.merchant = !merchant.state.isEstablished || !merchant.state.days.holds(day)
+        }
+        if event.amountMinor > 0, !isCrowd {
+            amounts.add(euros: event.amountEuros)
+            norms.fold(token, isNewPayee: isNewPayee)
+        }
+        return waits
+    }
+
+    /// True if the amount was high for the customer.
+    private mutating func foldUser(_ event: PaymentEvent, _ token: Token) -> Bool {
+        var isHigh = false
+        var leaving: Contribution?
+        if event.userKey != 0 {
+            changeUser(event.userKey) { user in
+                isHigh = user.count >= UserProfile.highMinimumHistory && token.isAtLeast(UserProfile.highRatio)
+                leaving = user.state.overflow(by: event, euros: event.amountEuros)
+                user.state.foldAttempt(event, token)
+            }
+        }
+        foldOverflow(leaving, at: event.occurredAtMicroseconds)
+        return isHigh
+    }
+
+    /// True if the payment is part of a crowd.
+    private mutating func foldOrigins(_ event: PaymentEvent, _ token: Token) -> Bool {
+        guard event.deviceKey != 0 || event.ipKey != 0 else { return false }
+        return origins.fold(
+            event, isVouchedFor: token.hasKnownDevice,
+            isProbe: { [amounts] in amounts.rank(euros: 3 * event.amountEuros) >= 0.9 }, &records)
+    }
+
+    private mutating func foldOverflow(_ payment: Contribution?, at time: Int64) {
+        guard payment != nil || overflow.isBehind(time) else { return }
+        overflow.advance(to: time)
+        if let payment { overflow.add(payment, to: &records) }
+    }
+
+    // MARK: Labels and outcomes
+
+    /// Adds a label to the profiles of its payment.
+    public mutating func fold(_ label: LabelEvent) {
+        revise(from: label.before, to: label.after)
+    }
+
+    /// Adds an outcome that was reported after its payment, to the counters too.
+    public mutating func fold(_ outcome: OutcomeEvent) {
+        count(outcome)
+        revise(from: outcome.before, to: outcome.after)
+    }
+
+    /// Either the course changes, or the verdict.
+    private mutating func revise(from before: PaymentFacts, to after: PaymentFacts) {
+        let payment = after.event
+        let changesCourse = before.course != after.course
+        let changesFrauds = (before.verdict == .fraud) != (after.verdict == .fraud)
+        records.foldDetails(from: before, to: after)
+        guard changesCourse || before.verdict != after.verdict else { return }
+        foldAccounts(from: before, to: after)
+        if payment.kind == .payment {
+            let explains = self[user: payment.userKey]?.state.explainsFraud(before)
+            changeMerchant(payment.merchantKey) {
+                $0.state.revise(from: before, to: after, isExplained: explains ?? false)
+            }
+            if changesCourse || changesFrauds || before.isHabit != after.isHabit, explains != nil {
+                changeUser(payment.userKey) { $0.state.revise(from: before, to: after) }
+            }
+        }
+        guard payment.kind.isScored else { return }
+        if changesFrauds {
+            origins.fold(payment, isFraud: after.verdict == .fraud, &records)
+        } else if changesCourse, after.course == .declined, payment.kind == .payment {
+            origins.foldDecline(payment, &records)
+        }
+    }
+}

@@ -1,0 +1,203 @@
+public import Basics
+public import Events
+public import RecordStore
+
+/// The profiles of users, merchants and origins, and the counters.
+///
+/// What belongs to one key is in `records`, and none of it is forgotten. In memory a user takes at most
+/// `UserProfile.byteCount` + `overheadBytes` bytes (2.8 KB), a merchant `MerchantProfile.byteCount` + `overheadBytes` (2 KB).
+public struct Profiles: Sendable {
+    /// The maximum of additional bytes per user or merchant: the header, the map's entry, and the allocator's rounding.
+    public static let overheadBytes = 400
+
+    package internal(set) var amounts = AmountDistribution()
+    var overflow = Counter(HourOverflow.shape, in: CellStore(number: HourOverflow.number, ownerKind: .user))
+    var origins = Origins()
+    var norms = Norms()
+    /// See `Profiles+Counters`.
+    public var counters = Counters()
+
+    /// A key's profile and its cells share one record. The ledger's index has kinds of records of its own.
+    public var records = Records()
+
+    public init(in storage: RecordStorage? = nil) { records = Records(in: storage) }
+
+    /// The cells of all counters.
+    public var cellCount: Int { counters.entries.reduce(overflow.cellCount) { $0 + $1.counter.cellCount } }
+
+    public subscript(user key: UInt64) -> UserProfile? {
+        records.read(RecordKey(.user, key)) { $0.user }
+    }
+
+    public subscript(merchant key: UInt64) -> MerchantProfile? {
+        records.read(RecordKey(.merchant, key)) { $0.merchant }
+    }
+
+    /// To be called before each payment. Fetches the records of many payments at once.
+    public mutating func prefetch(_ events: [PaymentEvent], from position: Int) {
+        let count = 64
+        guard position.isMultiple(of: count) else { return }
+        records.prefetch(keys(of: events[position...].prefix(count)))
+    }
+
+    /// Fetches the records of one payment together.
+    public mutating func prefetch(_ event: PaymentEvent) {
+        if records.hasStorage { prefetch([event], from: 0) }
+    }
+
+    private func keys(of events: ArraySlice<PaymentEvent>) -> [RecordKey] {
+        var keys: [RecordKey] = []
+        for event in events {
+            keys.append(RecordKey(.user, event.userKey))
+            keys.append(RecordKey(.merchant, event.merchantKey))
+            Origins.forEach(of: event) { keys.append(RecordKey($0.kind, $1)) }
+            if event.counterpartyKey != 0 { keys.append(RecordKey(.user, event.counterpartyKey)) }
+            if event.hasDetails { keys += SharedDetail.allCases.lazy.compactMap(event.key(of:)) }
+            counters.addKeys(of: event, to: &keys)
+        }
+        return keys
+    }
+
+    /// What the profiles know about a payment before it is folded.
+    public func observe(_ event: PaymentEvent) -> Observation {
+        observe(event, user: self[user: event.userKey], merchant: self[merchant: event.merchantKey])
+    }
+
+    /// Adds the event to the counters, and shows what was known before it, with the user's tokens. Returns its token.
+    public mutating func stage(_ event: PaymentEvent, _ show: (Observation, TokenSequence) -> Void) -> Token {
+        let user = self[user: event.userKey]
+        var observation = observe(event, user: user, merchant: self[merchant: event.merchantKey])
+        observation.counts = count(undecided: event)
+        show(observation, user?.sequence ?? TokenSequence())
+        return observation.token
+    }
+
+    /// For callers that have already looked up the profiles.
+    public func observe(_ event: PaymentEvent, user: UserProfile?, merchant: MerchantProfile?) -> Observation {
+        var observation = observeAsSent(event, user: user, merchant: merchant)
+        if event.kind == .payout {
+            addModelFeatures(ofPayout: event, user, to: &observation)
+        } else if event.kind == .payment, event.channel == PaymentChannel.transfer.rawValue {
+            addModelFeatures(ofTransfer: event, user, merchant, to: &observation)
+        }
+        return observation
+    }
+
+    /// Without the adjustments of `Profiles+Payouts`.
+    func observeAsSent(_ event: PaymentEvent, user: UserProfile?, merchant: MerchantProfile?) -> Observation {
+        let retries = user?.state.retries(before: event) ?? Retries()
+        var (observation, repeatsAtOrigin) = observe(event, user, merchant, retries, withoutRetries: false)
+        // For a customer with more payments in a day than a profile holds, a few retries make no difference.
+        let hidesAttempts = retries.hidesAttempts && observation.coversDay
+        guard event.kind == .payment, hidesAttempts || repeatsAtOrigin else { return observation }
+        let rest = hidesAttempts ? user.flatMap(retries.removed) : user
+        let once = observe(event, rest, merchant, retries, withoutRetries: true).observation
+        observation.forModels = Shared(once.features)
+        observation.token = once.token
+        return observation
+    }
+
+    private func observe(
+        _ event: PaymentEvent, _ user: UserProfile?, _ merchant: MerchantProfile?, _ retries: Retries,
+        withoutRetries: Bool
+    ) -> (observation: Observation, repeatsAtOrigin: Bool) {
+        var features = FeatureVector()
+        for position in Int(Feature.newUserRank.rawValue)..<Feature.count {
+            features[position: position] = FeatureVector.unknown
+        }
+        let moment = Moment(event.occurredAtMicroseconds)
+        let euros = Float(event.amountEuros)
+        Self.observePayment(event, moment, euros: euros, into: &features)
+        var novelty = UserNovelty()
+        var covers = (hour: true, day: true)
+        if let user {
+            novelty = user.state.observe(event, moment, euros: euros, into: &features)
+            covers.day = user.state.remembersAll(after: moment.microseconds - Limits.dayMicroseconds)
+            if !user.state.remembersAll(after: moment.microseconds - Limits.hourMicroseconds) {
+                covers.hour = user.state.observe(overflow, in: records, event, into: &features)
+            }
+        } else {
+            UserState.observeStranger(event, euros: euros, into: &features)
+        }
+        (merchant ?? Self.newMerchant).state.observe(moment, euros: euros, into: &features)
+        features[.amountRank] = amounts.rank(euros: event.amountEuros)
+        let token = Token(features, novelty)
+        let repeatsAtOrigin = origins.observe(
+            event, isVouchedFor: token.hasKnownDevice, withoutRetries: withoutRetries, records, into: &features)
+        retries.observe(into: &features)
+        features[.userLinkedFrauds] = user.map { linkedFrauds(of: $0, event) } ?? 0
+        observeNorms(token, novelty, into: &features)
+        let last = 0..<86_400 ~= features[.gapSeconds] ? Double(features[.lastAmount]) : nil
+        features[.lastAmountRank] = last.flatMap { amounts.rank(euros: $0) } ?? 1
+        observeAccounts(event, user, into: &features)
+        records.observeDetails(of: event, into: &features)
+        if event.kind != .payment { Self.dropComparisons(of: event, from: &features) }
+        var observation = Observation(features: features, token: token)
+        (observation.coversHour, observation.coversDay) = covers
+        observation.isDueForRecheck = event.kind == .payment && merchant?.state.isDueForRecheck(at: moment) == true
+        return (observation, repeatsAtOrigin)
+    }
+
+    private func linkedFrauds(of user: UserProfile, _ event: PaymentEvent) -> Float {
+        user.state.habits.devices.withElements { devices in
+            devices.lazy.filter { $0.key != event.deviceKey }.reduce(0) {
+                $0 + origins.frauds(onDevice: $1.key, at: event.occurredAtMicroseconds, records)
+            }
+        }
+    }
+
+    /// A device or a country stays new for a day: a thief's second payment is no less suspicious than the first.
+    private func observeNorms(_ token: Token, _ novelty: UserNovelty, into features: inout FeatureVector) {
+        let hours = features[.deviceAgeHours]
+        let isYoungDevice = 0..<24 ~= hours && novelty.hasOlderDevice
+        norms.observe(.newUser, novelty.merchant == 0, into: &features)
+        norms.observe(.newPayee, features[.merchantPayments] == 0, into: &features)
+        norms.observe(.newMerchant, novelty.merchant == 3, into: &features)
+        norms.observe(.quickRepeat, token.isQuick, into: &features)
+        norms.observe(.newDevice, novelty.device == 3 || isYoungDevice, into: &features)
+        norms.observe(
+            .newCountry, novelty.country == 3 || novelty.country == 1 && novelty.hasYoungCountry, into: &features)
+    }
+
+    /// What is usual for a customer's payments says nothing of a salary or a login.
+    private static func dropComparisons(of event: PaymentEvent, from features: inout FeatureVector) {
+        var unknown: [Feature] = [.ratioToMean, .ratioToMax, .meanRatio24h, .meanRatio7d, .amountRank, .ratioToLast]
+        if event.currency == .noMoney { unknown += [.amount, .currencyIsNew, .currencyChanged] }
+        if event.merchantKey == 0 { unknown += [.merchantIsNew, .merchantPayments, .newPayeeRank, .newMerchantRank] }
+        for feature in unknown { features[feature] = FeatureVector.unknown }
+        (features[.amountZ], features[.merchantAmountZ]) = (0, 0)
+    }
+
+    private static let newMerchant = MerchantProfile()
+
+    private static func observePayment(
+        _ event: PaymentEvent, _ moment: Moment, euros: Float, into features: inout FeatureVector
+    ) {
+        let hour = moment.hourOfDay
+        let weekday = moment.weekday
+        features[.amount] = euros
+        features[.hour] = Float(hour)
+        features[.weekday] = Float(weekday)
+        features[.isWeekend] = weekday >= 5 ? 1 : 0
+        features[.isNight] = hour < 7 ? 1 : 0
+        features[.channel] = Float(event.channel)
+    }
+}
+
+extension Profiles {
+    /// All but the records. Equal profiles have equal bytes.
+    public func encode(into writer: inout ByteWriter) {
+        writer.writeRetiredMaps(2)
+        writer.put(amounts, origins, norms, overflow, counters)
+    }
+
+    /// The records are left empty. `Counters.adopt` must follow.
+    public init(from reader: inout ByteReader) throws(MalformedBytes) {
+        try reader.readRetiredMaps(2)
+        amounts = try reader.next()
+        origins = try reader.next()
+        norms = try reader.next()
+        overflow = try reader.next()
+        counters = try reader.next()
+    }
+}

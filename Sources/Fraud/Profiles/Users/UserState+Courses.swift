@@ -1,0 +1,101 @@
+import Events
+
+/// How a customer's habits follow what became of the payments, from version 0.4 on.
+///
+/// Outcomes and labels come late and in any order, and a robust mean or a list of devices can't take one payment back.
+/// So the habits are always the `settled` ones plus the recent attempts that count, in the order of their times. A fact
+/// changes its attempt, and the habits are learned again from at most 32 attempts. An attempt that leaves `recent` is
+/// settled as it is then.
+extension UserState {
+    /// Counts a payment for the pace. It waits until `conclude`.
+    mutating func foldAttempt(_ event: PaymentEvent, _ token: Token) {
+        forget(after: event.endOfTime)
+        beginCourses()
+        var attempt = Attempt(event)
+        attempt.course = .waiting
+        attempt.explainsFraud = token.isAtLeast(UserProfile.explainingRatio)
+        attempt.set(Attempt.isMereAttempt, true)
+        habits.compare(&attempt)
+        let position = place(of: attempt.at)
+        if recent.isFull, position > 0, recent[0].course != nil, recent[0].isHabit { settle(recent[0]) }
+        // The token's gap leaves out the attempts that this one repeats.
+        if token[.gap] >= 0 { foldGap(log: Double(token[.gap]) / 4) }
+        insert(attempt, at: position, token)
+    }
+
+    /// The attempt that was folded last has its decision.
+    mutating func conclude(_ facts: PaymentFacts) {
+        let position = place(of: facts.event.occurredAtMicroseconds) - 1
+        guard position >= 0 else {
+            guard facts.isHabit else { return }
+            settle(Attempt(facts.event))
+            return relearn()
+        }
+        update(position, to: facts)
+        guard position == recent.count - 1 else { return relearn() }
+        if facts.isHabit { habits.learn(recent[position]) }
+    }
+
+    /// An outcome or a label has come.
+    mutating func revise(from before: PaymentFacts, to after: PaymentFacts) {
+        beginCourses()
+        foldLabel(at: after.event.occurredAtMicroseconds, from: before.verdict, to: after.verdict)
+        if let position = position(of: before, preferringFirst: after.course == .declined) {
+            update(position, to: after)
+            if before.isHabit != after.isHabit { relearn() }
+        } else if before.isHabit != after.isHabit, let earlier = settled {
+            habits = earlier.value
+            if !after.isHabit { unlearn(after.event) }
+            if after.isHabit, place(of: after.event, isMereAttempt: true) != nil { learn(after.event) }
+            settled = Box(habits)
+            relearn()
+        }
+    }
+
+    /// Whether a fraud of this amount says more about the customer than about the merchant.
+    func explainsFraud(_ facts: PaymentFacts) -> Bool {
+        if let position = position(of: facts, preferringFirst: true) { return recent[position].explainsFraud }
+        return habits.ratio(euros: facts.event.amountEuros) ?? 0 >= UserProfile.explainingRatio
+    }
+
+    /// Files that give only the day have equal attempts. The declined one of them came first.
+    private func position(of facts: PaymentFacts, preferringFirst: Bool) -> Int? {
+        let wanted = Attempt(facts.event)
+        func isMeant(_ attempt: Attempt) -> Bool {
+            attempt.isSame(as: wanted) && attempt.course == facts.course && attempt.isHabit == facts.isHabit
+        }
+        return recent.withElements { preferringFirst ? $0.firstIndex(where: isMeant) : $0.lastIndex(where: isMeant) }
+    }
+
+    private mutating func update(_ position: Int, to facts: PaymentFacts) {
+        recent[position].course = facts.course
+        recent[position].set(Attempt.isMereAttempt, !facts.isHabit)
+    }
+
+    /// All that an earlier version has learned is settled.
+    private mutating func beginCourses() {
+        guard !knowsCourses else { return }
+        knowsCourses = true
+        if sequence.count > 0 { settled = Box(habits) }
+    }
+
+    private mutating func settle(_ attempt: Attempt) {
+        if settled == nil { settled = Box(Habits()) }
+        settled?.value.learn(attempt)
+    }
+
+    private mutating func relearn() {
+        habits = settled?.value ?? Habits()
+        for position in 0..<recent.count {
+            var attempt = recent[position]
+            guard attempt.course != nil else { continue }
+            let wasHigh = attempt.has(Attempt.isHigh)
+            habits.compare(&attempt)
+            if attempt.has(Attempt.isHigh) != wasHigh {
+                days.changeHighs(on: Moment(attempt.at).day, by: wasHigh ? -1 : 1)
+            }
+            recent[position] = attempt
+            if attempt.isHabit { habits.learn(attempt) }
+        }
+    }
+}

@@ -1,0 +1,258 @@
+import Events
+
+/// What a token needs in addition to the features.
+struct UserNovelty {
+    var country: Int8 = 0
+    var currency: Int8 = 0
+    var device: Int8 = 0
+    var merchant: Int8 = 0
+    /// The user's first payment from some country was within the last 24 hours.
+    var hasYoungCountry = false
+    /// The user has paid from another device before the first time from this one.
+    var hasOlderDevice = false
+
+    /// 1 for the last element, 2 for others, 3 for new ones.
+    static func rank(_ position: Int?, of count: Int) -> Int8 {
+        guard let position else { return 3 }
+        return position == count - 1 ? 1 : 2
+    }
+}
+
+extension UserState {
+    /// The features of a user without earlier payments.
+    static func observeStranger(_ event: PaymentEvent, euros: Float, into features: inout FeatureVector) {
+        observeNoHabits(event, into: &features)
+        features[.gapSeconds] = FeatureVector.unknown
+        features[.repeats1h] = 0
+        guard event.kind == .payment else { return }
+        for feature in [Feature.count1h, .count24h, .count7d, .count30d, .distinctMerchants24h] {
+            features[feature] = 1
+        }
+        for feature in [Feature.sum1h, .sum24h, .sum7d, .sum30d, .mean24h] { features[feature] = euros }
+    }
+
+    private static func observeNoHabits(_ event: PaymentEvent, into features: inout FeatureVector) {
+        for feature in [
+            Feature.userAgeDays, .gapRatio, .ratioToMean, .ratioToMax, .meanRatio24h, .meanRatio7d,
+            .highShare7d, .highShare14d, .daysSinceFirstHigh, .merchantIsNew, .countryIsNew, .countryChanged,
+            .hoursSinceOtherCountry, .deviceIsNew, .deviceChanged, .currencyIsNew, .currencyChanged, .channelIsNew,
+            .hourShare,
+        ] { features[feature] = FeatureVector.unknown }
+        features[.deviceAgeHours] = event.deviceKey == 0 ? FeatureVector.unknown : 0
+    }
+
+    /// The user's features for a payment that is not folded yet.
+    func observe(_ event: PaymentEvent, _ moment: Moment, euros: Float, into features: inout FeatureVector)
+        -> UserNovelty
+    {
+        let mean = Float(max(habits.meanEuros, 0.01))
+        let day = observeWindows(event, moment, euros: euros, mean: mean, into: &features)
+        features[.userFrauds28d] = knownFrauds(until: moment.microseconds)
+        guard habits.count > 0 else {
+            Self.observeNoHabits(event, into: &features)
+            return UserNovelty()
+        }
+        features[.userPayments] = Float(habits.count)
+        features[.usualAmount] = mean
+        features[.userAgeDays] = max(moment.days(since: firstAt), 0)
+        features[.ratioToMean] = min(euros / mean, 1e9)
+        features[.ratioToMax] = min(euros / Float(max(habits.largestEuros, 0.01)), 1e9)
+        let log = Mathematics.log2(max(euros, 0.01))
+        features[.amountZ] = Self.z(log, mean: habits.meanLog, deviation: habits.deviationLog)
+        observeHour(moment, into: &features)
+        // Only the channel 0 is known of users who paid before version 0.2.
+        features[.channelIsNew] = habits.channels == 1 || habits.channels & (1 << min(event.channel, 7)) != 0 ? 0 : 1
+        var novelty = observeTags(event, moment, into: &features)
+        novelty.hasYoungCountry = day.hasNewCountry
+        return novelty
+    }
+
+    /// The distance in deviations, within ±20. A deviation below 0.1 counts as 0.1.
+    static func z(_ log: Float, mean: Double, deviation: Double) -> Float {
+        min(max((log - Float(mean)) / Float(max(deviation, 0.1)), -20), 20)
+    }
+
+    private func observeWindows(
+        _ event: PaymentEvent, _ moment: Moment, euros amount: Float, mean: Float, into features: inout FeatureVector
+    ) -> RecentDay {
+        let (windows, firstHigh) = days.windows(at: moment)
+        var day = recent.withElements { recentDay($0, event, moment, small: mean * UserProfile.smallRatio) }
+        // There were more payments than are remembered, and the daily counts include them.
+        if recent.isFull, moment.microseconds - recent[0].at < Limits.dayMicroseconds {
+            day.count = max(day.count, windows[0].count)
+            day.sum = max(day.sum, windows[0].sum)
+        }
+        features[.gapSeconds] = day.gapSeconds
+        features[.gapRatio] =
+            day.gapSeconds < 0 || gapCount == 0
+            ? FeatureVector.unknown : min((1 + day.gapSeconds) * Float(Mathematics.exp2(-meanGapLog)), 1e9)
+        let (own, euros): (Float, Float) = event.kind == .payment ? (1, amount) : (0, 0)
+        features[.count1h] = day.hourCount + own
+        features[.count24h] = day.count + own
+        features[.count7d] = windows[2].count + own
+        features[.count30d] = windows[4].count + own
+        features[.sum1h] = day.hourSum + euros
+        features[.sum24h] = day.sum + euros
+        features[.sum7d] = windows[2].sum + euros
+        features[.sum30d] = windows[4].sum + euros
+        features[.meanRatio24h] = min((day.sum + euros) / ((day.count + 1) * mean), 1e9)
+        features[.meanRatio7d] = min((windows[2].sum + euros) / ((windows[2].count + 1) * mean), 1e9)
+        features[.highCount1d] = windows[0].high
+        features[.highCount3d] = windows[1].high
+        features[.highCount7d] = windows[2].high
+        features[.highCount14d] = windows[3].high
+        features[.highShare7d] = Self.share(windows[2].high, windows[2].count)
+        features[.highShare14d] = Self.share(windows[3].high, windows[3].count)
+        features[.daysSinceFirstHigh] =
+            firstHigh.map { Float(moment.day - $0) + moment.dayFraction } ?? FeatureVector.unknown
+        features[.smallCount1h] = day.hourSmall
+        features[.distinctMerchants24h] = day.distinctMerchants
+        features[.newMerchants24h] = day.newMerchants
+        features[.repeats1h] = day.hourRepeats
+        features[.lastAmount] = day.lastEuros
+        if day.count + own > 0 { features[.mean24h] = (day.sum + euros) / (day.count + own) }
+        if day.lastEuros >= 0 { features[.ratioToLast] = min(amount / max(day.lastEuros, 0.01), 1e9) }
+        return day
+    }
+
+    static func share(_ part: Float, _ whole: Float) -> Float {
+        whole > 0 ? min(part / whole, 1) : FeatureVector.unknown
+    }
+
+    private struct RecentDay {
+        var count: Float = 0
+        var sum: Float = 0
+        var hourCount: Float = 0
+        var hourSum: Float = 0
+        var hourSmall: Float = 0
+        var hourRepeats: Float = 0
+        var hasNewCountry = false
+        var lastEuros = FeatureVector.unknown
+        var gapSeconds = FeatureVector.unknown
+        var distinctMerchants: Float = 1
+        var newMerchants: Float = 0
+    }
+
+    /// From the remembered payments of the 24 hours before `moment`, at most 32.
+    private func recentDay(
+        _ recent: UnsafeBufferPointer<Attempt>, _ event: PaymentEvent, _ moment: Moment, small: Float
+    )
+        -> RecentDay
+    {
+        var day = RecentDay()
+        let mark = Self.merchantMark(event.merchantKey)
+        let isPayment = event.kind == .payment
+        if !isPayment { day.distinctMerchants = 0 } else if !habits.hasPaid(mark) { day.newMerchants = 1 }
+        let end = place(of: moment.microseconds)
+        if end > 0 {
+            day.gapSeconds = Float(moment.microseconds - recent[end - 1].at) / 1e6
+            day.lastEuros = recent[end - 1].euros
+        }
+        var position = end - 1
+        while position >= 0 {
+            let payment = recent[position]
+            let age = moment.microseconds - payment.at
+            guard age < Limits.dayMicroseconds else { break }
+            day.count += 1
+            day.sum += payment.euros
+            if payment.has(Attempt.isNewMerchant) { day.newMerchants += 1 }
+            if payment.has(Attempt.isNewCountry) { day.hasNewCountry = true }
+            if payment.merchant != mark || !isPayment,
+                !recent[position + 1..<end].contains(where: { $0.merchant == payment.merchant })
+            {
+                day.distinctMerchants += 1
+            }
+            if age < Limits.hourMicroseconds {
+                day.hourCount += 1
+                if payment.merchant == mark { day.hourRepeats += 1 }
+                day.hourSum += payment.euros
+                if payment.euros <= small { day.hourSmall += 1 }
+            }
+            position -= 1
+        }
+        return day
+    }
+
+    private func observeHour(_ moment: Moment, into features: inout FeatureVector) {
+        let slot = moment.hourOfDay / 3
+        var all: Float = 0
+        for each in 0..<8 { all += Float(habits.hours[each]) }
+        // The neighbours count half, so this covers about six hours.
+        let here =
+            Float(habits.hours[slot]) + 0.5
+            * (Float(habits.hours[(slot + 7) & 7]) + Float(habits.hours[(slot + 1) & 7]))
+        features[.hourShare] = Self.share(here, all)
+    }
+
+    private func knownFrauds(until at: Int64) -> Float {
+        var known: Float = 0
+        for position in 0..<frauds.count
+        where frauds[position] <= at && at - frauds[position] < 28 * Limits.dayMicroseconds {
+            known += 1
+        }
+        return known
+    }
+
+    private func observeTags(_ event: PaymentEvent, _ moment: Moment, into features: inout FeatureVector) -> UserNovelty
+    {
+        var novelty = UserNovelty()
+        let mark = Self.merchantMark(event.merchantKey)
+        novelty.merchant = UserNovelty.rank(habits.merchants.firstIndex { $0 == mark }, of: habits.merchants.count)
+        features[.merchantIsNew] = novelty.merchant == 3 ? 1 : 0
+        let currency = event.currency.rawValue
+        novelty.currency = UserNovelty.rank(
+            habits.currencies.firstIndex { $0.tag == currency }, of: habits.currencies.count)
+        features[.currencyIsNew] = novelty.currency == 3 ? 1 : 0
+        features[.currencyChanged] = novelty.currency == 1 ? 0 : 1
+        if event.country == .unknown || habits.countries.isEmpty {
+            features[.countryIsNew] = FeatureVector.unknown
+            features[.countryChanged] = FeatureVector.unknown
+        } else {
+            let tag = event.country.rawValue
+            novelty.country = UserNovelty.rank(
+                habits.countries.firstIndex { $0.tag == tag }, of: habits.countries.count)
+            features[.countryIsNew] = novelty.country == 3 ? 1 : 0
+            features[.countryChanged] = novelty.country == 1 ? 0 : 1
+        }
+        features[.hoursSinceOtherCountry] = hoursSinceOtherCountry(event, moment)
+        observeDevice(event, moment, &novelty, into: &features)
+        return novelty
+    }
+
+    private func hoursSinceOtherCountry(_ event: PaymentEvent, _ moment: Moment) -> Float {
+        guard event.country != .unknown else { return FeatureVector.unknown }
+        var position = habits.countries.count - 1
+        while position >= 0 {
+            // A payment elsewhere may also have a later time than this one.
+            if habits.countries[position].tag != event.country.rawValue {
+                return moment.hours(since: habits.countries[position].at).magnitude
+            }
+            position -= 1
+        }
+        return FeatureVector.unknown
+    }
+
+    private func observeDevice(
+        _ event: PaymentEvent, _ moment: Moment, _ novelty: inout UserNovelty, into features: inout FeatureVector
+    ) {
+        guard event.deviceKey != 0 else {
+            for feature in [Feature.deviceIsNew, .deviceChanged, .deviceAgeHours] {
+                features[feature] = FeatureVector.unknown
+            }
+            return
+        }
+        let known = habits.devices.firstIndex { $0.key == event.deviceKey }
+        features[.deviceAgeHours] = known.map { max(moment.hours(since: habits.devices[$0].firstAt), 0) } ?? 0
+        guard !habits.devices.isEmpty else {
+            features[.deviceIsNew] = FeatureVector.unknown
+            features[.deviceChanged] = FeatureVector.unknown
+            return
+        }
+        novelty.device = UserNovelty.rank(known, of: habits.devices.count)
+        if let first = known.map({ habits.devices[$0].firstAt }) {
+            novelty.hasOlderDevice = habits.devices.firstIndex { $0.firstAt < first } != nil
+        }
+        features[.deviceIsNew] = novelty.device == 3 ? 1 : 0
+        features[.deviceChanged] = novelty.device == 1 ? 0 : 1
+    }
+}

@@ -1,0 +1,163 @@
+import Events
+
+/// Compiles the rules of a document.
+struct RuleCompiler {
+    private(set) var code = RuleCode()
+    private(set) var descriptions: [RuleDescription] = []
+    private(set) var templates: [ReasonTemplate] = []
+    private(set) var compiled: [RuleProgram.CompiledRule] = []
+
+    /// Each definition once.
+    private(set) var counters: [CounterDefinition] = []
+    /// One for each of the first `counters`. The others stand in for features.
+    private(set) var declarations: [CounterDeclaration] = []
+    private(set) var counterFaults: [RuleError] = []
+    private(set) var scope = RuleScope()
+    private(set) var warnings: [RuleError] = []
+
+    private static let versionWarning = """
+        these rules have the meaning of version 1, in which review or challenge can replace a block or an alert. \
+        Write "version: 2" as the first line, and only a rule that approves makes a decision milder
+        """
+
+    /// Compiles all but the rules.
+    init(_ document: RuleDocument, warns: Bool = false, placeholders: Placeholders? = nil) {
+        scope.placeholders = placeholders
+        scope.version = document.version
+        scope.warns = warns || document.checksCodes
+        if document.version == 1 { warnings.append(RuleError(line: document.versionLine, reason: Self.versionWarning)) }
+        scope.fields = document.fields
+        scope.lists = document.lists
+        scope.checksCodes = document.checksCodes
+        for table in document.tables {
+            scope.tables[table.name] = code.tables.count
+            let amounts = table.byCurrency.map { RuleCode.Amount(currency: $0.key.rawValue, majorUnits: $0.value) }
+            code.tables.append(
+                RuleCode.AmountTable(start: code.amounts.count, count: amounts.count, other: table.other))
+            code.amounts += amounts.sorted { $0.currency < $1.currency }
+        }
+        for counter in document.counters {
+            do throws(RuleError) {
+                var compiler = CounterCompiler(scope, code)
+                let definition = try compiler.compile(counter)
+                warnings += compiler.warnings
+                scope.patternCount += definition.code.patternCount
+                let position = position(of: definition)
+                scope.counters[counter.name] = (position, definition)
+                if position == declarations.count {
+                    declarations.append(CounterDeclaration(counter, definition, in: document))
+                }
+            } catch {
+                counterFaults.append(error)
+            }
+        }
+        let capacity = counters.reduce(0) { $0 + $1.shape.capacity }
+        if capacity > RuleProgram.maximumCells, let last = document.counters.last {
+            counterFaults.append(
+                RuleDocument.error(
+                    last.node, "the capacities of all counters are \(capacity), at most \(RuleProgram.maximumCells)"))
+        }
+    }
+
+    private mutating func position(of definition: CounterDefinition) -> Int {
+        if let known = counters.firstIndex(where: { $0.identity == definition.identity }) { return known }
+        counters.append(definition)
+        return counters.count - 1
+    }
+
+    /// Adds the counters that stand in for features which the rules read.
+    mutating func countFeatures() throws(RuleError) -> [(feature: Feature, counter: Int)] {
+        var found: [(Feature, Int)] = []
+        for feature in Feature.allCases where code.features.contains(feature) {
+            guard let counter = feature.counter(inVersion: scope.version) else { continue }
+            var compiler = CounterCompiler(RuleScope(), RuleCode())
+            found.append((feature, position(of: try compiler.compile(counter))))
+        }
+        return found
+    }
+
+    mutating func add(_ rule: RuleDocument.Rule) throws(RuleError) {
+        let start = code.end
+        var readsModel = try compileCondition(rule.when)
+        let end = code.end
+        let template = try compileReason(rule, &readsModel)
+        if rule.mode != .off {
+            compiled.append(RuleProgram.CompiledRule(start: start, end: end, position: descriptions.count))
+        }
+        templates.append(template)
+        descriptions.append(
+            RuleDescription(
+                id: rule.id, description: rule.description, line: rule.line, mode: rule.mode,
+                phase: readsModel ? .afterModel : .beforeModel, points: rule.points, decision: rule.decision,
+                priority: rule.priority))
+    }
+
+    /// The errors in a rule's condition and in its reason, each compiled by itself. An expression that uses a name whose
+    /// declaration has an error is not judged.
+    func faults(of rule: RuleDocument.Rule, in document: RuleDocument) -> [RuleError] {
+        let broken = document.counters.filter { scope.counters[$0.name] == nil }.map { "counters.\($0.name)" }
+        func isJudged(_ text: String) -> Bool { !(document.unreadable + broken).contains { text.contains($0) } }
+        var faults: [RuleError] = []
+        do throws(RuleError) {
+            var compiler = self
+            if isJudged(rule.when.text) { _ = try compiler.compileCondition(rule.when) }
+        } catch {
+            faults.append(error)
+        }
+        do throws(RuleError) {
+            var compiler = self
+            var readsModel = false
+            if let reason = rule.reason, isJudged(reason.text) { _ = try compiler.compileReason(rule, &readsModel) }
+        } catch {
+            faults.append(error)
+        }
+        return faults
+    }
+
+    private mutating func compileCondition(_ when: RuleDocument.Scalar) throws(RuleError) -> Bool {
+        _ = try RuleDocument.expression(when.node, "when")
+        let start = code.end
+        do throws(ExpressionError) {
+            var parser = try RuleExpressionParser(when.text.utf8, scope: scope, code: code.take())
+            try parser.condition()
+            code = parser.code
+            if scope.warns {
+                let found = try parser.warnings + examine(start..<code.end)
+                warnings += found.map { RuleDocument.error(when, $0) }
+            }
+            return parser.readsModel
+        } catch {
+            throw RuleDocument.error(when, error)
+        }
+    }
+
+    /// The warnings about a compiled condition. Refuses a new one that needs a currency for events which have none.
+    private func examine(_ condition: Range<Int>) throws(ExpressionError) -> [ExpressionError] {
+        let analysis = ConditionAnalysis(condition, of: code, counters: counters)
+        let read = code.instructions[condition].filter { $0.operation == .counter }.map { counters[Int($0.index)] }
+        if scope.checksCodes, let sum = read.first(where: { $0.isMoney && $0.currency == nil }),
+            analysis.canHold(for: EventKind.allCases), !analysis.canHold(for: EventKind.allCases.filter(\.movesMoney))
+        {
+            throw ExpressionError(
+                0, "these events have no currency for counters.\(sum.name); give the counter one, such as in: EUR")
+        }
+        return analysis.warning.map { [ExpressionError(0, $0)] } ?? []
+    }
+
+    private mutating func compileReason(
+        _ rule: RuleDocument.Rule, _ readsModel: inout Bool
+    ) throws(RuleError) -> ReasonTemplate {
+        guard let reason = rule.reason else {
+            return ReasonTemplate(parts: [.text(rule.description.isEmpty ? rule.id : rule.description)])
+        }
+        do {
+            var parser = ReasonTemplateParser(scope: scope, code: code.take())
+            let template = try parser.parse(reason.text)
+            code = parser.code
+            if parser.readsModel { readsModel = true }
+            return template
+        } catch {
+            throw RuleDocument.error(reason, error)
+        }
+    }
+}

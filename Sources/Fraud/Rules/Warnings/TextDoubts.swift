@@ -1,0 +1,72 @@
+import Events
+
+extension TextOperand {
+    /// Why a comparison with a text in quotes can't do what it seems to; nil if it can.
+    ///
+    /// Names on card statements have stars and brackets, as in "SQ *CAFE (2)", so those alone are no reason.
+    func doubt(_ comparison: TextTest.Comparison, _ literal: String) -> String? {
+        guard type != .ip, comparison != .mentions else { return nil }
+        let shown = "\"\(RuleNames.excerpt(literal))\""
+        let isDomain = if case .domain = source { true } else { false }
+        let isAddress = isDomain || type == .email
+        let isWhole = comparison == .equals || comparison == .matches && !literal.contains("*")
+        if Self.looksLikeRegex(literal, comparison, isAddress: isAddress) {
+            return
+                "\(shown) looks like a regular expression, which \(comparison.rawValue) does not read; use matches_regex"
+        }
+        if isDomain, let sign = literal.first(where: "@/ ,".contains) {
+            return "a domain never has \"\(sign)\", so \(shown) never matches"
+        }
+        if comparison != .matches, Self.hasWildcard(literal, comparison, isAddress: isAddress) {
+            return "the * in \(shown) is an ordinary character for \(comparison.rawValue); leave it out, or use matches"
+        }
+        if isAddress, literal.count > 1, literal.first == "%" || literal.last == "%" {
+            return "the % in \(shown) is an ordinary character; use matches with *"
+        }
+        let fixesStart = comparison != .contains && comparison != .endsWith
+        if fixesStart, isDomain, literal.first == "." { return "a domain never begins with a dot; use ends_with" }
+        switch source {
+        case .prefix(_, let count), .suffix(_, let count):
+            if literal.count(where: { $0 != "*" || comparison != .matches }) > count {
+                return "\(shown) is longer than the \(count) characters that it is compared with"
+            }
+        case .field where type == .email:
+            if fixesStart && literal.first == "@" || isWhole && literal.contains(".") && !literal.contains("@") {
+                return "\(shown) is only the end of an e-mail address; use ends_with or domain(…)"
+            }
+            if isWhole, literal.contains("<") { return "\(shown) has more than the e-mail address" }
+        default: break
+        }
+        return nil
+    }
+
+    private static func looksLikeRegex(_ text: String, _ comparison: TextTest.Comparison, isAddress: Bool) -> Bool {
+        if [#"\d"#, #"\w"#, #"\."#, "0-9]", "a-z]", "A-Z]", "(?"].contains(where: { text.contains($0) }) {
+            return true
+        }
+        guard text.count > 1 else { return false }
+        if text.first == "^" || text.hasPrefix(".*") || text.hasPrefix(".+") { return true }
+        if isAddress { return text.last == "$" || text.contains(where: "[(|".contains) || text.contains("@.*") }
+        // A pattern without a star is only another way to write ==.
+        return comparison == .matches && !text.contains("*") && text.contains(where: "[|${\\".contains)
+    }
+
+    private static func hasWildcard(_ text: String, _ comparison: TextTest.Comparison, isAddress: Bool) -> Bool {
+        // Several stars in a row mask a value.
+        guard text.count > 1, text.contains("*"), !text.contains("**") else { return false }
+        if isAddress || text.hasPrefix("*.") || text.first == "*" && text.last == "*" { return true }
+        if text.last == "*", text.dropLast().allSatisfy(\.isNumber) { return true }
+        return comparison == .equals && (text.first == "*" || text.last == "*")
+    }
+}
+
+extension RulePattern {
+    /// Habits of other languages that change the meaning here.
+    var doubt: String? {
+        if text.hasPrefix("/^") || text.hasSuffix("$/") || text.first == "/" && text.hasSuffix("/i") {
+            return "a regular expression is written without slashes around it"
+        }
+        guard [#"\\d"#, #"\\w"#, #"\\."#].contains(where: { text.contains($0) }) else { return nil }
+        return #"\\ matches a backslash; write a single one, as in \d"#
+    }
+}
