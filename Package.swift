@@ -233,18 +233,18 @@ let package = Package(
                 "API", "Coordinator", "LedgerStore", "Ledger", "Replica", "PeerTransport", "RaftLog", "Raft",
                 "Detection", "Postgres", "Basics", logging, metrics,
             ], optimised: .never),
-        // One type for each feature, between the routes and the coordinator.
-        .module(
-            "Server/Services",
-            [
-                "API", "Coordinator", "LedgerStore", "Ledger", "Raft", "Detection", "Postgres", "Security", "Basics",
-                "RaftLog", deque, logging,
-            ]),
         .module(
             "Server/KafkaIngest",
             [
                 "API", "Kafka", "Coordinator", "LedgerStore", "Ledger", "Security", "Basics", "PaymentTables", "Tables",
                 "Detection", deque, logging, metrics,
+            ]),
+        // One type for each feature, between the routes and the coordinator.
+        .module(
+            "Server/Services",
+            [
+                "API", "KafkaIngest", "Coordinator", "LedgerStore", "Ledger", "Raft", "Detection", "Postgres",
+                "Security", "Basics", "RaftLog", deque, logging,
             ]),
         // Webhooks, load, operators' commands and the fault suite use it.
         .module(
@@ -308,7 +308,7 @@ let package = Package(
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOSSL", package: "swift-nio-ssl"),
                 signals,
-                .product(name: "Yams", package: "Yams"),
+                yams,
             ], optimised: .never),
         // The commands are several modules, so that a build can compile some beside the node and beside each other.
         .module(
@@ -414,7 +414,7 @@ let package = Package(
         // These tests hold what released versions offered. They read files and run programs, and import no module of the
         // product, so that a rename there does not touch them.
         .testTarget(
-            name: "ReleasedTests", dependencies: ["SocketFixture", .product(name: "Yams", package: "Yams")],
+            name: "ReleasedTests", dependencies: ["SocketFixture", yams],
             exclude: ["0.1.0", "0.2.0", "0.3.0", "0.4.0", "Cluster"], swiftSettings: settingsOfTests),
         .testTarget(
             name: "RaftTests", dependencies: ["Raft"], path: "Tests/Consensus/RaftTests",
@@ -477,8 +477,9 @@ let package = Package(
         .tests(
             "Server/Gateway",
             [
-                "SocketFixture", "API", "Deliveries", "Services", "Coordinator", "LedgerStore", "Ledger", "Raft",
-                "Detection", "Security", "HTTPSClient", "ClientCommands", "Basics", logging,
+                "NodeFixture", "ModelFixture", "SocketFixture", "Postgres", "API", "Deliveries", "Services",
+                "Coordinator", "LedgerStore", "Ledger", "Raft", "Detection", "Security", "HTTPSClient",
+                "ClientCommands", "Basics", logging,
                 .product(name: "CoreMetrics", package: "swift-metrics"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOEmbedded", package: "swift-nio"),

@@ -6153,7 +6153,7 @@ components:
         waiting_for_backup: { type: boolean, description: A restore would not repeat the erasure yet. }
         complete: { type: boolean }
         customer_known:
-          { type: boolean, description: In the answer to the request. False if no payment or profile had this user_id. }
+          { type: boolean, description: "In the answer to the request. False if no payment, profile or list had this user_id." }
     UserExport:
       type: object
       description: Profile, hold and lists are on the first page, dead letters after the last payments.

@@ -3,15 +3,9 @@ import Coordinator
 import HTTPTypes
 import KafkaIngest
 import Ledger
+import Services
 
-/// Whose the customers of a refused request are.
-struct CustomerOwners: Sendable {
-    /// The shard of the first foreign customer.
-    let shard: Int
-    let own: ClusterShard
-    /// For a batch: that of each payment.
-    var ofPayments: [Int] = []
-
+extension CustomerOwners {
     func write(into json: inout JSONWriter) {
         json.field("shard", shard)
         json.field("own_shard", own.number)
@@ -22,23 +16,14 @@ struct CustomerOwners: Sendable {
     }
 }
 
-/// Where clusters share a topic, a customer lives in one of them. Another one would judge the customer's payment without
-/// a history, and report an erasure that removes nothing. So it answers 421, and names the owner.
+/// Where clusters share a topic, a customer lives in one of them. Another one would report an erasure that removes nothing.
+/// So it answers 421 and names the owner, as `PaymentEntrance` has it do for payments.
 extension Responder {
-    /// Call it after `prepare`, which makes guests of placeholders.
-    func refuseForeignCustomers(in payments: [SubmittedTransaction]) throws(Problem) {
-        let shard = backend.shard
-        guard shard.partitioner != nil else { return }
-        let owners = payments.lazy.map { shard.owner(ofCustomer: $0.transaction.userID) }
-        guard let foreign = owners.first(where: { $0 != shard.number }) else { return }
-        throw Problem(CustomerOwners(shard: foreign, own: shard, ofPayments: payments.count > 1 ? Array(owners) : []))
-    }
-
     /// For a customer in the path or the query. A cluster may hold payments of foreign customers, from a producer with
     /// another key or from before a split. A request that names this very shard reaches them.
     func refuseForeignCustomer(of request: Request, _ route: Route) throws(Problem) {
         guard let place = route.customer else { return }
-        let shard = backend.shard
+        let shard = services.entrance.shard
         guard shard.partitioner != nil, request[.shard].flatMap({ Int($0) }) != shard.number,
             let customer = try place == .path ? request.name() : request.query.text(.userID),
             // A guest goes by the payment's id.
@@ -68,7 +53,7 @@ extension Route {
 }
 
 extension Problem {
-    fileprivate init(_ owners: CustomerOwners) {
+    init(_ owners: CustomerOwners) {
         let customer = owners.ofPayments.isEmpty ? "the customer" : "nothing of the batch was taken: a customer"
         self.init(.wrongShard, "\(customer) belongs to shard \(owners.shard), and this cluster is \(owners.own)")
         self.owners = owners

@@ -3,6 +3,7 @@ public import Logging
 import NIOCore
 public import Security
 public import ServiceLifecycle
+public import Services
 
 /// Serves the API to clients: HTTP/1.1 over TLS 1.2 or 1.3.
 public final class Gateway: Service {
@@ -16,17 +17,17 @@ public final class Gateway: Service {
     ///
     /// - Parameter onListening: called once with the port that accepts connections.
     public init(
-        configuration: GatewayConfiguration, backend: any GatewayBackend, verifier: TokenVerifier,
-        provider: IdentityProvider? = nil, registry: PrometheusRegistry,
-        logger: Logger, onListening: @escaping @Sendable (_ port: Int) -> Void = { _ in }
+        configuration: GatewayConfiguration, services: LedgerServices, backend: any GatewayBackend,
+        verifier: TokenVerifier, provider: IdentityProvider? = nil, registry: PrometheusRegistry, logger: Logger,
+        onListening: @escaping @Sendable (_ port: Int) -> Void = { _ in }
     ) throws(GatewayError) {
         self.configuration = configuration
         self.logger = logger
         self.onListening = onListening
         certificate = try GatewayCertificate(configuration)
         responder = Responder(
-            configuration: configuration, backend: backend, verifier: verifier, provider: provider, registry: registry,
-            logger: logger)
+            configuration: configuration, services: services, backend: backend, verifier: verifier, provider: provider,
+            registry: registry, logger: logger)
     }
 
     /// Serves until the task is cancelled or a graceful shutdown begins; then finishes the current requests.

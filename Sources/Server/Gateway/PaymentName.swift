@@ -3,6 +3,7 @@ import Coordinator
 package import Ledger
 import NIOCore
 import NIOHTTP1
+import Services
 
 /// How a client names a stored payment. No reference has the form of an id.
 enum PaymentName: Hashable {
@@ -31,7 +32,7 @@ extension Responder {
         if let id = TransactionID(request.parameter) { return id }
         let reference = try request.name()
         if request.route?.method == .GET { try request.checkSearch(by: "reference") }
-        let found = try await backend.payments.ids(ofReferences: [reference], consistency: request.query.consistency())
+        let found = try await services.payments.ids(ofReferences: [reference], consistency: request.query.consistency())
         guard let id = found[0] else {
             throw Problem(
                 .notFound,
@@ -46,7 +47,7 @@ extension Responder {
         let references = names.compactMap { if case .reference(let text) = $0 { text } else { nil } }
         var found =
             references.isEmpty
-            ? [] : try await backend.payments.ids(ofReferences: references, consistency: .linearizable)[...]
+            ? [] : try await services.payments.ids(ofReferences: references, consistency: .linearizable)[...]
         return names.map { name in
             switch name {
             case .id(let id): id

@@ -90,7 +90,7 @@ extension Responder {
             var query = TransactionQuery(filter)
             query.limit = Self.merchantSampleSize
             query.consistency = try request.query.consistency()
-            let newest = try await backend.payments.transactions(query).records
+            let newest = try await services.payments.transactions(query).records
             if !newest.isEmpty, newest.allSatisfy(\.transaction.hasPersonAsMerchant) {
                 throw Problem.forbiddenSearch(by: "a payee")
             }

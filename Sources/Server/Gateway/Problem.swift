@@ -5,6 +5,7 @@ import HTTPTypes
 import Ledger
 import NIOHTTP1
 import Security
+import Services
 
 /// An error in the form that clients get (RFC 9457).
 struct Problem: Error {

@@ -179,7 +179,7 @@ struct RequestAudit: Sendable {
 
     private func record(_ kind: AuditRecord.Kind, _ request: Request, detail: String, status: Int) -> AuditRecord {
         AuditRecord(
-            kind, timeMicroseconds: responder.backend.nowMicroseconds, subject: request.subject, client: client,
+            kind, timeMicroseconds: responder.nowMicroseconds, subject: request.subject, client: client,
             action: request.head.method.rawValue + " " + (request.route?.path ?? ""),
             // Refusals are counted together as long as their details are equal.
             detail: kind == .refusal ? detail : request.traced(detail),

@@ -1,4 +1,5 @@
 import Basics
+import Coordinator
 import Glibc
 import HTTPSClient
 import HTTPTypes

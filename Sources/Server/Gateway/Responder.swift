@@ -6,11 +6,13 @@ import Logging
 import NIOCore
 import NIOHTTP1
 import Security
+import Services
 import Synchronization
 
 /// Answers the requests of all connections. The handlers of the routes are in files by subject.
 final class Responder: Sendable {
     let configuration: GatewayConfiguration
+    let services: LedgerServices
     let backend: any GatewayBackend
     let parser: TransactionParser
     let batchParser: TransactionBatchParser
@@ -36,22 +38,23 @@ final class Responder: Sendable {
     private let internalErrors = Atomic<UInt64>(0)
 
     init(
-        configuration: GatewayConfiguration, backend: any GatewayBackend, verifier: TokenVerifier,
-        provider: IdentityProvider?, registry: PrometheusRegistry, logger: Logger
+        configuration: GatewayConfiguration, services: LedgerServices, backend: any GatewayBackend,
+        verifier: TokenVerifier, provider: IdentityProvider?, registry: PrometheusRegistry, logger: Logger
     ) {
         self.configuration = configuration
+        self.services = services
         self.backend = backend
         self.verifier = verifier
         self.provider = provider
         self.registry = registry
         self.logger = logger
         parser = TransactionParser(maxDocumentBytes: configuration.maxDocumentBytes) {
-            backend.ledger.intake.placeholders
+            services.coordinator.intake.placeholders
         }
         batchParser = TransactionBatchParser(
             maxBytes: configuration.maxBatchBytes, maxLines: configuration.maxBatchLines,
             maxLineBytes: configuration.maxDocumentBytes
-        ) { backend.ledger.intake.placeholders }
+        ) { services.coordinator.intake.placeholders }
         connections = Connections(limit: configuration.maxConnections)
         bodies = BodyBudget(limit: configuration.maxBodyBytesInMemory)
         clientLimits = CurrentLimits(configuration.clientLimits, registry: registry)
@@ -72,7 +75,10 @@ final class Responder: Sendable {
         gauge("redoubt_verified_tokens_cached", "Verified tokens that are remembered.") { $0.verifier.cachedTokens }
     }
 
-    var ledger: any LedgerBackend { backend.ledger }
+    /// A route that only changes or reads the control state needs no service.
+    var ledger: Coordinator { services.coordinator }
+    /// The time that the cluster's nodes agree on, since 1970 UTC.
+    var nowMicroseconds: Int64 { ledger.clock.now }
 
     func maxBodyBytes(_ request: Request) -> Int { request.route?.body?.maxBytes(configuration) ?? 0 }
 
@@ -114,6 +120,8 @@ final class Responder: Sendable {
             return try await reply(to: request)
         } catch let problem as Problem {
             return problem.reply
+        } catch let owners as CustomerOwners {
+            return Problem(owners).reply
         } catch {
             let error = error as? BackendError ?? .internal(String(describing: error))
             return Problem(error, advice: request.route?.adviceWhenUnknown ?? "") {
@@ -176,7 +184,7 @@ final class Responder: Sendable {
             throw .unauthorized(error.description, isTokenInvalid: true)
         }
         // After the verifier's cache, so a revocation counts for cached tokens too.
-        if backend.access.isRevoked(principal) { throw .unauthorized("the token is revoked", isTokenInvalid: true) }
+        if services.access.isRevoked(principal) { throw .unauthorized("the token is revoked", isTokenInvalid: true) }
         return principal
     }
 
@@ -228,7 +236,7 @@ final class Responder: Sendable {
     }
 
     func metrics() async -> Reply {
-        await detectionMetrics.update(from: backend)
+        await detectionMetrics.update(from: services, counters: try? counters(consistency: .local))
         return Reply(.ok, registry.exposition(), contentType: PrometheusText.contentType)
     }
 }

@@ -20,10 +20,6 @@ struct NodeBackend: GatewayBackend, NodePart {
 
     let core: NodeCore
     let recorder: AuditRecorder
-    let alertService: AlertService
-    let access: any AccessBackend
-    let backtests: any BacktestBackend
-    var suggestions: any SuggestionBackend { core.suggestions }
     let identity: BootClaimDriver.Outcome
     let administrator: ClusterAdministrator
     let departure: Departure
@@ -37,37 +33,23 @@ struct NodeBackend: GatewayBackend, NodePart {
     let shardWatch: ShardWatch
     let leaderJobs: LeaderJobs
 
-    /// With `kafka.posts: topic`, sends payments through the topic if possible.
-    func submit(_ submission: Submission) async throws(BackendError) -> SubmissionReceipt {
-        // Until a restored cluster is resumed, the topic may be the old cluster's.
-        if let producer = streams?.producer, !(coordinator.backups.isPaused ?? configuration.joins) {
-            try coordinator.checkWrites()
-            return try await producer.submit(submission)
-        }
-        return try await coordinator.submit(submission)
+    var mayLackStreamedPayments: Bool { streams?.problems.isEmpty == false }
+
+    func makeServices() -> LedgerServices {
+        LedgerServices(
+            coordinator, entrance: PaymentEntrance(coordinator, shard: core.shard, topic: postToTopic),
+            access: core.access, backtests: core.backtests, suggestions: core.suggestions)
     }
 
-    var nowMicroseconds: Int64 { coordinator.clock.now }
-    var shard: ClusterShard { core.shard }
-    var ledger: any LedgerBackend { coordinator }
-    var alerts: any AlertBackend { alertService }
-    var cases: any CaseBackend { CaseService(coordinator) }
-    var payments: any PaymentBackend { coordinator.payments }
-    var labels: any LabelBackend { coordinator.labels }
-    var imports: any ImportBackend { coordinator.imports }
-    var reports: any ReportBackend { coordinator.reports }
-    var exports: any ExportBackend { coordinator.exports }
-    var audit: any AuditBackend { coordinator.audit }
-    var rules: any RuleBackend { coordinator.rules }
-    var counters: any CounterBackend { CountersBesideKafka(service: coordinator.counters, streams: streams) }
-    var lists: any ListBackend { coordinator.lists }
-    var models: any ModelBackend { coordinator.models }
-    var registry: any RegistryBackend { coordinator.registry }
-    var deliveries: any DeliveryBackend { coordinator.deliveries }
-    var kafka: any KafkaBackend { coordinator.kafka }
-    var backups: any BackupBackend { coordinator.backups }
-    var keys: any KeyBackend { coordinator.keys }
-    var privacy: any PrivacyBackend { coordinator.privacy }
+    /// Nil without `kafka.posts: topic`.
+    private func postToTopic(_ submission: Submission) async throws(BackendError) -> SubmissionReceipt? {
+        // Until a restored cluster is resumed, the topic may be the old cluster's.
+        guard let producer = streams?.producer, !(coordinator.backups.isPaused ?? configuration.joins) else {
+            return nil
+        }
+        try coordinator.checkWrites()
+        return try await producer.submit(submission)
+    }
 
     var health: NodeHealth {
         let overview = replica.overview.current
@@ -171,7 +153,7 @@ struct NodeBackend: GatewayBackend, NodePart {
         result.problems = problems.isEmpty ? nil : problems
         if !ThisProgram.isOptimised { result.unoptimised = true }
         result.repair = core.transfer.repair.status
-        let shard = shard
+        let shard = core.shard
         if shard != .whole {
             result.shard = ShardStatus(
                 number: shard.number, count: shard.count, partitioner: shard.partitioner?.rawValue)

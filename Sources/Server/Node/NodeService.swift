@@ -182,8 +182,7 @@ public enum NodeService {
         let audit = coordinator.audit.makeRecorder(path: directory.audit, recordsReads: configuration.auditsReads)
         let space = DiskSpace(log: directory.path)
         let backend = NodeBackend(
-            core: core, recorder: audit, alertService: AlertService(coordinator), access: core.access,
-            backtests: core.backtests, identity: identity, administrator: administrator, departure: departure,
+            core: core, recorder: audit, identity: identity, administrator: administrator, departure: departure,
             readinessWatch: ReadinessWatch(core, membershipManager: membershipManager), streams: kafka,
             sending: deliveries, scheduler: backups, space: space, shardWatch: ShardWatch(core),
             leaderJobs: LeaderJobs(JobContext(coordinator, rowsPerSecond: configuration.limits.sweepRowsPerSecond)))
@@ -204,7 +203,8 @@ public enum NodeService {
             forConnections: configuration.maxConnections, logger: backend.logger)
         configuration.report = { [weak reloader] in await reloader?.report.document }
         return try Gateway(
-            configuration: configuration, backend: backend, verifier: tokenKeys.verifier, provider: tokenKeys.provider,
+            configuration: configuration, services: backend.makeServices(), backend: backend,
+            verifier: tokenKeys.verifier, provider: tokenKeys.provider,
             registry: metrics, logger: backend.logger, onListening: { _ in serviceManager?.gatewayListens() })
     }
 }

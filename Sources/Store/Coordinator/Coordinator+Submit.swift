@@ -13,7 +13,10 @@ public enum StreamOutcome: Sendable, Equatable {
     case refused(StreamRefusal)
 }
 
-/// Payments.
+/// Carries payments from this node to the leader's ledger, and turns its outcomes into receipts.
+///
+/// The node encrypts the payments, and `LeaderForwarder` brings them to the leader. The ledger refuses a known id or reference
+/// with other content. Such a payment may still be a repetition that brings its outcome: see `Coordinator+Resend`.
 extension Coordinator {
     /// The numbers of this node and of the leader; nil while it knows no leader.
     public var leadership: (node: UInt64, leader: UInt64)? { forwarder.leader.map { (node.number, $0.number) } }
@@ -88,7 +91,20 @@ extension Coordinator {
         case .streamed, .streamRefused: throw .internal("a request was answered like a stretch of a stream")
         }
         let filled = submission.wantsDecisions ? await withDecisions(items) : items
-        return SubmissionReceipt(items: filled, commitIndex: index.rawValue)
+        return SubmissionReceipt(
+            items: Self.withoutOwnCopies(filled, of: submission, group), commitIndex: index.rawValue)
+    }
+
+    /// After an election or a late answer the forwarder sends a request again, and the ledger may find its first copy. No other
+    /// request can have an id that this node has made for this one, so such a payment is no duplicate for the client.
+    private static func withoutOwnCopies(
+        _ items: [SubmissionReceipt.Item], of submission: Submission, _ group: ProposedGroup
+    ) -> [SubmissionReceipt.Item] {
+        guard items.contains(where: \.isDuplicate) else { return items }
+        return items.enumerated().map { index, item in
+            let isOwn = submission.transactions[index].id == nil && item.id == group.records[index].id
+            return isOwn ? .init(id: item.id, isDuplicate: false, decision: item.decision) : item
+        }
     }
 
     /// Which of a refused payment's references a stored payment has. All of them if that cannot be told.

@@ -38,7 +38,7 @@ public struct Submission: Sendable, Equatable {
     /// 1...255 visible ASCII characters.
     public let idempotencyKey: String?
     /// At least one.
-    public let transactions: [SubmittedTransaction]
+    public package(set) var transactions: [SubmittedTransaction]
     /// The client wants decisions, including those of duplicates.
     public let wantsDecisions: Bool
     /// The time limit of the request; elections count.
@@ -54,6 +54,14 @@ public struct Submission: Sendable, Equatable {
         self.transactions = transactions
         self.wantsDecisions = wantsDecisions
         self.deadlineMilliseconds = deadlineMilliseconds
+    }
+
+    /// Whether it takes effect once, however often it is sent.
+    public var isRepeatable: Bool {
+        idempotencyKey != nil
+            || transactions.allSatisfy {
+                $0.id != nil || $0.transaction.reference != nil || $0.transaction.providerReference != nil
+            }
     }
 
     /// Whether a payment may be stored under another id, or without the outcome that it has here.
@@ -87,7 +95,7 @@ public struct SubmissionReceipt: Sendable, Equatable {
         public let id: TransactionID
         /// The transaction had been taken before. This request has at most added its outcome.
         public let isDuplicate: Bool
-        /// Nil for a duplicate, unless the client wants decisions.
+        /// May be nil unless the client wants decisions.
         public let decision: ScoredDecision?
 
         public init(id: TransactionID, isDuplicate: Bool, decision: ScoredDecision?) {

@@ -1,47 +1,30 @@
 import API
 import Ledger
-import Synchronization
 import Testing
 
 @Suite("Payments over time are shown over HTTPS", .serialized)
 struct ActivityRouteTests {
-    @Test(
-        "The node is asked by minute, or by hour",
-        arguments: [("", Activity.Step.minute), ("?step=minute", .minute), ("?step=hour", .hour)])
-    func ask(query: String, step: Activity.Step) async throws {
-        try await TestGateway.run { gateway in
-            let answer = try await gateway.request("GET", "/activity" + query)
-            #expect(answer.status == 200)
-            #expect(gateway.backend.calls == [.activity(step)])
-        }
-    }
-
-    @Test("The reply has what the node answers, under the API's names")
+    @Test("They are counted by decision, and by minute or hour")
     func show() async throws {
-        try await TestGateway.run { gateway in
-            gateway.backend.state.withLock {
-                $0.activity = ActivityAnswer(
-                    stepSeconds: 17, from: "2025-11-22T13:00:00Z", approve: [7, 9], review: [1, 0], block: [0, 2],
-                    challenge: [3, 4])
+        try await TestGateway.run(on: .own) { gateway in
+            try await gateway.alertOnLargePayments()
+            for amount in ["1", "2", "3", "200", "300", "2000"] { try await gateway.pay(["amount": amount]) }
+            for (query, seconds) in [("", 60), ("?step=minute", 60), ("?step=hour", 3_600)] {
+                let answer = try await gateway.get("/activity" + query)
+                #expect(answer.keys.sorted() == ["approve", "block", "challenge", "from", "review", "step_seconds"])
+                #expect(answer["step_seconds"] as? Int == seconds)
+                let totals = ["approve", "review", "block", "challenge"].map { (answer[$0] as? [Int])?.reduce(0, +) }
+                #expect(totals == [3, 2, 1, 0])
             }
-            let answer = try await gateway.request("GET", "/activity").json()
-            #expect(answer.count == 6)
-            #expect(answer["step_seconds"] as? Int == 17)
-            #expect(answer["from"] as? String == "2025-11-22T13:00:00Z")
-            #expect(answer["approve"] as? [Int] == [7, 9])
-            #expect(answer["review"] as? [Int] == [1, 0])
-            #expect(answer["block"] as? [Int] == [0, 2])
-            #expect(answer["challenge"] as? [Int] == [3, 4])
         }
     }
 
     @Test("Another step is refused")
     func refuse() async throws {
-        try await TestGateway.run { gateway in
+        try await TestGateway.run(on: .untouched) { gateway in
             let answer = try await gateway.request("GET", "/activity?step=day")
             #expect(answer.status == 422)
             #expect((try answer.json()["errors"] as? [[String: String]])?.first?["field"] == "step")
-            #expect(gateway.backend.calls.isEmpty)
         }
     }
 }

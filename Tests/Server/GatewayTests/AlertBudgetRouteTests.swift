@@ -1,6 +1,8 @@
 import Coordinator
 import Detection
 import Foundation
+import Ledger
+import NodeFixture
 import Services
 import Testing
 
@@ -10,36 +12,35 @@ struct AlertBudgetRouteTests {
 
     @Test("It is shown with the alerts of the last 24 hours")
     func show() async throws {
-        try await TestGateway.run { gateway in
-            let answer = try await gateway.request("GET", "/alerts/budget").json()
-            #expect(answer["alerts_per_thousand"] as? Double == 5)
+        try await TestGateway.run(on: .own) { gateway in
+            let rules =
+                "rules: [{id: a, when: amount == 1, decision: review}, {id: b, when: amount == 2, decision: block}, "
+                + "{id: c, when: amount == 3, points: 0.1}]"
+            try await gateway.send("PUT", "/rules", #"{"rules":"\#(rules)"}"#)
+            try await gateway.send("PUT", "/alerts/budget", #"{"alerts_per_thousand": 0}"#)
+            for amount in ["1", "2", "2", "3", "3", "3", "5"] { try await gateway.pay(["amount": amount]) }
+            let answer = try await gateway.get("/alerts/budget")
+            #expect(answer["alerts_per_thousand"] as? Double == 0)
             #expect(answer["alerts_per_day"] is NSNull)
             let day = try #require(answer["last_day"] as? [String: Int])
-            #expect(day == ["payments": 1_000, "chosen": 5, "ruled": 1, "blocked": 2, "clear": 3, "held_back": 4])
+            #expect(day == ["payments": 7, "chosen": 0, "ruled": 1, "blocked": 2, "clear": 0, "held_back": 3])
         }
     }
 
-    @Test(
-        "It is set for a thousand payments or a day, or taken away",
-        arguments: [
-            (#"{"alerts_per_thousand": 2.5}"#, AlertLimit.perThousand(2.5)), (#"{"alerts_per_day": 40}"#, .perDay(40)),
-            (#"{"thresholds": true}"#, nil),
-        ])
-    func set(body: String, limit: AlertLimit?) async throws {
-        try await TestGateway.run { gateway in
-            let answer = try await gateway.request("PUT", "/alerts/budget", headers: json, body: Array(body.utf8))
-            #expect(answer.status == 200)
-            #expect(gateway.backend.calls == [.change(.setAlertLimit(limit))])
-        }
-    }
-
-    @Test func `Its ranking is set alone, or with the limit`() async throws {
-        try await TestGateway.run { gateway in
-            for body in [#"{"ranking": "expected_loss"}"#, #"{"ranking": "probability", "alerts_per_day": 4}"#] {
-                _ = try await gateway.request("PUT", "/alerts/budget", headers: json, body: Array(body.utf8))
+    @Test("It is set for a thousand payments or a day, or taken away, and its ranking alone or with the limit")
+    func set() async throws {
+        let steps: [(body: String, limit: AlertLimit?, ranking: AlertRanking)] = [
+            (#"{"ranking": "probability", "alerts_per_day": 4}"#, .perDay(4), .probability),
+            (#"{"alerts_per_thousand": 2.5}"#, .perThousand(2.5), .probability),
+            (#"{"ranking": "expected_loss"}"#, .perThousand(2.5), .expectedLoss),
+            (#"{"alerts_per_day": 40}"#, .perDay(40), .expectedLoss), (#"{"thresholds": true}"#, nil, .expectedLoss),
+        ]
+        try await TestGateway.run(on: .own) { gateway in
+            for (body, limit, ranking) in steps {
+                try await gateway.send("PUT", "/alerts/budget", body)
+                let registry = try await gateway.node.coordinator.control(.linearizable).registry
+                #expect(registry.alertLimit == limit && registry.alertRanking == ranking, "\(body)")
             }
-            let both = DetectionChange.setAlertLimit(.perDay(4), ranking: .probability)
-            #expect(gateway.backend.calls == [.change(.setAlertRanking(.expectedLoss)), .change(both)])
         }
     }
 
@@ -52,12 +53,11 @@ struct AlertBudgetRouteTests {
             (#"{"ranking": "amount"}"#, "ranking"),
         ])
     func refuse(body: String, field: String) async throws {
-        try await TestGateway.run { gateway in
+        try await TestGateway.run(on: .untouched) { gateway in
             let answer = try await gateway.request("PUT", "/alerts/budget", headers: json, body: Array(body.utf8))
             #expect(answer.status == 422)
             let errors = try #require(answer.json()["errors"] as? [[String: Any]])
             #expect(errors.contains { $0["field"] as? String == field })
-            #expect(gateway.backend.calls.isEmpty)
         }
     }
 }

@@ -6,6 +6,7 @@ import Ledger
 import LedgerStore
 import Logging
 import NIOCore
+import NodeFixture
 import Security
 import Services
 import Synchronization
@@ -13,10 +14,10 @@ import Testing
 
 /// Replaces the leader for the audit records of a `MemoryBackend`.
 final class MemoryAudit: Sendable {
-    static let blindIndex = BlindIndex(key: SealingKey(bytes: [UInt8](repeating: 3, count: 32)))
+    /// That of a `SoloNode`.
+    static let blindIndex = BlindIndex(key: SealingKey(bytes: [UInt8](repeating: 7, count: 32)))
 
     let committed = Mutex<[AuditRecord]>([])
-    let lastQuery = Mutex<AuditQuery?>(nil)
 
     func makeRecorder() -> AuditRecorder {
         var options = AuditRecorder.Options(node: 1)
@@ -30,14 +31,6 @@ final class MemoryAudit: Sendable {
 }
 
 extension MemoryBackend {
-    func auditRecords(_ query: AuditQuery) async throws(BackendError) -> AuditPage {
-        auditLog.lastQuery.withLock { $0 = query }
-        let records = [1, 2].map {
-            AuditEvent(number: $0, time: "2026-11-22T13:45:00Z", node: 1, kind: "gap", hash: "ab")
-        }
-        return AuditPage(records: records, nextCursor: "7.1")
-    }
-
     /// Those since the last call.
     fileprivate func newRecords(withLogins: Bool = false) async -> [AuditRecord] {
         await recorder.flush()
@@ -52,7 +45,7 @@ struct AuditRouteTests {
     @Test("Every route does, but payments, outcomes, those without a token, and the listed impersonal ones")
     func everyRoute() async throws {
         #expect(Set(Gateway.impersonalRoutes).subtracting(Gateway.routes).isEmpty)
-        try await TestGateway.run { gateway in
+        try await TestGateway.run(on: .own) { gateway in
             for route in Gateway.routes {
                 let parts = route.split(separator: " ").map(String.init)
                 let isOpen = ["/health", "/metrics", "/openapi", "/console"].contains { parts[1].hasPrefix($0) }
@@ -83,14 +76,12 @@ struct AuditRouteTests {
 
     @Test("A look names the customers that it shows or asks for, and never in plain text")
     func customers() async throws {
-        try await TestGateway.run { gateway in
-            let alert = try AlertRouteTests.alert()
-            let (id, user) = (alert.transaction.id, alert.transaction.transaction.userID)
-            gateway.backend.state.withLock { state in
-                (state.transactions[id], state.histories[id], state.nextAlert) = (alert.transaction, (alert, []), alert)
-                state.page = Page([alert.transaction, alert.transaction], next: nil)
-                state.alerts = Page([alert], next: nil)
-            }
+        try await TestGateway.run(on: .own) { gateway in
+            let user = "customer-7"
+            try await gateway.alertOnLargePayments()
+            try await gateway.send("PUT", "/lists/blocked", #"{"kind":"user"}"#)
+            let id = try await gateway.pay(["user_id": user, "amount": "200"])
+            _ = await gateway.backend.newRecords()
             let requests = [
                 ("GET", "/transactions", user), ("GET", "/transactions/\(id)", user), ("GET", "/alerts", user),
                 ("GET", "/alerts/\(id)", user), ("POST", "/alerts/next", user),
@@ -165,17 +156,31 @@ struct AuditRouteTests {
 
     @Test("They are searched, as JSON or as lines")
     func search() async throws {
-        try await TestGateway.run { gateway in
-            let target =
-                "/audit?user_id=ada&subject=eve&kind=read&sort=oldest&cursor=5.2&limit=2&from=1970-01-01T00:00:01Z"
-            #expect(try await gateway.request("GET", target).json()["next_cursor"] as? String == "7.1")
-            var query = AuditQuery()
-            (query.userID, query.limit, query.after) = ("ada", 2, EntryPosition("5.2"))
-            (query.filter.subject, query.filter.kind, query.filter.isNewestFirst) = ("eve", .read, false)
-            query.filter.fromMicroseconds = 1_000_000
-            #expect(gateway.backend.auditLog.lastQuery.withLock { $0 } == query)
-            let lines = try await gateway.request("GET", "/audit?format=ndjson")
-            #expect(lines.headers["redoubt-next-cursor"] == "7.1" && lines.body.count { $0 == 10 } == 2)
+        try await TestGateway.run(on: .own) { gateway in
+            let records: [(AuditRecord.Kind, subject: String, user: String)] = [
+                (.read, "eve", "ada"), (.read, "eve", "bo"), (.read, "max", "ada"), (.change, "eve", "ada"),
+            ]
+            let recorder = gateway.node.coordinator.audit.makeRecorder(
+                path: gateway.node.directory + "/audit", recordsReads: true)
+            for (second, (kind, subject, user)) in zip(1..., records) {
+                var record = AuditRecord(
+                    kind, timeMicroseconds: Int64(second) * 1_000_000, subject: subject, client: "")
+                record.customers = [Self.key(user)]
+                recorder.add(record)
+            }
+            await recorder.close()
+            func numbers(_ query: String) async throws -> [Int?] {
+                try await gateway.get("/audit?" + query).objects("records").map { $0["number"] as? Int }
+            }
+            for (query, expected) in [
+                ("", [4, 3, 2, 1]), ("user_id=bo", [2]), ("subject=max", [3]), ("kind=change", [4]),
+                ("sort=oldest&limit=2", [1, 2]), ("from=1970-01-01T00:00:03Z", [4, 3]),
+            ] {
+                #expect(try await numbers(query) == expected, "\(query)")
+            }
+            let lines = try await gateway.request("GET", "/audit?format=ndjson&limit=3")
+            #expect(lines.body.count { $0 == 10 } == 3)
+            #expect(try await numbers("cursor=" + #require(lines.headers["redoubt-next-cursor"])) == [1])
             for wrong in ["kind=look", "sort=up", "cursor=x", "format=csv", "ip=here", "limit=0"] {
                 #expect(try await gateway.request("GET", "/audit?" + wrong).status == 422)
             }

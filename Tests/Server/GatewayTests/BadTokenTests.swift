@@ -41,7 +41,7 @@ struct BadTokenTests {
 
     @Test("It is a 401 with the cause, and nothing reaches the node", arguments: Flaw.allCases)
     func table(flaw: Flaw) async throws {
-        try await TestGateway.run(audience: "redoubt") { gateway in
+        try await TestGateway.run(on: flaw == .revoked ? .own : .untouched, audience: "redoubt") { gateway in
             for role in AccessRole.allCases where flaw == .revoked {
                 let body = Array(#"{"token":"\#(try Self.token(role, flaw, gateway.material))"}"#.utf8)
                 let answer = try await gateway.request(

@@ -1,14 +1,12 @@
+import Coordinator
 import Ledger
-import Synchronization
+import NodeFixture
 import Testing
 
 /// The CRC-32 of "a" is odd, and that of "d" is even.
 @Suite struct `A cluster that shares its topic` {
     private func run(_ body: (TestGateway) async throws -> Void) async throws {
-        try await TestGateway.run { gateway in
-            gateway.backend.configuredShard.withLock { $0 = ClusterShard(number: 0, of: 2, partitioner: .crc32) }
-            try await body(gateway)
-        }
+        try await TestGateway.run(on: .own, shard: ClusterShard(number: 0, of: 2, partitioner: .crc32), body)
     }
 
     private func payment(of user: String) -> String { TestGateway.document(["user_id": "\"\(user)\""]) }
@@ -24,6 +22,9 @@ import Testing
             let batch = try await gateway.postBatch(["d", "a", ""].map(payment).joined(separator: "\n"))
             let owners = try batch.problem("wrong-shard")["payment_shards"] as? [Int]
             #expect(owners == [0, 1, 0])
+            #expect(try await gateway.get("/transactions").objects("transactions").count == 2)
+            let dryRun = try await gateway.administer("POST", "/transactions?dry_run=true", payment(of: "a"))
+            #expect(dryRun.status == 421)
         }
     }
 
@@ -39,8 +40,7 @@ import Testing
                 let answer = try await gateway.request("POST", "/users/\(user)/erasure", headers: headers)
                 #expect(answer.status == status)
             }
-            let calls = gateway.backend.memoryPrivacy.calls.withLock { $0 }
-            #expect(calls == ["erase a", "erase d"])
+            #expect(try await gateway.node.coordinator.control(.linearizable).privacy.erasures.count == 2)
         }
     }
 }

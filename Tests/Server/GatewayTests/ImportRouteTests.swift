@@ -20,24 +20,24 @@ struct ImportRouteTests {
 
     @Test("Labels keep their places among the payments, whichever field comes first")
     func order() async throws {
-        try await TestGateway.run { gateway in
+        try await TestGateway.run(on: .own) { gateway in
             let labels = [
                 #"{"label":"fraud",\#(Self.id),"labelled_at":\#(Self.time)}"#,
                 #"{\#(Self.id), "labelled_at":\#(Self.time), "label":"legitimate"}"#,
             ]
             let response = try await post(gateway, [labels[0], Self.payment, Self.payment, labels[1], Self.payment])
             #expect(response.status == 200)
-            guard case .importBatch(let payments, let taken) = gateway.backend.calls.first else {
-                Issue.record("nothing came")
-                return
-            }
-            #expect(payments.count == 3 && taken.map(\.after) == [0, 2])
+            // The first label comes before its payment.
+            let receipt = try response.json()
+            #expect(["payments", "duplicates", "labels"].map { receipt[$0] as? Int } == [1, 2, 1])
+            let stored = try await gateway.get("/transactions/txn_01M81SQC8H8X8K5QQMCF2Z6QTR")
+            #expect(try stored.object("label")["label"] as? String == "legitimate")
         }
     }
 
     @Test("A search for matches names the line and the field of each fault")
     func matches() async throws {
-        try await TestGateway.run { gateway in
+        try await TestGateway.run(on: .untouched) { gateway in
             let (path, id) = ("/import/matches", #""txn_01M81SQC8H8X8K5QQMCF2Z6QTR""#)
             let least = #""transaction_ids":[\#(id)],"occurred_at":\#(Self.time)"#
             let full = #"{\#(least),"reference":7,"user_id":"ada","amount":1.5,"currency":"EUR","kind":"refund"}"#
@@ -61,7 +61,7 @@ struct ImportRouteTests {
 
     @Test("A line without its id or its time refuses all lines, and so do too many")
     func refusals() async throws {
-        try await TestGateway.run { gateway in
+        try await TestGateway.run(on: .untouched) { gateway in
             for (line, field) in [
                 (#"{\#(Self.id),\#(Self.content)}"#, "occurred_at"),
                 (#"{\#(Self.content),"occurred_at":\#(Self.time)}"#, "transaction_id"),
@@ -73,7 +73,6 @@ struct ImportRouteTests {
             }
             let many = [String](repeating: Self.payment, count: ProposedImport.maximumRows + 1)
             #expect(try await post(gateway, many).status == 413)
-            #expect(gateway.backend.calls.isEmpty)
         }
     }
 }

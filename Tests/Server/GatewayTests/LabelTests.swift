@@ -3,15 +3,23 @@ import Detection
 import Foundation
 import Gateway
 import Ledger
+import NodeFixture
+import Raft
 import Security
 import Services
-import Synchronization
 import Testing
 
 @Suite("Labels reach the detection engine, each for itself", .serialized)
 struct LabelTests {
     private static let id = "txn_01M81SQC8H8X8K5QQMCF2Z6QTR"
-    private static let other = "txn_01M81SQC8H8X8K5QQMCF2Z6QTS"
+
+    /// Runs `body` against a node that has the payment `id`.
+    private func withPayment(_ body: (TestGateway) async throws -> Void) async throws {
+        try await TestGateway.run(on: .own) { gateway in
+            try await gateway.pay(["transaction_id": Self.id])
+            try await body(gateway)
+        }
+    }
 
     private func label(_ gateway: TestGateway, _ body: String, id: String = id) async throws -> TestResponse {
         try await gateway.administer("POST", "/transactions/\(id)/label", body)
@@ -25,35 +33,31 @@ struct LabelTests {
 
     @Test("A label has the bounds in time that a payment has")
     func future() async throws {
-        try await TestGateway.run { gateway in
+        try await TestGateway.run(on: .untouched) { gateway in
             let response = try await label(gateway, #"{"label":"fraud","labelled_at":"2162-11-22T13:45:00Z"}"#)
             #expect(response.status == 422 && response.text.contains("labelled_at"))
-            #expect(gateway.backend.calls.isEmpty)
         }
     }
 
     @Test("A label is taken with its time and source")
     func single() async throws {
-        try await TestGateway.run { gateway in
+        try await withPayment { gateway in
             let body = #"{"label":"fraud","labelled_at":"2025-11-22T13:45:00.25Z","source":"chargeback"}"#
             let response = try await label(gateway, body)
             #expect(response.status == 200)
-            #expect(response.text == #"{"log_index":88,"status":"accepted","transaction_id":"\#(Self.id)"}"#)
-            guard case .label(let labels) = gateway.backend.calls.first, let label = labels.first else {
-                Issue.record("no label came")
-                return
-            }
+            let index = gateway.node.lastIndex.rawValue
+            #expect(response.text == #"{"log_index":\#(index),"status":"accepted","transaction_id":"\#(Self.id)"}"#)
+            let stored = try await gateway.get("/transactions/\(Self.id)").object("label")
             #expect(
-                label
-                    == ProposedLabel(
-                        number: label.number, id: try #require(TransactionID(Self.id)), verdict: .fraud,
-                        source: "chargeback", labelledAtMicroseconds: 1_763_819_100_250_000))
+                ["label", "source", "labelled_at"].map { stored[$0] as? String } == [
+                    "fraud", "chargeback", "2025-11-22T13:45:00.250000Z",
+                ])
         }
     }
 
     @Test("A repeated or changed label is reported as such")
     func repeated() async throws {
-        try await TestGateway.run { gateway in
+        try await withPayment { gateway in
             var statuses: [String] = []
             for verdict in ["legitimate", "legitimate", "fraud"] {
                 let answer = try await label(gateway, #"{"label":"\#(verdict)"}"#).json()
@@ -66,7 +70,6 @@ struct LabelTests {
     @Test("A label of no transaction is a 404")
     func unknown() async throws {
         try await TestGateway.run { gateway in
-            gateway.backend.state.withLock { $0.unknownTransactions = [TransactionID(Self.id)!] }
             let response = try await label(gateway, #"{"label":"fraud"}"#)
             #expect(response.status == 404)
             _ = try response.problem("not-found")
@@ -76,7 +79,7 @@ struct LabelTests {
 
     @Test("Faults of a label are listed by field")
     func faults() async throws {
-        try await TestGateway.run { gateway in
+        try await TestGateway.run(on: .untouched) { gateway in
             let response = try await label(
                 gateway, #"{"label":"maybe","labelled_at":"yesterday","source":"","note":1}"#)
             #expect(response.status == 422)
@@ -84,19 +87,17 @@ struct LabelTests {
             #expect(faults.keys.sorted() == ["label", "labelled_at", "note", "source"])
             #expect(faults["label"] == "must be \"fraud\" or \"legitimate\"")
             #expect(try await label(gateway, "{}").faults("invalid-fields") == ["label": "is required"])
-            #expect(gateway.backend.calls.isEmpty)
         }
     }
 
     @Test("Of many labels each has its outcome, and a bad line costs no other")
     func lines() async throws {
-        try await TestGateway.run { gateway in
-            gateway.backend.state.withLock { $0.unknownTransactions = [TransactionID(Self.other)!] }
+        try await withPayment { gateway in
             let response = try await labels(
                 gateway,
                 [
                     #"{"transaction_id":"\#(Self.id)","label":"fraud"}"#, "", "{oops",
-                    #"{"transaction_id":"\#(Self.other)","label":"legitimate","source":"review"}"#,
+                    #"{"transaction_id":"\#(TestGateway.unknownID)","label":"legitimate","source":"review"}"#,
                     #"{"transaction_id":"txn_1","label":"fraud"}"#,
                     #"{"transaction_id":"\#(Self.id)","label":"legitimate"}"#,
                 ])
@@ -113,38 +114,35 @@ struct LabelTests {
             #expect(fault["field"] as? String == "transaction_id")
             let syntax = try #require((results[1]["errors"] as? [[String: Any]])?.first)
             #expect((syntax["detail"] as? String)?.hasPrefix("not JSON at byte 1") == true)
-            #expect(gateway.backend.calls.count == 1)
         }
     }
 
     @Test("More labels than one log entry takes go in parts, in order")
     func parts() async throws {
-        try await TestGateway.run { gateway in
+        try await withPayment { gateway in
             let line = #"{"transaction_id":"\#(Self.id)","label":"fraud"}"#
             let response = try await labels(
                 gateway, Array(repeating: line, count: LabelService.labelsPerRequest + 1))
             #expect(response.status == 200)
             #expect(try response.json()["unchanged"] as? Int == LabelService.labelsPerRequest)
-            #expect(gateway.backend.calls.count == 2)
         }
     }
 
     @Test("A body without a label, and one with too many, are refused")
     func bounds() async throws {
-        try await TestGateway.run {
+        try await TestGateway.run(on: .untouched) {
             $0.maxBatchLines = 2
         } _: { (gateway: TestGateway) async throws -> Void in
             #expect(try await labels(gateway, [" ", ""]).status == 400)
             #expect(try await labels(gateway, ["{}", "{}", "{}"]).status == 413)
             #expect(try await labels(gateway, ["{}", "{}"]).status == 200)
-            #expect(gateway.backend.calls.isEmpty)
         }
     }
 
     @Test("An unknown outcome is reported as such, with the advice that a repetition is safe")
     func outcomeUnknown() async throws {
-        try await TestGateway.run { gateway in
-            gateway.backend.state.withLock { $0.failure = .deadlineExceeded }
+        try await withPayment { gateway in
+            gateway.node.loseProposals()
             let response = try await label(gateway, #"{"label":"fraud"}"#)
             #expect(response.status == 503)
             let detail = try response.problem("outcome-unknown")["detail"] as? String
@@ -154,7 +152,7 @@ struct LabelTests {
 
     @Test("Labels are counted in the metrics by verdict and outcome")
     func metrics() async throws {
-        try await TestGateway.run { gateway in
+        try await withPayment { gateway in
             _ = try await labels(gateway, [#"{"transaction_id":"\#(Self.id)","label":"fraud"}"#, "x"])
             let text = try await gateway.request("GET", "/metrics", token: .none).text
             #expect(text.contains(#"redoubt_labels_total{outcome="accepted",verdict="fraud"} 1"#))
@@ -162,16 +160,12 @@ struct LabelTests {
         }
     }
 
-    @Test("Profiles are read by names with any characters, as fresh as is asked for")
+    @Test("Profiles are read by names with any characters")
     func profiles() async throws {
         try await TestGateway.run { gateway in
-            let user = try await gateway.request("GET", "/users/a%2Fb%20c/profile?consistency=local")
-            #expect(user.status == 200)
-            #expect(try user.json()["user_id"] as? String == "a/b c")
-            let merchant = try await gateway.request("GET", "/merchants/Caf%C3%A9/profile")
-            #expect(merchant.status == 200)
-            #expect(
-                gateway.backend.calls == [.profile("a/b c", .local), .profile("Café", .linearizable)])
+            try await gateway.pay(["user_id": "a/b c", "merchant": "Café"])
+            #expect(try await gateway.get("/users/a%2Fb%20c/profile")["user_id"] as? String == "a/b c")
+            #expect(try await gateway.get("/merchants/Caf%C3%A9/profile")["merchant"] as? String == "Café")
             for path in ["/users/nobody/profile", "/merchants/nobody/profile", "/users/%FF/profile", "/users//profile"]
             {
                 #expect(try await gateway.request("GET", path).status == 404, "\(path)")

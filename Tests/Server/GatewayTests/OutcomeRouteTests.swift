@@ -16,8 +16,9 @@ import Testing
         ] as [(String, String?)])
     func `has details in the form that a payment has`(members: String, wrong: String?) async throws {
         try await TestGateway.run { gateway in
+            let id = try await gateway.pay()
             let response = try await gateway.administer(
-                "POST", "/transactions/\(Self.id)/outcome", #"{"outcome":"declined",\#(members)}"#)
+                "POST", "/transactions/\(id)/outcome", #"{"outcome":"declined",\#(members)}"#)
             #expect(response.status == (wrong == nil ? 200 : 422))
             #expect(response.text.contains("\"\(wrong ?? "accepted")\""))
         }
@@ -28,13 +29,14 @@ import Testing
         let isAllowed = role != .ingest && source == "review:tester"
         let label = #""label":"fraud","source":"\#(source)""#
         try await TestGateway.run { gateway in
+            let id = try await gateway.pay()
             let single = try await gateway.request(
-                "POST", "/transactions/\(Self.id)/label", headers: ["Content-Type: application/json"],
+                "POST", "/transactions/\(id)/label", headers: ["Content-Type: application/json"],
                 body: Array("{\(label)}".utf8), token: .roles([role]))
             #expect(single.status == (isAllowed ? 200 : 422))
             let batch = try await gateway.request(
                 "POST", "/labels", headers: ["Content-Type: application/x-ndjson"],
-                body: Array(#"{"transaction_id":"\#(Self.id)",\#(label)}"#.utf8), token: .roles([role]))
+                body: Array(#"{"transaction_id":"\#(id)",\#(label)}"#.utf8), token: .roles([role]))
             #expect(batch.status == 200 && batch.text.contains("own verdict") != isAllowed)
         }
     }

@@ -2,7 +2,9 @@ import API
 import Coordinator
 import Foundation
 import Ledger
+import NodeFixture
 import Raft
+import Security
 import Services
 import Synchronization
 import Testing
@@ -66,6 +68,18 @@ struct PipelineRouteTests {
         }
     }
 
+    @Test("No counter is exact while reading has a problem")
+    func counters() async throws {
+        try await TestGateway.run(on: .own) { gateway in
+            try await gateway.send("PUT", "/rules", #"{"rules":"{counters: {c: {by: user, within: 1d}}, rules: []}"}"#)
+            for hasProblem in [false, true] {
+                gateway.backend.state.withLock { $0.mayLackStreamedPayments = hasProblem }
+                let counters = try await gateway.get("/counters").objects("counters")
+                #expect(Set(counters.map { $0["exact"] as? Bool }) == [!hasProblem])
+            }
+        }
+    }
+
     @Test("The node is paused and resumed; without Kafka that is a 404")
     func pause() async throws {
         try await TestGateway.run { (gateway: TestGateway) async throws -> Void in
@@ -99,28 +113,29 @@ struct PipelineRouteTests {
 
     @Test("An operator sets where the ledger continues, or has it forget a partition")
     func reset() async throws {
-        try await TestGateway.run { (gateway: TestGateway) async throws -> Void in
+        try await TestGateway.run(on: .own) { (gateway: TestGateway) async throws -> Void in
             let front = #"{"topic":"transactions","partition":3"#
             let first = try await gateway.administer("POST", "/pipeline/reset", front + #","next_offset":5}"#)
             #expect(
                 first.text
                     == #"{"changed":true,"log_index":31,"partition":3,"previous":null,"topic":"transactions"}"#)
             gateway.backend.state.withLock { $0.previousPosition = .init(clusterID: "c", nextOffset: 17) }
-            let bodies = [
-                #","next_offset":9223372036854775807,"cluster_id":"d","forget":false}"#, #","forget":true}"#,
-                #","forget":true,"next_offset":null,"cluster_id":null}"#,
-            ]
-            for body in bodies {
-                let response = try await gateway.administer("POST", "/pipeline/reset", front + body)
-                #expect(response.text.contains(#""previous":{"cluster_id":"c","next_offset":17}"#), "\(body)")
-            }
+            let last = #","next_offset":9223372036854775807,"cluster_id":"d","forget":false}"#
+            let previous = #""previous":{"cluster_id":"c","next_offset":17}"#
+            #expect(try await gateway.administer("POST", "/pipeline/reset", front + last).text.contains(previous))
             #expect(
                 gateway.backend.calls == [
                     .reset(Self.partition, clusterID: nil, nextOffset: 5),
                     .reset(Self.partition, clusterID: "d", nextOffset: .max),
-                    .changeStream(StreamChange(partition: Self.partition, position: nil)),
-                    .changeStream(StreamChange(partition: Self.partition, position: nil)),
                 ])
+            let kafka = gateway.node.coordinator.kafka
+            for body in [#","forget":true}"#, #","forget":true,"next_offset":null,"cluster_id":null}"#] {
+                let position = StreamPosition(clusterID: "c", nextOffset: 17)
+                _ = try await kafka.changeStream(
+                    StreamChange(partition: Self.partition, position: position), author: "ada")
+                #expect(try await gateway.administer("POST", "/pipeline/reset", front + body).text.contains(previous))
+                #expect(try await kafka.streamOffsets(consistency: .linearizable).isEmpty)
+            }
         }
     }
 
@@ -138,11 +153,10 @@ struct PipelineRouteTests {
             (#"{"topic":"t","partition":0,"next_offset":0,"offset":1}"#, ["offset"]),
         ])
     func badResets(body: String, fields: [String]) async throws {
-        try await TestGateway.run { (gateway: TestGateway) async throws -> Void in
+        try await TestGateway.run(on: .untouched) { (gateway: TestGateway) async throws -> Void in
             let response = try await gateway.administer("POST", "/pipeline/reset", body)
-            #expect(response.status == 422)
+            #expect(response.status == 422 && gateway.backend.calls.isEmpty)
             #expect(try response.faults("invalid-fields").keys.sorted() == fields)
-            #expect(gateway.backend.calls.isEmpty)
         }
     }
 
@@ -152,29 +166,35 @@ struct PipelineRouteTests {
         let transaction = Transaction(
             userID: "u", amount: try #require(Amount(minorUnits: 4250, currency: euro)), merchant: "Café",
             location: "Berlin, DE", occurredAtMicroseconds: 1_763_819_100_000_000)
-        let contents: [DeadLetterView.Content] = [
-            .raw(DeadLetterContent(key: Array("k\"".utf8), value: Array("{\n".utf8))),
-            .raw(DeadLetterContent(key: [0xFF], value: [0xFF, 0xFE])),
-            .raw(DeadLetterContent(key: nil, value: nil)),
-            .transaction(AlertRouteTests.id, transaction),
+        let id = TransactionID(rawValue: 1)
+        let contents = [
+            DeadLetterContent(key: Array("k\"".utf8), value: Array("{\n".utf8)),
+            DeadLetterContent(key: [0xFF], value: [0xFF, 0xFE]), DeadLetterContent(key: nil, value: nil),
         ]
-        let letters = contents.enumerated().map { place, content in
-            DeadLetterView(
-                position: EntryPosition(index: LogIndex(7), ordinal: UInt32(place)), partition: Self.partition,
-                createdAtMicroseconds: 1_763_819_100_250_000,
-                letter: DeadLetter(
-                    offset: 40 + Int64(place), reason: "malformed", detail: "not JSON", content: []), content: content)
-        }
-        try await TestGateway.run { (gateway: TestGateway) async throws -> Void in
-            gateway.backend.state.withLock { $0.deadLetters = Page(letters, next: letters.last?.position) }
-            let json = try await gateway.request("GET", "/pipeline/dead-letters?after=4%2E1&limit=4").json()
-            #expect(json["next_position"] as? String == "7.3")
+        try await TestGateway.run(on: .own) { (gateway: TestGateway) async throws -> Void in
+            let node = gateway.node
+            let letters = zip(40..., contents).map { offset, content in
+                DeadLetter(
+                    offset: offset, reason: "malformed", detail: "not JSON",
+                    content: content.seal(at: offset, of: Self.partition, node.sealer))
+            }
+            // The id belongs to another payment, so the ledger makes the fourth letter.
+            try await gateway.pay(["transaction_id": "\(id)"])
+            let range = StreamRange(
+                partition: Self.partition, clusterID: "c", expectedOffset: 40, firstOffset: 40, lastOffset: 43)
+            let origin = StreamOrigin(range: range, offsets: [43], deadLetters: letters)
+            let record = node.record(SubmittedTransaction(transaction: transaction, id: id))
+            _ = try await node.submit(ProposedGroup(stream: origin, records: [record], mayBeKnown: true))
+            try await node.settle()
+            let index = node.lastIndex.rawValue
+            let json = try await gateway.get("/pipeline/dead-letters")
+            #expect(json["next_position"] is NSNull)
             let written = try #require(json["letters"] as? [[String: Any]])
             #expect(
                 written.first?.keys.sorted() == [
                     "content", "created_at", "detail", "offset", "partition", "position", "reason", "topic",
                 ])
-            #expect(written.first?["position"] as? String == "7.0")
+            #expect(written.first?["position"] as? String == "\(index).0")
             #expect(written.first?["offset"] as? Int == 40)
             let shown = written.compactMap { $0["content"] as? [String: Any] }
             try #require(shown.count == 4)
@@ -188,17 +208,13 @@ struct PipelineRouteTests {
             #expect(shown[2]["value"] is NSNull)
             #expect(shown[2].keys.sorted() == ["cut", "key", "value", "value_bytes"])
             let payment = try #require(shown[3]["transaction"] as? [String: Any])
-            #expect(payment["transaction_id"] as? String == "\(AlertRouteTests.id)")
+            #expect(payment["transaction_id"] as? String == "\(id)")
             #expect(payment["amount"] as? String == "42.50")
             #expect(payment["decision"] == nil)
 
-            gateway.backend.state.withLock { $0.deadLetters = Page(letters, next: nil) }
-            #expect(try await gateway.request("GET", "/pipeline/dead-letters").json()["next_position"] is NSNull)
-            #expect(
-                gateway.backend.calls == [
-                    .deadLetters(after: EntryPosition(index: LogIndex(4), ordinal: 1), limit: 4),
-                    .deadLetters(after: .start, limit: 20),
-                ])
+            let page = try await gateway.get("/pipeline/dead-letters?after=\(index)%2E0&limit=2")
+            #expect(try page.objects("letters").map { $0["offset"] as? Int } == [41, 42])
+            #expect(page["next_position"] as? String == "\(index).2")
             for (query, field) in [("after=x", "after"), ("limit=101", "limit"), ("limit=0", "limit"), ("x=1", "x")] {
                 let response = try await gateway.request("GET", "/pipeline/dead-letters?\(query)")
                 #expect(response.status == 422)

@@ -1,110 +1,90 @@
 import API
+import Basics
 import Coordinator
 import Detection
 import Foundation
 import Ledger
 import LedgerStore
+import ModelFixture
+import NodeFixture
 import Raft
 import Services
-import Synchronization
+import TestSupport
 import Testing
 
 @Suite("Reads are answered as the API promises", .serialized)
 struct ReadTests {
-    private static let id = TransactionID("txn_01M81SQC8H8X8K5QQMCF2Z6QTR")!
+    private static let id = TestGateway.unknownID
 
-    private static func view(
-        scores: StoredScores = StoredScores(models: .none, scores: .none), label: StoredLabel? = nil
-    ) throws -> TransactionView {
-        let euro = try #require(Currency("EUR"))
-        return TransactionView(
-            id: id,
-            transaction: Transaction(
-                userID: "u \"1\"\n", amount: try #require(Amount(minorUnits: 4250, currency: euro)), merchant: "Café",
-                location: "Berlin, DE", ip: "::1", occurredAtMicroseconds: 1_763_819_100_250_000),
-            acceptedAtMicroseconds: 1_763_819_101_000_000, logIndex: 9,
-            decision: ScoredDecision(decision: .block, score: 0.75, reasons: Array("[]".utf8)),
-            scores: scores, label: label)
-    }
-
-    @Test(
-        "Reads see what was acknowledged anywhere before, unless a client asks for this node's state",
-        arguments: [
-            "/rules", "/rules/history", "/lists", "/lists/blocked_devices", "/models", "/alerts/budget", "/webhooks",
-            "/activity",
-        ])
-    func consistency(path: String) async throws {
-        try await TestGateway.run { gateway in
-            func consistency(_ query: String) async throws -> ReadConsistency? {
-                gateway.backend.state.withLock { $0.lastConsistency = nil }
-                #expect(try await gateway.request("GET", path + query, token: .operator).status == 200)
-                return gateway.backend.state.withLock { $0.lastConsistency }
+    @Test("Reads see what was acknowledged anywhere before, unless a client asks for this node's state")
+    func consistency() async throws {
+        try await TestGateway.run(on: .own) { gateway in
+            try await gateway.alertOnLargePayments()
+            let id = try await gateway.pay(["amount": "200"])
+            try await gateway.send("PUT", "/lists/blocked", #"{"kind":"device"}"#)
+            try await gateway.node.settle()
+            for path in [
+                "/rules", "/rules/history", "/lists", "/lists/blocked", "/models", "/alerts/budget", "/webhooks",
+                "/activity", "/transactions", "/transactions/\(id)", "/alerts", "/alerts/\(id)", "/alerts/counts",
+                "/alerts/statistics", "/users/u-1001/profile",
+            ] {
+                let before = gateway.node.readsOfLeader
+                _ = try await gateway.get(path + "?consistency=local")
+                #expect(gateway.node.readsOfLeader == before, "\(path)")
+                _ = try await gateway.get(path)
+                #expect(gateway.node.readsOfLeader > before, "\(path)")
+                #expect(try await gateway.request("GET", path + "?consistency=some").status == 422, "\(path)")
             }
-            #expect(try await consistency("") == .linearizable)
-            #expect(try await consistency("?consistency=local") == .local)
-            #expect(try await gateway.request("GET", path + "?consistency=some", token: .operator).status == 422)
             // A scrape must not wait for other nodes.
-            _ = try await gateway.request("GET", "/metrics", token: .none)
-            #expect(gateway.backend.state.withLock { $0.lastConsistency } == .local)
+            let before = gateway.node.readsOfLeader
+            #expect(try await gateway.request("GET", "/metrics", token: .none).text.contains("redoubt_lists 1"))
+            #expect(gateway.node.readsOfLeader == before)
         }
     }
 
     @Test("A stored transaction shows which engine decided, the scores of its parts, and its label")
     func detection() async throws {
-        var scores = RecordScores.none
-        scores.model = .init(rules: 0.5, forest: 0.25, transformer: 0.5, probability: 0.75)
-        scores.shadow = .init(probability: 0.125, decision: .approve)
-        let models = JudgingModels(active: ModelID(rawValue: 17), shadow: ModelID(rawValue: 18))
-        let label = StoredLabel(
-            verdict: .fraud, source: "chargeback", labelledAtMicroseconds: 1_763_819_100_250_000,
-            logIndex: LogIndex(12))
-        let views = [
-            try Self.view(scores: StoredScores(models: models, scores: scores), label: label), try Self.view(),
-        ]
-        try await TestGateway.run { gateway in
-            gateway.backend.state.withLock { $0.transactions[Self.id] = views[0] }
-            let json = try await gateway.request("GET", "/transactions/\(Self.id)").json()
-            #expect(json["engine"] as? String == "hybrid")
-            let written = try #require(json["scores"] as? [String: Any])
-            #expect(
-                written.keys.sorted() == [
-                    "forest", "model", "probability", "rules", "shadow", "shadow_model", "transformer",
-                ])
-            #expect(written["forest"] as? Double == 0.25)
-            let labelled = try #require(json["label"] as? [String: Any])
-            #expect(labelled["label"] as? String == "fraud")
-            #expect(labelled["labelled_at"] as? String == "2025-11-22T13:45:00.250000Z")
-
-            gateway.backend.state.withLock { $0.transactions[Self.id] = views[1] }
-            let alone = try await gateway.request("GET", "/transactions/\(Self.id)").json()
+        try await TestGateway.run(on: .own) { gateway in
+            let alone = try await gateway.get("/transactions/\(try await gateway.pay())")
             #expect(alone["engine"] as? String == "rules")
             #expect(alone["scores"] == nil)
             #expect(alone["label"] == nil)
+
+            let models = try await gateway.activateAndShadowModels()
+            let id = try await gateway.pay()
+            let label = #"{"label":"fraud","labelled_at":"2025-11-22T13:45:00.25Z"}"#
+            try await gateway.send("POST", "/transactions/\(id)/label", label)
+            let json = try await gateway.get("/transactions/\(id)")
+            #expect(json["engine"] as? String == "hybrid")
+            let scores = try json.object("scores")
+            #expect(
+                scores.keys.sorted() == [
+                    "forest", "model", "probability", "rules", "shadow", "shadow_model", "transformer",
+                ])
+            #expect(scores["model"] as? String == models.active && scores["shadow_model"] as? String == models.shadow)
+            #expect(try json.object("label")["label"] as? String == "fraud")
+            #expect(try json.object("label")["labelled_at"] as? String == "2025-11-22T13:45:00.250000Z")
         }
     }
 
     @Test("A stored transaction comes back whole")
     func oneTransaction() async throws {
-        let view = try Self.view()
-        try await TestGateway.run { gateway in
-            gateway.backend.state.withLock { $0.transactions[Self.id] = view }
-            let response = try await gateway.request("GET", "/transactions/\(Self.id)?consistency=local")
-            #expect(response.status == 200)
-            let json = try response.json()
-            #expect(json["transaction_id"] as? String == Self.id.description)
-            #expect(json["user_id"] as? String == "u \"1\"\n")
-            #expect(json["amount"] as? String == "42.50")
-            #expect(json["currency"] as? String == "EUR")
-            #expect(json["merchant"] as? String == "Café")
-            #expect(json["ip"] as? String == "::1")
+        try await TestGateway.run(on: .own) { gateway in
+            try await gateway.alertOnLargePayments()
+            let id = try await gateway.pay([
+                "user_id": #"u \"1\""#, "amount": "4200.5", "merchant": "Café", "ip": "2001:db8::1",
+                "occurred_at": "2025-11-22T13:45:00.25Z",
+            ])
+            let json = try await gateway.get("/transactions/\(id)")
+            let texts = [
+                "transaction_id": id, "user_id": #"u "1""#, "amount": "4200.50", "currency": "EUR", "merchant": "Café",
+                "ip": "2001:db8::1", "occurred_at": "2025-11-22T13:45:00.250000Z", "decision": "block",
+            ]
+            for (name, text) in texts { #expect(json[name] as? String == text, "\(name)") }
             #expect(json["device_id"] == nil)
-            #expect(json["occurred_at"] as? String == "2025-11-22T13:45:00.250000Z")
-            #expect(json["accepted_at"] as? String == "2025-11-22T13:45:01Z")
-            #expect(json["log_index"] as? Int == 9)
-            #expect(json["decision"] as? String == "block")
-            #expect(json["score"] as? Double == 0.75)
-            #expect((json["reasons"] as? [Any])?.isEmpty == true)
-            #expect(gateway.backend.state.withLock { $0.lastConsistency } == .local)
+            #expect((json["accepted_at"] as? String).flatMap(RFC3339.microseconds) != nil)
+            #expect(json["log_index"] as? UInt64 == gateway.node.lastIndex.rawValue)
+            #expect(try json.objects("reasons").first?["code"] as? String == "huge")
         }
     }
 
@@ -119,35 +99,29 @@ struct ReadTests {
         }
     }
 
-    @Test("The parameters of a list reach the node, and a page its reader")
+    @Test("Each parameter of a list narrows it, and a cursor leads to the next page")
     func list() async throws {
-        let view = try Self.view()
-        try await TestGateway.run { gateway in
-            let next = TransactionCursor(occurredAtMicroseconds: 1_763_819_100_250_000, id: Self.id)
-            gateway.backend.state.withLock { $0.page = Page([view, view], next: next) }
-            let response = try await gateway.request(
-                "GET",
-                "/transactions?user_id=u%20%C3%A9&decision=review&from=2026-01-01T00:00:00Z"
-                    + "&to=2026-01-01T02:00:00+01:00&limit=2&merchant_id=m%201&merchant=Caf%C3%A9&device_id=d&ip=::1")
-            #expect(response.status == 200)
-            let query = try #require(gateway.backend.state.withLock { $0.lastQuery })
-            #expect(query.userID == "u é")
-            #expect(query.filter.decision == .review)
-            #expect(query.filter.merchantID == "m 1" && query.filter.merchant == "Café")
-            #expect(query.filter.deviceID == "d" && query.filter.ip == "::1")
-            #expect(query.filter.fromMicroseconds == 1_767_225_600_000_000)
-            #expect(query.filter.toMicroseconds == 1_767_229_200_000_000)
-            #expect(query.limit == 2)
-            #expect(query.after == nil)
-            #expect(query.consistency == .linearizable)
-            #expect((try response.json()["transactions"] as? [Any])?.count == 2)
-
-            let cursor = try #require(try response.json()["next_cursor"] as? String)
-            gateway.backend.state.withLock { $0.page = Page([], next: nil) }
-            let last = try await gateway.request("GET", "/transactions?cursor=\(cursor)")
-            #expect(gateway.backend.state.withLock { $0.lastQuery?.after } == next)
-            #expect(gateway.backend.state.withLock { $0.lastQuery?.limit } == 100)
-            #expect(try last.json()["next_cursor"] is NSNull)
+        try await TestGateway.run(on: .own) { gateway in
+            try await gateway.alertOnLargePayments()
+            let other = try await gateway.pay(["occurred_at": "2026-01-01T01:00:00Z"])
+            let wanted = try await gateway.pay([
+                "user_id": "u é", "amount": "200", "merchant_id": "m 1", "merchant": "Café", "device_id": "d",
+                "ip": "2001:db8::1", "occurred_at": "2026-01-01T00:30:00Z",
+            ])
+            func ids(_ query: String) async throws -> [String] {
+                try await gateway.column("transaction_id", of: "transactions", at: "/transactions?" + query)
+            }
+            for query in [
+                "user_id=u%20%C3%A9", "decision=review", "to=2026-01-01T02:00:00+01:00", "merchant_id=m%201",
+                "merchant=Caf%C3%A9", "device_id=d", "ip=2001:db8::1",
+            ] {
+                #expect(try await ids(query) == [wanted], "\(query)")
+            }
+            #expect(try await ids("from=2026-01-01T00:45:00Z") == [other])
+            #expect(try await ids("limit=1") == [other])
+            let cursor = try #require(try await gateway.get("/transactions?limit=1")["next_cursor"] as? String)
+            #expect(try await ids("cursor=\(cursor)") == [wanted])
+            #expect(try await gateway.get("/transactions?cursor=\(cursor)")["next_cursor"] is NSNull)
         }
     }
 
@@ -212,20 +186,18 @@ struct ReadTests {
 
     @Test("A verification is begun, awaited and read")
     func verification() async throws {
-        try await TestGateway.run { gateway in
+        try await TestGateway.run(on: .own) { gateway in
+            try await gateway.pay()
             let begun = try await gateway.request("POST", "/cluster/verify")
             #expect(begun.status == 202)
-            #expect(try begun.json()["index"] as? Int == 42)
-            #expect(try await gateway.request("GET", "/cluster/digest/41").status == 404)
-            let pending = try await gateway.request("GET", "/cluster/digest/42")
+            let index = try #require(try begun.json()["index"] as? Int)
+            let path = "/cluster/digest/\(index)"
+            try await eventually("the digest") { try await gateway.request("GET", path).status != 202 }
+            let digest = try await gateway.get(path)
+            #expect(["index", "node", "transactions"].map { digest[$0] as? Int } == [index, 1, 1])
+            let pending = try await gateway.request("GET", "/cluster/digest/\(index + 1)")
             #expect(pending.status == 202)
-            #expect(pending.text == #"{"status":"processing","index":42,"working":true}"#)
-            gateway.backend.state.withLock {
-                $0.digest = NodeDigest(node: 1, index: 42, digest: "ab12", transactions: 5)
-            }
-            let known = try await gateway.request("GET", "/cluster/digest/42")
-            #expect(known.status == 200)
-            #expect(known.text == #"{"digest":"ab12","index":42,"node":1,"transactions":5}"#)
+            #expect(pending.text == #"{"status":"processing","index":\#(index + 1),"working":false}"#)
             #expect(try await gateway.request("GET", "/cluster/digest/x").status == 404)
         }
     }

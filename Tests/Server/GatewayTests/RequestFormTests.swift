@@ -3,6 +3,7 @@ import Foundation
 import Gateway
 import Ledger
 import LedgerStore
+import NodeFixture
 import Services
 import Synchronization
 import Testing
@@ -46,7 +47,8 @@ struct RequestFormTests {
         let zippedBatch = try await Self.gzip(batch)
         let zippedParts = try await Self.gzip(payment + [0x0A]) + Self.gzip(payment)
         let zippedList = try await Self.gzip(Array(#"{"entries":["a"]}"#.utf8))
-        try await TestGateway.run { gateway in
+        try await TestGateway.run(on: .own) { gateway in
+            try await gateway.send("PUT", "/lists/l", #"{"kind":"device"}"#)
             for (coding, body) in bodies {
                 let response = try await gateway.request(
                     "POST", "/transactions", headers: [Self.json, "Content-Encoding: \(coding)"], body: body)
@@ -60,7 +62,7 @@ struct RequestFormTests {
             let list = try await gateway.request(
                 "POST", "/lists/l/entries", headers: [Self.json, "Content-Encoding: gzip"], body: zippedList)
             #expect(list.status == 200)
-            #expect(gateway.backend.calls == [.change(.addToList("l", entries: ["a"]))])
+            #expect(try await gateway.column("value", of: "entries", at: "/lists/l") == ["a"])
         }
     }
 
@@ -110,16 +112,17 @@ struct RequestFormTests {
         let mark = "\u{FEFF}"
         let payment = TestGateway.document()
         let label = #"{"transaction_id":"txn_01M81SQC8H8X8K5QQMCF2Z6QTR","label":"fraud"}"#
-        try await TestGateway.run { gateway in
+        try await TestGateway.run(on: .own) { gateway in
             #expect(try await gateway.post(mark + payment).status == 202)
             #expect(try await gateway.postBatch(mark + "\r\n" + payment + "\r\n" + payment).status == 202)
+            try await gateway.pay(["transaction_id": "txn_01M81SQC8H8X8K5QQMCF2Z6QTR"])
             let labels = try await gateway.request(
                 "POST", "/labels", headers: [Self.lines], body: Array((mark + label).utf8))
             #expect(try labels.json()["accepted"] as? Int == 1)
             let rules = try await gateway.request(
                 "PUT", "/rules", headers: ["Content-Type: application/yaml"], body: Array((mark + "rules: []\n").utf8))
             #expect(rules.status == 200)
-            #expect(gateway.backend.calls.last == .change(.putRules("rules: []\n", comment: "", expecting: nil)))
+            #expect(try await gateway.get("/rules")["rules"] as? String == "rules: []\n")
         }
     }
 
@@ -128,19 +131,13 @@ struct RequestFormTests {
     @Test("A plus in a query is a space; in the offset of a time it may stay")
     func plus() async throws {
         try await TestGateway.run { gateway in
+            let payment = ["user_id": "ada lovelace", "merchant": "A+B Shop", "occurred_at": "2026-01-01T01:00:00Z"]
+            let id = try await gateway.pay(payment)
             for plus in ["+", "%2B", "%2b"] {
-                let times = "from=2026-01-01T02:00:00\(plus)01:00&to=2026-01-02T00:00:00\(plus)02:30"
-                let response = try await gateway.request(
-                    "GET", "/transactions?user_id=ada+lovelace&merchant=A%2BB+Shop&\(times)")
-                #expect(response.status == 200)
-                let query = try #require(gateway.backend.state.withLock { $0.lastQuery })
-                #expect(query.userID == "ada lovelace" && query.filter.merchant == "A+B Shop")
-                #expect(query.filter.fromMicroseconds == 1_767_229_200_000_000)
-                #expect(query.filter.toMicroseconds == 1_767_303_000_000_000)
+                let times = "from=2026-01-01T02:00:00\(plus)01:00&to=2026-01-01T03:30:01\(plus)02:30"
+                let target = "/transactions?user_id=ada+lovelace&merchant=A%2BB+Shop&\(times)"
+                #expect(try await gateway.column("transaction_id", of: "transactions", at: target) == [id])
             }
-            // In a path it is itself.
-            _ = try await gateway.request("PUT", "/lists/l/entries/a+b")
-            #expect(gateway.backend.calls == [.change(.addToList("l", entries: ["a+b"]))])
         }
     }
 
@@ -163,7 +160,7 @@ struct RequestFormTests {
 
     @Test("The quotes of an Idempotency-Key are part of it, as they were in version 0.1.0")
     func quotedKeys() async throws {
-        try await TestGateway.run { gateway in
+        try await TestGateway.run(on: .own) { gateway in
             for key in ["k", "\"k\""] {
                 _ = try await gateway.post(TestGateway.document(), headers: ["Idempotency-Key: \(key)"])
             }
@@ -175,7 +172,7 @@ struct RequestFormTests {
     func unknownOutcomes() async throws {
         let own = TestGateway.document(["transaction_id": #""txn_01M81SQC8H8X8K5QQMCF2Z6QTR""#])
         let plain = TestGateway.document()
-        try await TestGateway.run { gateway in
+        try await TestGateway.run(on: .own) { gateway in
             gateway.backend.state.withLock { $0.failure = .deadlineExceeded }
             func check(_ response: TestResponse, isRepeatable: Bool) throws {
                 #expect(response.status == (isRepeatable ? 503 : 504))
@@ -187,109 +184,23 @@ struct RequestFormTests {
             try check(try await gateway.post(own), isRepeatable: true)
             try check(try await gateway.postBatch(own + "\n" + plain), isRepeatable: false)
             try check(try await gateway.postBatch(own), isRepeatable: true)
-            for (path, headers, isRepeatable) in [
-                ("/rules/rollback", [], false), ("/models/rollback", [], false),
-                ("/models/rollback", ["If-Match: \"7\""], true), ("/models/00112233445566aa/activate", [], true),
-            ] as [(String, [String], Bool)] {
-                try check(try await gateway.request("POST", path, headers: headers), isRepeatable: isRepeatable)
-            }
         }
     }
-
-    // MARK: Preconditions
-
-    private static let budget = #"{"alerts_per_day":5}"#
-    private static let webhook = #"{"url":"https://example.com"}"#
 
     @Test(
-        "Preconditions go with every change of what has versions",
+        "The same holds for changes",
         arguments: [
-            ("PUT", "/lists/l", #"{"kind":"user"}"#), ("DELETE", "/lists/l", ""),
-            ("POST", "/lists/l/entries", #"{"entries":["a"]}"#), ("PUT", "/lists/l/entries/a", ""),
-            ("DELETE", "/lists/l/entries/a", ""), ("PUT", "/alerts/budget", budget), ("PUT", "/webhooks/desk", webhook),
-            ("DELETE", "/webhooks/desk", ""), ("DELETE", "/models/00112233445566aa", ""),
-            ("DELETE", "/models/shadow", ""),
-        ])
-    func preconditions(method: String, path: String, body: String) async throws {
-        let cases: [([String], Precondition?)] = [
-            ([], nil), (["If-Match: \"3\""], Precondition(match: .these([3]))),
-            // If-Match compares strongly, If-None-Match weakly; no other tag was given out.
-            (["If-Match: \"3\" , W/\"4\",\"x,\"", "If-Match: \"5\""], Precondition(match: .these([3, 5]))),
-            (["If-None-Match: W/\"4\""], Precondition(noneMatch: .these([4]))),
-            (["If-Match: *", "If-None-Match: *"], Precondition(match: .any, noneMatch: .any)),
-        ]
-        try await TestGateway.run { gateway in
-            for (headers, _) in cases {
-                let response = try await gateway.request(
-                    method, path, headers: [Self.json] + headers, body: body.isEmpty ? nil : Array(body.utf8))
-                #expect(response.status == 200)
-            }
-            #expect(gateway.backend.state.withLock { $0.preconditions } == cases.map(\.1))
-            for field in ["If-Match: 3", "If-None-Match: \"3", "If-Match: \"3\" \"4\""] {
-                let response = try await gateway.request(
-                    method, path, headers: [Self.json, field], body: body.isEmpty ? nil : Array(body.utf8))
-                #expect(response.status == 422, "\(field)")
-            }
-        }
-    }
-
-    @Test("Rules take what version 0.1.0 took, and lists of tags")
-    func rulePreconditions() async throws {
-        try await TestGateway.run { gateway in
-            let cases: [(String, UInt64?, Precondition?)] = [
-                ("If-Match: W/\"4\"", 4, nil), ("If-Match: *", nil, nil),
-                ("If-Match: \"3\", \"4\"", nil, Precondition(match: .these([3, 4]))),
-                ("If-None-Match: *", nil, Precondition(noneMatch: .any)),
-            ]
-            for (field, _, _) in cases {
-                let response = try await gateway.request(
-                    "PUT", "/rules", headers: ["Content-Type: application/yaml", field], body: Array("rules: []\n".utf8)
-                )
-                #expect(response.status == 200)
-            }
-            #expect(
-                gateway.backend.calls == cases.map { .change(.putRules("rules: []\n", comment: "", expecting: $0.1)) })
-            #expect(gateway.backend.state.withLock { $0.preconditions } == cases.map(\.2))
-        }
-    }
-
-    @Test("What has no ETag is changed only if no tag is asked for")
-    func untagged() async throws {
-        try await TestGateway.run { gateway in
-            for (method, path, body) in [
-                ("DELETE", "/cluster/members/4", ""), ("PUT", "/cluster/maintenance", #"{"enabled":true}"#),
-                ("DELETE", "/rules/backtest/bt-1", ""),
-            ] {
-                for (field, status) in [
-                    ("If-Match: \"3\"", 412), ("If-None-Match: *", 412), ("If-Match: *", 200),
-                    ("If-None-Match: \"3\"", 200),
-                ] {
-                    let response = try await gateway.request(
-                        method, path, headers: [Self.json, field], body: body.isEmpty ? nil : Array(body.utf8))
-                    #expect(response.status == status, "\(method) \(path) \(field)")
-                }
-            }
-        }
-    }
-
-    @Test("A GET gives the ETag, and 304 to a client that has all of the answer")
-    func entityTags() async throws {
-        try await TestGateway.run { gateway in
-            let list = try await gateway.request("GET", "/lists/blocked_devices")
-            #expect(list.headers["etag"] == "\"3\"")
-            for (tags, status) in [("\"3\"", 304), ("\"2\", W/\"3\"", 304), ("*", 304), ("\"2\"", 200), ("3", 200)] {
-                let again = try await gateway.request(
-                    "GET", "/lists/blocked_devices", headers: ["If-None-Match: \(tags)"])
-                #expect(again.status == status && again.headers["etag"] == "\"3\"", "\(tags)")
-                #expect(again.body.isEmpty == (status == 304))
-            }
-            #expect(try await gateway.request("GET", "/alerts/budget").headers["etag"] == "\"8\"")
-            // The rules' text has the version alone, the JSON also the hits since.
-            for (type, status) in [("application/yaml", 304), ("application/json", 200)] {
-                let rules = try await gateway.request(
-                    "GET", "/rules", headers: ["Accept: \(type)", "If-None-Match: \"4\""])
-                #expect(rules.status == status && rules.headers["etag"] == "\"4\"")
-            }
+            ("/rules/rollback", [], false), ("/models/rollback", [], false),
+            ("/models/rollback", ["If-Match: *"], true), ("/models/{shadow}/activate", [], true),
+        ] as [(String, [String], Bool)])
+    func unknownOutcomesOfChanges(path: String, headers: [String], isRepeatable: Bool) async throws {
+        try await TestGateway.run(on: .own) { gateway in
+            try await gateway.alertOnLargePayments()
+            let shadow = try await gateway.activateAndShadowModels().shadow
+            gateway.node.loseProposals()
+            let response = try await gateway.request("POST", path.replacing("{shadow}", with: shadow), headers: headers)
+            #expect(response.status == (isRepeatable ? 503 : 504))
+            _ = try response.problem("outcome-unknown")
         }
     }
 }

@@ -100,7 +100,7 @@ struct RoleTests {
 
     @Test("Roles reach their own routes and get a 403 at the others", arguments: AccessRole.allCases)
     func roles(role: AccessRole) async throws {
-        try await TestGateway.run { gateway in
+        try await TestGateway.run(on: .own) { gateway in
             let token = try await gateway.material.token([role])
             let cookie = ["cookie": "theme=dark; redoubt=\(token)", "redoubt-console": "1"]
             for route in Gateway.routes {
@@ -128,7 +128,7 @@ struct RoleTests {
 
     @Test("A request from another origin, which has the cookie and not the console's header, changes nothing")
     func otherOrigin() async throws {
-        try await TestGateway.run { gateway in
+        try await TestGateway.run(on: .untouched) { gateway in
             let cookie = "redoubt=\(try await gateway.material.token([.operator]))"
             for route in Gateway.routes where !route.hasPrefix("GET ") {
                 for fields in [["cookie": cookie], ["cookie": cookie, "redoubt-console": "0"]] {
@@ -137,8 +137,7 @@ struct RoleTests {
                     #expect(response.problemType == "urn:redoubt:problem:foreign-request", "\(route)")
                 }
             }
-            #expect(gateway.backend.calls.isEmpty)
-            #expect(gateway.backend.submissions.isEmpty)
+            #expect(gateway.backend.calls.isEmpty && gateway.backend.submissions.isEmpty)
         }
     }
 

@@ -2,14 +2,16 @@ import API
 import Coordinator
 import Detection
 import Foundation
+import NodeFixture
+import Postgres
 import Security
 import Services
-import Synchronization
+import TestSupport
 import Testing
 
 @Suite("Rules are read, changed and tried over HTTPS", .serialized)
 struct RuleRouteTests {
-    private static let rules = "version: 1\n"
+    private static let rules = "rules: [{id: any, when: amount > 1, points: 0.1}]\n"
 
     private func put(
         _ gateway: TestGateway, _ body: String, type: String = "application/yaml", query: String = "",
@@ -19,25 +21,36 @@ struct RuleRouteTests {
             "PUT", "/rules" + query, headers: ["Content-Type: \(type)"] + headers, body: Array(body.utf8))
     }
 
-    @Test("The active rules are shown with their text, version and hits")
-    func get() async throws {
-        try await TestGateway.run { gateway in
+    @Test("Rules are put as YAML or within JSON, and shown with their text, version, comment, author and hits")
+    func putAndGet() async throws {
+        try await TestGateway.run(on: .own) { gateway in
+            let wrapped = try await put(
+                gateway, #"{"rules":"rules: []\n","comment":"more"}"#, type: "application/json",
+                headers: ["If-Match: *"])
+            let first = try #require(wrapped.headers["etag"])
+            #expect(try await gateway.get("/rules")["comment"] as? String == "more")
+            let plain = try await put(gateway, Self.rules, query: "?comment=a%20word", headers: ["If-Match: \(first)"])
+            let version = try #require(try plain.json()["version"] as? Int)
+            #expect(plain.headers["etag"] == "\"\(version)\"")
+            try await gateway.pay()
+
             let response = try await gateway.request("GET", "/rules")
-            #expect(response.status == 200)
-            #expect(response.headers["etag"] == "\"4\"")
+            #expect(response.headers["etag"] == plain.headers["etag"])
             let answer = try response.json()
-            #expect(answer["version"] as? Int == 4)
-            #expect(answer["rules"] as? String == RuleProgram.standardText)
-            #expect(answer["author"] as? String == "ann")
-            #expect(answer["created_at"] as? String == "2025-11-22T13:45:00.250000Z")
-            let hits = try #require(answer["hits"] as? [[String: Any]])
-            #expect(hits.map { $0["shadow"] as? Bool } == [false, true])
+            #expect(answer["version"] as? Int == version)
+            #expect(["rules", "comment", "author"].map { answer[$0] as? String } == [Self.rules, "a word", "tester"])
+            #expect(try answer.objects("hits").map { $0["hits"] as? Int } == [1])
+
+            // Another operator has changed them meanwhile.
+            let late = try await put(gateway, "rules: []\n", headers: ["If-Match: \(first)"])
+            #expect(late.status == 409)
+            _ = try late.problem("rules-changed")
         }
     }
 
     @Test("A client that asks for YAML gets the text alone")
     func yaml() async throws {
-        try await TestGateway.run { gateway in
+        try await TestGateway.run(on: .untouched) { gateway in
             let response = try await gateway.request("GET", "/rules", headers: ["Accept: application/yaml"])
             #expect(response.headers["content-type"] == "application/yaml")
             #expect(response.text == RuleProgram.standardText)
@@ -46,8 +59,8 @@ struct RuleRouteTests {
 
     @Test("A version that is not there is a 404, and one that is no number a 422")
     func versions() async throws {
-        try await TestGateway.run { gateway in
-            #expect(try await gateway.request("GET", "/rules?version=4").status == 200)
+        try await TestGateway.run(on: .untouched) { gateway in
+            #expect(try await gateway.request("GET", "/rules?version=0").status == 200)
             let missing = try await gateway.request("GET", "/rules?version=9")
             #expect(missing.status == 404)
             #expect(try missing.problem("not-found")["detail"] as? String == "there is no rules version 9")
@@ -55,72 +68,34 @@ struct RuleRouteTests {
         }
     }
 
-    @Test("Rules are put as YAML or within JSON, with comment, author and the version that is expected")
-    func putRules() async throws {
-        try await TestGateway.run { gateway in
-            let plain = try await put(
-                gateway, Self.rules, query: "?comment=a%20word", headers: ["If-Match: \"4\""])
-            #expect(plain.status == 200)
-            #expect(plain.headers["etag"] == "\"5\"")
-            #expect(plain.text == #"{"changed":true,"log_index":90,"version":5}"#)
-            let wrapped = try await put(
-                gateway, #"{"rules":"version: 1\n","comment":"more"}"#, type: "application/json",
-                headers: ["If-Match: *"])
-            #expect(wrapped.status == 200)
-            #expect(
-                gateway.backend.calls == [
-                    .change(.putRules(Self.rules, comment: "a word", expecting: 4)),
-                    .change(.putRules(Self.rules, comment: "more", expecting: nil)),
-                ])
-        }
-    }
-
     @Test("Rules that cannot be used are a 422 with line and column of each fault")
     func invalid() async throws {
-        try await TestGateway.run { gateway in
-            gateway.backend.state.withLock {
-                $0.failure = .invalidRules([
-                    InputFault(line: 12, column: 7, detail: "amont is not known; amount is"),
-                    InputFault(line: 30, detail: "a rule without an id"),
-                ])
-            }
-            let response = try await put(gateway, Self.rules)
+        try await TestGateway.run(on: .untouched) { gateway in
+            let response = try await put(
+                gateway, "rules:\n- {id: a, when: amont > 1, points: 1}\n- {id: b, when: 1 > huor, points: 1}\n")
             #expect(response.status == 422)
             let problem = try response.problem("invalid-rules")
-            #expect(problem["detail"] as? String == "line 12, column 7: amont is not known; amount is; and 1 other")
-            let errors = try #require(problem["errors"] as? [[String: Any]])
-            #expect(errors.map { $0["line"] as? Int } == [12, 30])
-            #expect(errors.map { $0["column"] as? Int } == [7, nil])
-        }
-    }
-
-    @Test("Rules that another operator has changed meanwhile are a 409")
-    func changed() async throws {
-        try await TestGateway.run { gateway in
-            gateway.backend.state.withLock {
-                $0.failure = .conflict(code: .rulesChanged, detail: "version 5 is active")
-            }
-            let response = try await put(gateway, Self.rules, headers: ["If-Match: \"4\""])
-            #expect(response.status == 409)
-            _ = try response.problem("rules-changed")
+            let detail = try #require(problem["detail"] as? String)
+            #expect(detail.hasPrefix("line 2, column 17: ") && detail.hasSuffix("; and 1 other"), "\(detail)")
+            #expect(try problem.objects("errors").map { $0["line"] as? Int } == [2, 3])
+            #expect(try problem.objects("errors").map { $0["column"] as? Int } == [17, 21])
         }
     }
 
     @Test("A body that holds no rules, or is too large, or of another type is refused")
     func bodies() async throws {
-        try await TestGateway.run { (gateway: TestGateway) async throws -> Void in
+        try await TestGateway.run(on: .untouched) { (gateway: TestGateway) async throws -> Void in
             #expect(try await put(gateway, "").status == 400)
             #expect(try await put(gateway, "{}", type: "application/json").status == 422)
             #expect(try await put(gateway, "x", type: "image/png").status == 415)
             #expect(try await put(gateway, String(repeating: "#", count: 600_000)).status == 413)
             #expect(try await put(gateway, Self.rules, headers: ["If-Match: 4"]).status == 422)
-            #expect(gateway.backend.calls.isEmpty)
         }
     }
 
     @Test("Rules are validated without being changed")
     func validate() async throws {
-        try await TestGateway.run { gateway in
+        try await TestGateway.run(on: .untouched) { gateway in
             func validate(_ text: String) async throws -> TestResponse {
                 try await gateway.request(
                     "POST", "/rules/validate", headers: ["Content-Type: application/yaml"], body: Array(text.utf8),
@@ -133,75 +108,79 @@ struct RuleRouteTests {
             #expect(bad.status == 422)
             let error = try #require((try bad.problem("invalid-rules")["errors"] as? [[String: Any]])?.first)
             #expect(error["line"] as? Int == 2)
-            #expect(gateway.backend.calls.isEmpty)
         }
     }
 
     @Test("Rules are rolled back, to a version of choice or the one before")
     func rollback() async throws {
-        try await TestGateway.run { (gateway: TestGateway) async throws -> Void in
-            for body in ["", "{}", #"{"version":2}"#] {
-                #expect(try await gateway.administer("POST", "/rules/rollback", body).status == 200)
+        try await TestGateway.run(on: .own) { gateway in
+            let texts = (1...3).map { "rules: [] # \($0)\n" }
+            for text in texts { _ = try await put(gateway, text) }
+            for (body, text) in [("", texts[1]), ("{}", texts[0]), (#"{"version":3}"#, texts[2])] {
+                try await gateway.send("POST", "/rules/rollback", body)
+                #expect(try await gateway.get("/rules")["rules"] as? String == text, "\(body)")
             }
-            #expect(
-                gateway.backend.calls == [
-                    .change(.rollBackRules(to: nil)), .change(.rollBackRules(to: nil)), .change(.rollBackRules(to: 2)),
-                ])
         }
+    }
+
+    private func startBacktest(_ query: String, _ body: String = "", at gateway: TestGateway) async throws
+        -> TestResponse
+    {
+        try await gateway.request(
+            "POST", "/rules/backtest" + query, headers: ["Content-Type: application/yaml"], body: Array(body.utf8))
     }
 
     @Test("A backtest takes rules of its own, a version, those that are active, or those that were in effect")
     func backtest() async throws {
-        try await TestGateway.run { gateway in
-            func start(_ query: String, _ body: String = "") async throws -> TestResponse {
-                try await gateway.request(
-                    "POST", "/rules/backtest" + query, headers: ["Content-Type: application/yaml"],
-                    body: Array(body.utf8))
-            }
-            let first = try await start("?from=2025-11-22T13:45:00Z&to=2025-11-22T13:45:01Z", Self.rules)
-            #expect(first.status == 202)
-            #expect(first.headers["location"] == "/rules/backtest/bt-1")
-            let answer = try first.json()
-            #expect(answer["state"] as? String == "running")
-            #expect(try await start("").status == 202)
-            #expect(try await start("?version=2").status == 202)
-            #expect(try await start("?version=as-they-were").status == 202)
-            let requests = gateway.backend.calls.compactMap { call -> BacktestRequest? in
-                if case .startBacktest(let request) = call { request } else { nil }
-            }
-            #expect(requests.map(\.rules) == [.text(Self.rules), .version(4), .version(2), .asTheyWere])
-            #expect(requests[0].fromMicroseconds == 1_763_819_100_000_000)
-            #expect(requests[0].toMicroseconds == 1_763_819_101_000_000)
-            #expect(try await start("?version=2", Self.rules).status == 422)
-            #expect(try await start("?version=x").status == 422)
-            #expect(try await start("?from=2025-11-22T13:45:00Z&to=2025-11-22T13:45:00Z").status == 422)
-            #expect(gateway.backend.calls.count == 4)
-        }
-    }
+        try await TestGateway.run(on: .own) { gateway in
+            func blocking(above amount: Int) -> String { "rules: [{id: a, when: amount > \(amount), decision: block}]" }
+            _ = try await put(gateway, blocking(above: 25))
+            _ = try await put(gateway, blocking(above: 35))
+            for amount in ["10", "20", "30", "40"] { try await gateway.pay(["amount": amount]) }
+            _ = try await put(gateway, blocking(above: 15))
+            try await gateway.node.settle()
 
-    @Test("A backtest is looked at and cancelled")
-    func backtestStatus() async throws {
-        try await TestGateway.run { gateway in
-            let failed = try await gateway.request("GET", "/rules/backtest/bt-1").json()
-            #expect(failed["state"] as? String == "failed")
+            let early = "?from=2025-11-22T13:45:00Z&to=2025-11-22T13:45:01Z"
+            for (query, body, blocked) in [
+                ("", blocking(above: 5), 4), ("", "", 3), ("?version=1", "", 2), ("?version=as-they-were", "", 1),
+                (early, "", 0),
+            ] {
+                let started = try await startBacktest(query, body, at: gateway)
+                #expect(started.status == 202)
+                let location = try #require(started.headers["location"])
+                try await eventually("its end") { try await gateway.get(location)["state"] as? String != "running" }
+                let days = try await gateway.get(location).object("report").objects("days")
+                let blocks = try days.map { try $0.object("decisions")["block"] as? Int ?? 0 }
+                #expect(blocks.reduce(0, +) == blocked, "\(query) \(body)")
+            }
+            #expect(try await gateway.get("/rules/backtest").objects("backtests").count == 5)
+            for (query, body) in [
+                ("?version=2", Self.rules), ("?version=x", ""),
+                ("?from=2025-11-22T13:45:00Z&to=2025-11-22T13:45:00Z", ""),
+            ] {
+                #expect(try await startBacktest(query, body, at: gateway).status == 422, "\(query)")
+            }
             #expect(try await gateway.request("GET", "/rules/backtest/bt-9").status == 404)
-            let cancelled = try await gateway.request("DELETE", "/rules/backtest/bt-1").json()
-            #expect(cancelled["state"] as? String == "cancelled")
-            #expect(gateway.backend.calls == [.cancelBacktest("bt-1")])
-            let all = try await gateway.request("GET", "/rules/backtest").json()
-            #expect((all["backtests"] as? [Any])?.count == 1)
         }
     }
 
-    @Test("A second backtest at the same time is a 409")
+    @Test("A running backtest keeps a second one from starting, until it is cancelled")
     func backtestUnderWay() async throws {
-        try await TestGateway.run { gateway in
-            gateway.backend.state.withLock {
-                $0.failure = .conflict(code: .backtestUnderWay, detail: "bt-1 is under way")
-            }
-            let response = try await gateway.request("POST", "/rules/backtest")
-            #expect(response.status == 409)
-            _ = try response.problem("backtest-under-way")
+        try await TestGateway.run(on: .own) { gateway in
+            try await gateway.pay()
+            try await gateway.node.settle()
+            // The backtest waits for this lock.
+            let blocker = try PostgresConnection(
+                PostgresConfiguration(connectionString: gateway.node.database, applicationName: "tests"))
+            try blocker.execute("BEGIN; LOCK transactions")
+            let location = try #require(try await startBacktest("", at: gateway).headers["location"])
+            let second = try await startBacktest("", at: gateway)
+            #expect(second.status == 409)
+            _ = try second.problem("backtest-under-way")
+            try await gateway.send("DELETE", location)
+            try blocker.execute("ROLLBACK")
+            try await eventually("its end") { try await gateway.get(location)["state"] as? String != "running" }
+            #expect(try await gateway.get(location)["state"] as? String == "cancelled")
         }
     }
 }

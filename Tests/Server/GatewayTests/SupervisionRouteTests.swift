@@ -15,7 +15,7 @@ struct SupervisionRouteTests {
 
     @Test("A preview has each row under its line, and stores nothing")
     func rows() async throws {
-        try await TestGateway.run { gateway in
+        try await TestGateway.run(on: .untouched) { gateway in
             let text = "Order;label;labelled_at\n\(Self.id);;03/04/2025 12:00\n\nA-7;0;\nA-8;perhaps;\n"
             let query = "?label=fraud&column=Order&date_order=day-first&time_zone=%2B02:00"
             let response = try await preview(text, query, at: gateway)
@@ -26,7 +26,6 @@ struct SupervisionRouteTests {
             #expect(rows[0].labelledAt?.hasPrefix("2025-04-03T10:00:00") == true)
             #expect(rows[1].reference == "A-7")
             #expect(rows[2].errors?.count == 1)
-            #expect(gateway.backend.calls.isEmpty)
         }
     }
 

@@ -1,7 +1,9 @@
 import Coordinator
 import Foundation
 import Gateway
+import Ledger
 import Logging
+import NodeFixture
 import Security
 import ServiceLifecycle
 import Services
@@ -9,6 +11,7 @@ import Testing
 
 /// A gateway on a free port of the loopback, with a certificate and keys of its own, and curl to talk to it.
 struct TestGateway {
+    let node: SoloNode
     let backend: MemoryBackend
     let registry: PrometheusRegistry
     let port: Int
@@ -19,11 +22,24 @@ struct TestGateway {
 
     /// Runs `body` against a gateway, and stops it.
     static func run(
-        audience: String? = nil, configure: (inout GatewayConfiguration) -> Void = { _ in },
+        on choice: TestNode = .shared, shard: ClusterShard = .whole, audience: String? = nil,
+        configure: (inout GatewayConfiguration) -> Void = { _ in },
         _ body: (TestGateway) async throws -> Void
     ) async throws {
         let material = try await TestMaterial.shared()
+        let node = try await choice.start()
         let backend = MemoryBackend()
+        let coordinator = node.coordinator
+        let ledgerServices = LedgerServices(
+            coordinator, entrance: PaymentEntrance(coordinator, shard: shard, topic: backend.intercept),
+            access: node.access, backtests: BacktestService(coordinator), suggestions: SuggestionService(coordinator))
+        let lastIndex = node.lastIndex
+        defer {
+            ledgerServices.backtests.stop()
+            ledgerServices.suggestions.stop()
+            if choice == .untouched { #expect(node.lastIndex == lastIndex, "a request has changed the ledger") }
+            if choice == .own { node.stop() }
+        }
         let registry = PrometheusRegistry()
         let keys = try await TokenKeys.load(
             hs256SecretPath: material.secretPath, es256PublicKeyPath: material.es256PublicKeyPath)
@@ -35,7 +51,7 @@ struct TestGateway {
         var logger = Logger(label: "gateway-test")
         logger.logLevel = .critical
         let gateway = try Gateway(
-            configuration: configuration, backend: backend,
+            configuration: configuration, services: ledgerServices, backend: backend,
             verifier: TokenVerifier(keys: keys, policy: TokenPolicy(issuer: TestMaterial.issuer, audience: audience)),
             registry: registry,
             logger: logger, onListening: { listening.yield($0) })
@@ -46,7 +62,8 @@ struct TestGateway {
         do {
             try await body(
                 TestGateway(
-                    backend: backend, registry: registry, port: port, material: material, services: services,
+                    node: node, backend: backend, registry: registry, port: port, material: material,
+                    services: services,
                     server: server))
         } catch {
             backend.release()

@@ -3,6 +3,7 @@ import Coordinator
 import Foundation
 import Gateway
 import Ledger
+import NodeFixture
 import Raft
 import Synchronization
 import Testing
@@ -13,7 +14,7 @@ struct WebhookRouteTests {
 
     @Test("Without webhooks the list is empty, and one by its name is a 404")
     func none() async throws {
-        try await TestGateway.run { (gateway: TestGateway) async throws -> Void in
+        try await TestGateway.run(on: .untouched) { (gateway: TestGateway) async throws -> Void in
             #expect(try await gateway.request("GET", "/webhooks").text == #"{"webhooks":[]}"#)
             for name in ["desk", "Desk", "%FF", String(repeating: "x", count: 49)] {
                 let response = try await gateway.request("GET", "/webhooks/\(name)")
@@ -23,30 +24,31 @@ struct WebhookRouteTests {
         }
     }
 
-    @Test("A webhook is put with what it needs; its name may be percent-encoded")
-    func put() async throws {
-        try await TestGateway.run { (gateway: TestGateway) async throws -> Void in
-            let bodies = [
+    @Test("A webhook is put with what it needs, and removed; its name may be percent-encoded")
+    func putAndRemove() async throws {
+        try await TestGateway.run(on: .own) { gateway in
+            let rotating = #"{"url":"https://example.com/a","next_secret":"\#(Self.secret)-2"}"#
+            for (name, body) in [
                 ("desk", #"{"url":"https://example.com/a","secret":"\#(Self.secret)"}"#),
-                ("de%73k-2", #"{"url":"https://example.com/b","enabled":false,"secret":null}"#),
-                ("desk", #"{"url":"https://example.com/a","next_secret":"\#(Self.secret)"}"#),
-            ]
-            for (name, body) in bodies {
+                ("de%73k-2", #"{"url":"https://example.com/b","enabled":false,"secret":"\#(Self.secret)"}"#),
+                ("desk", rotating),
+            ] {
                 let response = try await gateway.administer("PUT", "/webhooks/\(name)", body)
-                #expect(response.status == 200)
                 #expect(!response.text.contains(Self.secret))
-                #expect(response.text.contains(#""changed":true,"log_index":21,"name":"desk"#))
+                #expect(try response.json()["changed"] as? Bool == true)
             }
-            #expect(
-                gateway.backend.calls == [
-                    .putWebhook("desk", url: "https://example.com/a", secret: Self.secret, isEnabled: true),
-                    .putWebhook("desk-2", url: "https://example.com/b", secret: nil, isEnabled: false),
-                    .putWebhook(
-                        "desk", url: "https://example.com/a", secret: nil, nextSecret: Self.secret, isEnabled: true),
-                ])
-            gateway.backend.state.withLock { $0.changes = false }
-            let again = try await gateway.administer("PUT", "/webhooks/desk", bodies[0].1).json()
+            let webhooks = try await gateway.get("/webhooks").objects("webhooks")
+            #expect(webhooks.map { $0["name"] as? String } == ["desk", "desk-2"])
+            #expect(webhooks.map { $0["url"] as? String } == ["https://example.com/a", "https://example.com/b"])
+            #expect(webhooks.map { $0["enabled"] as? Bool } == [true, false])
+            #expect(webhooks.map { $0["has_next_secret"] as? Bool } == [true, false])
+            let again = try await gateway.send(
+                "PUT", "/webhooks/desk-2", #"{"url":"https://example.com/b","enabled":false}"#)
             #expect(again["changed"] as? Bool == false)
+
+            let removal = try await gateway.request("DELETE", "/webhooks/desk")
+            #expect(removal.text == #"{"changed":true,"log_index":\#(gateway.node.lastIndex.rawValue),"name":"desk"}"#)
+            #expect(try await gateway.request("DELETE", "/webhooks/desk").status == 404)
         }
     }
 
@@ -66,18 +68,17 @@ struct WebhookRouteTests {
             ),
         ])
     func faults(body: String, fields: [String]) async throws {
-        try await TestGateway.run { (gateway: TestGateway) async throws -> Void in
+        try await TestGateway.run(on: .untouched) { (gateway: TestGateway) async throws -> Void in
             let response = try await gateway.administer("PUT", "/webhooks/desk", body)
             #expect(response.status == 422)
             #expect(try response.faults("invalid-fields").keys.sorted() == fields)
             #expect(!response.text.contains("fifteen bytes!!"))
-            #expect(gateway.backend.calls.isEmpty)
         }
     }
 
     @Test("A name that none may have is refused by its field, and a secret of 256 bytes taken")
     func bounds() async throws {
-        try await TestGateway.run { (gateway: TestGateway) async throws -> Void in
+        try await TestGateway.run(on: .own) { (gateway: TestGateway) async throws -> Void in
             let secret = String(repeating: "s", count: 256)
             let body = #"{"url":"https://example.com","secret":"\#(secret)"}"#
             for name in ["Desk", "a%20b", "%FF", String(repeating: "x", count: 49)] {
@@ -91,24 +92,14 @@ struct WebhookRouteTests {
 
     @Test("A URL that the node may not call is a 422 that names it; too many webhooks are a 409")
     func refusals() async throws {
-        try await TestGateway.run { (gateway: TestGateway) async throws -> Void in
+        try await TestGateway.run(on: .own) { (gateway: TestGateway) async throws -> Void in
             let refused = try await gateway.administer("PUT", "/webhooks/desk", #"{"url":"https://127.0.0.1"}"#)
             #expect(try refused.faults("invalid-fields").keys.sorted() == ["url"])
-            gateway.backend.state.withLock { $0.failure = .conflict(code: .tooManyWebhooks, detail: "") }
-            let full = try await gateway.administer("PUT", "/webhooks/desk", #"{"url":"https://example.com"}"#)
+            let body = #"{"url":"https://example.com","secret":"\#(Self.secret)"}"#
+            for number in 0..<DeliveryState.webhooksKept { try await gateway.send("PUT", "/webhooks/w\(number)", body) }
+            let full = try await gateway.administer("PUT", "/webhooks/desk", body)
             #expect(full.status == 409)
             _ = try full.problem("too-many-webhooks")
-        }
-    }
-
-    @Test("A webhook is removed; one that is not there is a 404")
-    func remove() async throws {
-        try await TestGateway.run { (gateway: TestGateway) async throws -> Void in
-            let response = try await gateway.request("DELETE", "/webhooks/desk")
-            #expect(response.text == #"{"changed":true,"log_index":22,"name":"desk"}"#)
-            #expect(gateway.backend.calls == [.removeWebhook("desk")])
-            gateway.backend.state.withLock { $0.failure = .notFound(what: "webhook \"desk\"") }
-            #expect(try await gateway.request("DELETE", "/webhooks/desk").status == 404)
         }
     }
 

@@ -3,6 +3,8 @@ import Coordinator
 import Foundation
 import Gateway
 import Ledger
+import NodeFixture
+import Raft
 import Synchronization
 import TestSupport
 import Testing
@@ -34,22 +36,24 @@ struct WriteTests {
 
     @Test("With Prefer: wait the answer carries decision, score and reasons")
     func waited() async throws {
-        try await TestGateway.run { gateway in
+        try await TestGateway.run(on: .own) { gateway in
+            try await gateway.alertOnLargePayments()
+            let large = TestGateway.document(["amount": "200"])
             let response = try await gateway.post(
-                TestGateway.document(), headers: ["Prefer: respond-async, wait=9", "Idempotency-Key: k"])
+                large, headers: ["Prefer: respond-async, wait=9", "Idempotency-Key: k"])
             #expect(response.status == 200)
             #expect(response.headers["preference-applied"] == "wait")
             let json = try response.json()
             #expect(json["decision"] as? String == "review")
             #expect(json["score"] as? Double == 0.5)
-            #expect((json["reasons"] as? [[String: Any]])?.first?["code"] as? String == "test")
-            #expect(json["engine"] as? String == "hybrid")
+            #expect((json["reasons"] as? [[String: Any]])?.first?["code"] as? String == "large")
+            #expect(json["engine"] as? String == "rules")
             #expect(json["duplicate"] as? Bool == false)
             #expect(gateway.backend.state.withLock { $0.submissions[0].deadlineMilliseconds } == 9000)
 
             // The repetition is a duplicate, with the first verdict.
             let again = try await gateway.post(
-                TestGateway.document(), headers: ["Prefer: wait", "Idempotency-Key: k"])
+                large, headers: ["Prefer: wait", "Idempotency-Key: k"])
             #expect(again.status == 200)
             #expect(try again.json()["duplicate"] as? Bool == true)
             #expect(try again.json()["decision"] as? String == "review")
@@ -59,7 +63,7 @@ struct WriteTests {
 
     @Test("A client's own transaction_id is kept, and a repetition counts as a duplicate in a batch")
     func clientIDs() async throws {
-        try await TestGateway.run { gateway in
+        try await TestGateway.run(on: .own) { gateway in
             let own = TestGateway.document(["transaction_id": #""txn_01M81SQC8H8X8K5QQMCF2Z6QTR""#])
             let batch = own + "\n" + TestGateway.document() + "\n"
             let first = try await gateway.postBatch(batch)
@@ -74,18 +78,37 @@ struct WriteTests {
             #expect(try second.json()["duplicates"] as? Int == 1)
             let results = try #require(try second.json()["results"] as? [[String: Any]])
             #expect(results.map { $0["duplicate"] as? Bool } == [true, false])
-            #expect(results.map { $0["decision"] as? String } == ["review", "review"])
+            #expect(results.map { $0["decision"] as? String } == ["approve", "approve"])
+        }
+    }
+
+    @Test(
+        "A payment that the node sends again after an election is no duplicate",
+        arguments: [[], ["Idempotency-Key: k"]])
+    func election(headers: [String]) async throws {
+        try await TestGateway.run(on: .own) { gateway in
+            let node = gateway.node
+            let before = node.lastIndex
+            node.withholdCommits()
+            async let response = gateway.post(TestGateway.document(), headers: ["Prefer: wait=30"] + headers)
+            try await eventually("its entry") { node.lastIndex > before }
+            node.follow(term: 2)
+            node.lead(term: 3)
+            let answer = try await response.json()
+            #expect(answer["duplicate"] as? Bool == false && answer["decision"] as? String == "approve")
+            #expect(try await gateway.get("/transactions").objects("transactions").count == 1)
         }
     }
 
     @Test("A large batch comes through, with and without Expect: 100-continue")
     func largeBatch() async throws {
-        try await TestGateway.run { gateway in
+        try await TestGateway.run(on: .own) { gateway in
             let batch = Array(String(repeating: TestGateway.document() + "\n", count: 10_000).utf8)
             for header in ["Expect: 100-continue", "Expect:"] {
                 let response = try await gateway.request(
-                    "POST", "/transactions/batch", headers: ["Content-Type: application/x-ndjson", header], body: batch)
-                #expect(response.status == 202)
+                    "POST", "/transactions/batch",
+                    headers: ["Content-Type: application/x-ndjson", "Prefer: wait=30", header], body: batch)
+                #expect(response.status == 200)
                 #expect(try response.json()["accepted"] as? Int == 10_000)
             }
         }

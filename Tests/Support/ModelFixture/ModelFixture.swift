@@ -4,7 +4,9 @@ package import Detection
 /// Small models for tests: made of little, and different for each seed. What they say means nothing, but it depends on
 /// everything that a model looks at.
 package enum ModelFixture {
-    package static func model(seed: UInt64, review: Float = 0.3, block: Float = 0.8, createdAt: Int64 = 0)
+    package static func model(
+        seed: UInt64, review: Float = 0.3, block: Float = 0.8, createdAt: Int64 = 0, metrics: [String: Double] = [:]
+    )
         -> DetectionModel
     {
         var random = SeededRandom(seed: seed)
@@ -25,7 +27,8 @@ package enum ModelFixture {
         let fusion = BoostedTreesTrainer(options).train(BoostedTreesTrainer.Examples(table: rows, labels: labels))
         let header = ModelHeader(
             name: "made of seed \(seed)", createdAtMicroseconds: createdAt, trainedFromMicroseconds: 0,
-            trainedToMicroseconds: 1, rows: labels.count, frauds: labels.count { $0 == 1 }, seeds: [seed], metrics: [:])
+            trainedToMicroseconds: 1, rows: labels.count, frauds: labels.count { $0 == 1 }, seeds: [seed],
+            metrics: metrics)
         return DetectionModel(
             header: header,
             forest: IsolationForest(training: features, options: .init(trees: 10, sample: 64, seed: seed)),

@@ -41,6 +41,9 @@ package final class SoloNode: Sendable {
         private let entries: Mutex<[LogEntry]>
         let coordinator = Mutex<Coordinator?>(nil)
         let commitsWithReads = Atomic(false)
+        let losesProposals = Atomic(false)
+        let withholdsCommits = Atomic(false)
+        let reads = Atomic(0)
 
         init(_ entries: [LogEntry]) { self.entries = Mutex(entries) }
 
@@ -57,13 +60,16 @@ package final class SoloNode: Sendable {
         }
 
         func propose(_ payload: [UInt8], term: Term, epoch: UInt64, completion: @escaping @Sendable (Bool) -> Void) {
+            if losesProposals.load(ordering: .relaxed) { return completion(true) }
             let index = append(.command, payload, term)
             completion(true)
+            if withholdsCommits.load(ordering: .relaxed) { return }
             coordinator.withLock { $0 }?.committed(through: index)
         }
 
         /// As from a leader, whose answer also says what is committed.
         func readIndex() async -> LogIndex? {
+            reads.add(1, ordering: .relaxed)
             if commitsWithReads.load(ordering: .relaxed) { coordinator.withLock { $0 }?.committed(through: last) }
             return last
         }
@@ -157,11 +163,22 @@ package final class SoloNode: Sendable {
     }
 
     package func lead(term: UInt64) {
+        entries.withholdsCommits.store(false, ordering: .relaxed)
         let node = NodeID(1)
         coordinator.statusChanged(Status(role: .leader, term: Term(term), leader: node, established: false))
         coordinator.committed(through: entries.append(.noop, [], Term(term)))
         coordinator.statusChanged(Status(role: .leader, term: Term(term), leader: node, established: true))
     }
+
+    /// From now on no proposal is committed, and none is refused.
+    package func loseProposals() { entries.losesProposals.store(true, ordering: .relaxed) }
+
+    /// Proposals enter the log, and only the next term commits them.
+    package func withholdCommits() { entries.withholdsCommits.store(true, ordering: .relaxed) }
+
+    package var lastIndex: LogIndex { entries.last }
+    /// How often a read has asked the leader what is committed.
+    package var readsOfLeader: Int { entries.reads.load(ordering: .relaxed) }
 
     package func follow(term: UInt64) {
         coordinator.statusChanged(Status(role: .follower, term: Term(term), leader: nil, established: false))

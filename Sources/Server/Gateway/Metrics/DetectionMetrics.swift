@@ -2,6 +2,7 @@ import API
 import Coordinator
 import Detection
 import Ledger
+import Services
 import Synchronization
 
 /// The metrics of labels, rules, lists and models.
@@ -61,28 +62,28 @@ final class DetectionMetrics: Sendable {
 
     /// Reads what this node has folded, without asking others. While another request updates the numbers, they keep their
     /// previous values.
-    func update(from backend: any GatewayBackend) async {
+    func update(from services: LedgerServices, counters: CounterList?) async {
         guard isUpdating.compareExchange(expected: false, desired: true, ordering: .acquiring).exchanged else { return }
         defer { isUpdating.store(false, ordering: .releasing) }
         // A node that is stopping, or is no member, does not answer.
-        if let rules = try? await backend.rules.rules(version: nil, consistency: .local) {
+        if let rules = try? await services.rules.rules(version: nil, consistency: .local) {
             set("redoubt_rules_version", rules.version)
-            for hits in (try? await backend.rules.ownHits()) ?? [] {
+            for hits in (try? await services.rules.ownHits()) ?? [] {
                 set("redoubt_rule_hits", hits.hits, [("rule", hits.rule), ("mode", hits.shadow ? "shadow" : "live")])
             }
         }
-        if let counters = try? await backend.counters.counters(consistency: .local).counters {
+        if let counters = counters?.counters {
             set("redoubt_counter_cells", UInt64(counters.reduce(0) { $0 + $1.cells }))
             set("redoubt_counters_inexact", UInt64(counters.count { !$0.exact }))
         }
-        if let lists = try? await backend.lists.lists(containing: nil, kind: nil, consistency: .local) {
+        if let lists = try? await services.lists.lists(containing: nil, kind: nil, consistency: .local) {
             set("redoubt_lists", UInt64(lists.count))
             set("redoubt_list_entries", UInt64(lists.reduce(0) { $0 + $1.entries }))
         }
-        if let control = try? await backend.ledger.control(.local) {
+        if let control = try? await services.coordinator.control(.local) {
             set("redoubt_observing", control.registry.observing.isOn ? 1 : 0)
         }
-        if let budget = try? await backend.alerts.alertBudget(consistency: .local) {
+        if let budget = try? await services.alerts.alertBudget(consistency: .local) {
             if let day = budget.lastDay {
                 let clear = day.clear ?? 0
                 for (name, alerts) in [
@@ -93,7 +94,7 @@ final class DetectionMetrics: Sendable {
             }
             set("redoubt_held_back_last_day", UInt64(budget.lastDay?.heldBack ?? 0))
         }
-        if let collection = try? await backend.models.models(consistency: .local) {
+        if let collection = try? await services.models.models(consistency: .local) {
             ModelHealthMetrics(collection).write(to: registry)
             let models = collection.models
             set("redoubt_models", UInt64(models.count))

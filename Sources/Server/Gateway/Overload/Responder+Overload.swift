@@ -1,4 +1,5 @@
 import Basics
+import Coordinator
 import NIOHTTP1
 
 extension LoadShedder.Kind {

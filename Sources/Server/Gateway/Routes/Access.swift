@@ -1,11 +1,11 @@
-public import API
+import API
 import Basics
-public import Coordinator
+import Coordinator
 import HTTPTypes
-public import Ledger
+import Ledger
 import NIOHTTP1
-public import Security
-public import Services
+import Security
+import Services
 
 extension Route {
     static let access: [Route] = [
@@ -31,18 +31,6 @@ extension Route {
     ]
 }
 
-public protocol AccessBackend: Sendable {
-    /// Every request with a token asks this, so it must be cheap.
-    func isRevoked(_ principal: Principal) -> Bool
-    func revocations(consistency: ReadConsistency) async throws(BackendError) -> Revocations
-    func changeAccess(_ change: AccessChange, author: Author) async throws(BackendError) -> AccessReceipt
-    func approvals(in state: ChangeRequest.State?, limit: Int, consistency: ReadConsistency)
-        async throws(BackendError) -> ApprovalCollection
-    func approval(_ id: UInt64, consistency: ReadConsistency) async throws(BackendError) -> ApprovalRequest
-}
-
-extension AccessService: AccessBackend {}
-
 /// Routes of four eyes.
 extension Responder {
     func approvals(_ request: Request) async throws -> Reply {
@@ -50,12 +38,12 @@ extension Responder {
         let fault = "must be one of \(states.map { "\($0)" }.joined(separator: ", "))"
         let state = try request.query.value("state", fault) { name in states.first { "\($0)" == name } }
         return try .json(
-            try await backend.access.approvals(
+            try await services.access.approvals(
                 in: state, limit: try request.query.limit(), consistency: try request.query.consistency()))
     }
 
     func approval(_ request: Request) async throws -> Reply {
-        let found = try await backend.access.approval(
+        let found = try await services.access.approval(
             try request.approvalID(), consistency: try request.query.consistency())
         if let details = found.details {
             request.notes?.name(entries: (details.entries ?? []) + (details.removed ?? []), of: details.kind)
@@ -70,7 +58,7 @@ extension Responder {
         try fields.finish()
         let summary = "turn four eyes \(isRequired ? "on" : "off")"
         note(summary, request)
-        let receipt = try await backend.access.changeAccess(
+        let receipt = try await services.access.changeAccess(
             isRequired ? .requireApprovals : .request(nil, if: nil, summary: summary), author: request.author)
         if let id = receipt.approval { return try .pending(id) }
         return try .json(receipt)
@@ -86,9 +74,9 @@ extension Responder {
         }
         try fields.finish()
         note("\(action): request \(id)", request)
-        _ = try await backend.access.changeAccess(.close(request: id, action, note: reason), author: request.author)
+        _ = try await services.access.changeAccess(.close(request: id, action, note: reason), author: request.author)
         // Other errors would say that nothing was changed.
-        guard let closed = try? await backend.access.approval(id, consistency: .linearizable) else {
+        guard let closed = try? await services.access.approval(id, consistency: .linearizable) else {
             throw BackendError.deadlineExceeded
         }
         return try .json(closed)
@@ -114,7 +102,7 @@ extension Request {
 /// Routes that revoke tokens.
 extension Responder {
     func revocations(_ request: Request) async throws -> Reply {
-        let all = try await backend.access.revocations(consistency: try request.query.consistency()).all
+        let all = try await services.access.revocations(consistency: try request.query.consistency()).all
         let entries = all.map { entry in
             let isToken = entry.target.kind == .token
             return RevocationCollection.Entry(
@@ -127,7 +115,7 @@ extension Responder {
     }
 
     func revoke(_ request: Request) async throws -> Reply {
-        let now = backend.nowMicroseconds
+        let now = nowMicroseconds
         var fields = try DocumentFields(request.body)
         let token = fields.optionalString("token")?.filter { !$0.isWhitespace }
         let named = [fields.target(.token, "token_id"), fields.target(.subject, "subject")].compactMap { $0 }
@@ -172,7 +160,7 @@ extension Responder {
 
     private func change(_ change: AccessChange, of target: Revocation.Target, _ request: Request) async throws -> Reply
     {
-        var receipt = try await backend.access.changeAccess(change, author: request.author)
+        var receipt = try await services.access.changeAccess(change, author: request.author)
         if target.kind == .token { receipt.tokenID = target.name } else { receipt.subject = target.name }
         return try .json(receipt)
     }

@@ -1,11 +1,11 @@
-public import API
+import API
 import Basics
-public import Coordinator
+import Coordinator
 import Deliveries
-public import Detection
+import Detection
 import HTTPTypes
-public import Ledger
-public import LedgerStore
+import Ledger
+import LedgerStore
 import NIOCore
 import NIOHTTP1
 import Raft
@@ -22,20 +22,20 @@ extension Route {
         Route(.GET, "/alerts", .viewer, query: alertFilters) { try await $0.alerts($1) },
         Route(.GET, "/alerts/counts", .viewer, query: ["decision", "consistency"]) {
             try .json(
-                try await $0.backend.alerts.alertCounts(
+                try await $0.services.alerts.alertCounts(
                     for: $1.author, decision: try $1.alertDecision(), consistency: try $1.query.consistency()))
         },
         Route(.GET, "/alerts/statistics", .viewer, query: ["days", "decision", "consistency"]) {
             let days = try $1.query.number("days", in: 1...366) ?? 30
             return try .json(
-                try await $0.backend.alerts.alertStatistics(
+                try await $0.services.alerts.alertStatistics(
                     days: days, decision: try $1.alertDecision(), consistency: try $1.query.consistency()))
         },
         Route(.POST, "/alerts/next", .analyst, query: ["decision"]) { try await $0.assignNextAlert($1) },
         Route(.POST, "/alerts/reviews", .analyst, body: .json(4 << 20)) { try await $0.postReviews($1) },
         Route(.GET, "/alerts/stream", .analyst, query: ["last_event_id", "events"]) { try $0.alertStream($1) },
         Route(.GET, "/alerts/budget", .viewer, query: ["consistency"]) {
-            let budget = try await $0.backend.alerts.alertBudget(consistency: try $1.query.consistency())
+            let budget = try await $0.services.alerts.alertBudget(consistency: try $1.query.consistency())
             return try .json(budget).tagged(budget.version)
         },
         Route(.PUT, "/alerts/budget", .supervisor, body: .json(4096)) { try await $0.putAlertBudget($1) },
@@ -43,24 +43,6 @@ extension Route {
         Route(.POST, "/alerts/{id}/review", .analyst, body: .json(64 << 10)) { try await $0.postReview($1) },
     ]
 }
-
-public protocol AlertBackend: Sendable {
-    func alerts(_ query: AlertQuery) async throws(BackendError) -> Page<AlertView, AlertCursor>
-    func alert(_ id: TransactionID, consistency: ReadConsistency)
-        async throws(BackendError) -> (alert: AlertView, reviews: [AlertReview])?
-    func alertCounts(for author: Author, decision: Decision?, consistency: ReadConsistency) async throws(BackendError)
-        -> AlertCounts
-    func alertStatistics(days: Int, decision: Decision?, consistency: ReadConsistency) async throws(BackendError)
-        -> AlertStatistics
-    func review(_ id: TransactionID, _ request: ReviewRequest, author: Author) async throws(BackendError)
-        -> ReviewAnswer
-    func review(_ reviews: [(id: TransactionID, request: ReviewRequest)], author: Author)
-        async throws(BackendError) -> [ReviewResult]
-    func assignNextAlert(number: UInt128, decision: Decision?, author: Author) async throws(BackendError) -> AlertView?
-    func alertBudget(consistency: ReadConsistency) async throws(BackendError) -> AlertBudgetAnswer
-}
-
-extension AlertService: AlertBackend {}
 
 /// Routes of alerts and their reviews.
 extension Responder {
@@ -76,7 +58,7 @@ extension Responder {
         let decision = try request.alertDecision()
         let (from, to) = try query.times()
         let latest = try query.number("older_than_minutes", in: 0...5_256_000).map { minutes in
-            min(to ?? .max, backend.nowMicroseconds - Int64(minutes) * 60_000_000)
+            min(to ?? .max, nowMicroseconds - Int64(minutes) * 60_000_000)
         }
         let score = try query.value("min_score", "must be a number from 0 to 1") { text in
             Float(text).flatMap { 0...1 ~= $0 ? $0 : nil }
@@ -105,7 +87,7 @@ extension Responder {
     func alerts(_ request: Request) async throws -> Reply {
         let filter = try alertFilter(request, order: .newest)
         try await checkSearchByMerchant(request)
-        let page = try await backend.alerts.alerts(
+        let page = try await services.alerts.alerts(
             try request.query.page(filter) { text in
                 let cursor = try AlertCursor(text)
                 guard filter.order != .score || cursor.score != nil, filter.order != .expectedLoss || cursor.loss != nil
@@ -126,7 +108,7 @@ extension Responder {
 
     func alert(_ request: Request) async throws -> Reply {
         let id = try await transactionID(request)
-        guard let (alert, reviews) = try await backend.alerts.alert(id, consistency: try request.query.consistency())
+        guard let (alert, reviews) = try await services.alerts.alert(id, consistency: try request.query.consistency())
         else {
             throw Problem(.notFound, "there is no alert \(id)")
         }
@@ -141,7 +123,7 @@ extension Responder {
         let review = fields.review(number: number)
         try fields.finish()
         let answer = try await write(request, isRepeatable: number != nil || review!.expectedRevision != nil) {
-            () async throws(BackendError) in try await backend.alerts.review(id, review!, author: request.author)
+            () async throws(BackendError) in try await services.alerts.review(id, review!, author: request.author)
         }
         return try .json(answer)
     }
@@ -181,7 +163,7 @@ extension Responder {
         guard !reviews.isEmpty else { return results }
         let isRepeatable = number != nil || reviews.allSatisfy { $0.request.expectedRevision != nil }
         let made = try await write(request, isRepeatable: isRepeatable) { () async throws(BackendError) in
-            try await backend.alerts.review(reviews, author: request.author)
+            try await services.alerts.review(reviews, author: request.author)
         }
         for (review, result) in zip(reviews, made) { results[places[review.id]!] = result }
         for place in results.indices where known[place] == nil { results[place].transactionID = nil }
@@ -193,7 +175,7 @@ extension Responder {
         let number = try request.reviewNumber().map { ~$0 }
         let decision = try request.alertDecision()
         let alert = try await write(request, isRepeatable: number != nil) { () async throws(BackendError) in
-            try await backend.alerts.assignNextAlert(
+            try await services.alerts.assignNextAlert(
                 number: number ?? .random(in: .min ... .max), decision: decision, author: request.author)
         }
         guard let alert else {
@@ -242,14 +224,14 @@ extension Responder {
         }
         if let position { request.notes?.describe("after=\(position)") }
         let stream = try backend.alertStream
-        let seconds = max(0, request.principal.validUntilSeconds - backend.nowMicroseconds / 1_000_000)
+        let seconds = max(0, request.principal.validUntilSeconds - nowMicroseconds / 1_000_000)
         let token = try request.token()
         do throws(AlertStreamError) {
             return Reply(
                 stream: try stream.subscribe(
                     to: events ?? [.alert], after: position, until: .now + .seconds(min(seconds, 1 << 31)),
                     isRevoked: { [self, principal = request.principal] in
-                        backend.access.isRevoked(principal) || isKeyWithdrawn(of: token)
+                        services.access.isRevoked(principal) || isKeyWithdrawn(of: token)
                     }),
                 contentType: "text/event-stream")
         } catch {

@@ -1,10 +1,10 @@
-public import API
-public import Coordinator
+import API
+import Coordinator
 import HTTPTypes
 import Ledger
 import LedgerStore
 import NIOHTTP1
-public import Services
+import Services
 
 extension Route {
     static let audit: [Route] = [
@@ -16,12 +16,6 @@ extension Route {
         }
     ]
 }
-
-public protocol AuditBackend: Sendable {
-    func auditRecords(_ query: AuditQuery) async throws(BackendError) -> AuditPage
-}
-
-extension AuditService: AuditBackend {}
 
 extension Responder {
     func auditRecords(_ request: Request) async throws -> Reply {
@@ -44,7 +38,7 @@ extension Responder {
         let wantsLines = try given.value("format", "must be \"json\" or \"ndjson\"") {
             ["json": false, "ndjson": true][$0]
         }
-        let page = try await backend.audit.auditRecords(query)
+        let page = try await services.audit.auditRecords(query)
         guard wantsLines == true else { return try .json(page) }
         var reply = Reply(
             .ok, try page.records.flatMap { try JSONDocument.encode($0) + [UInt8(ascii: "\n")] },

@@ -12,7 +12,7 @@ extension Responder {
         let label = try request.query.value("label", "must be \"fraud\", \"legitimate\" or \"unlabelled\"") {
             BacktestListing.Label(rawValue: $0)
         }
-        let listing = try await backend.backtests.backtestPayments(
+        let listing = try await services.backtests.backtestPayments(
             String(request.parameter), group: request.query["group"] ?? "stopped", label: label)
         request.notes?.name(.user, listing.payments.map { $0.view.customer })
         let payments = listing.payments.map { listed -> BacktestPayments.Payment in

@@ -1,9 +1,9 @@
-public import API
-public import Coordinator
+import API
+import Coordinator
 import HTTPTypes
 import NIOHTTP1
 import Security
-public import Services
+import Services
 
 extension Route {
     static let backups: [Route] = [
@@ -17,7 +17,7 @@ extension Route {
         },
         Route(.POST, "/cluster/resume", .operator) {
             $0.note("resume webhooks and Kafka", $1)
-            return try .json(try await $0.backend.backups.resume(author: $1.author))
+            return try .json(try await $0.services.backups.resume(author: $1.author))
         },
     ]
 }
@@ -35,9 +35,3 @@ extension BackupStatus {
             pruneFailure: pruneFailure == nil ? nil : "an operator can see why")
     }
 }
-
-public protocol BackupBackend: Sendable {
-    func resume(author: Author) async throws(BackendError) -> ResumeReceipt
-}
-
-extension BackupService: BackupBackend {}

@@ -25,7 +25,7 @@ extension Responder {
         let kind = try request.query.value("kind", BlockKind.fault) { BlockKind(name: $0) }
         let value = try request.query.text("contains", atMost: ListedValue.maximumLength)
         let offset = try request.query.number("offset", in: 0...1_000_000_000) ?? 0
-        let page = try await backend.lists.blocks(
+        let page = try await services.lists.blocks(
             .matching(kind: kind, value: value), offset: offset, limit: try request.query.limit(),
             consistency: try request.query.consistency())
         for block in page.blocks { request.notes?.name(entries: [block.value], of: block.kind) }
@@ -42,11 +42,11 @@ extension Responder {
         if !fields.isPresent("reason") { fields.note("reason", "is required") }
         // A repetition gets its first answer, whatever the time and the setting are by now.
         let isNew = request.author.first == nil
-        let until = fields.endOfBlock(now: backend.nowMicroseconds, checksTime: isNew)
+        let until = fields.endOfBlock(now: nowMicroseconds, checksTime: isNew)
         try fields.finish()
         request.notes?.name(entries: [value!], of: kind!.name)
         if isNew, !request.principal.may(.supervisor) {
-            guard try await backend.ledger.control(.linearizable).analystsMayBlock else {
+            guard try await ledger.control(.linearizable).analystsMayBlock else {
                 throw Problem(.forbidden, "analysts may block only after a supervisor has allowed it")
             }
         }
@@ -58,14 +58,14 @@ extension Responder {
     func liftBlock(_ request: Request) async throws -> Reply {
         let missing = Problem(.notFound, "there is no such block; it may have ended")
         guard let id = BlockID(try request.name()) else { throw missing }
-        let found = try await backend.lists.blocks(.one(id), offset: 0, limit: 1, consistency: .linearizable).blocks
+        let found = try await services.lists.blocks(.one(id), offset: 0, limit: 1, consistency: .linearizable).blocks
         guard !found.isEmpty || request.author.first != nil else { throw missing }
         request.notes?.name(entries: found.map(\.value), of: id.kind.name)
         return try await perform(.liftBlock(id), if: nil, request) { try .json($0) }
     }
 
     func blockSetting(_ request: Request) async throws -> Reply {
-        let state = try await backend.ledger.control(try request.query.consistency())
+        let state = try await ledger.control(try request.query.consistency())
         return try .json(BlockSettingAnswer(analystsMayBlock: state.analystsMayBlock))
     }
 
@@ -74,7 +74,7 @@ extension Responder {
         let may = fields.boolean("analysts_may_block") == true
         try fields.finish()
         note(may ? "let analysts block" : "let only supervisors block", request)
-        _ = try await backend.ledger.change(
+        _ = try await ledger.change(
             BlockSetting(analystsMayBlock: may), if: nil, by: request.author, memo: [], deadlineMilliseconds: nil)
         return try .json(BlockSettingAnswer(analystsMayBlock: may))
     }

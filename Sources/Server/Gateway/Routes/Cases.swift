@@ -1,14 +1,14 @@
-public import API
+import API
 import Basics
-public import Coordinator
+import Coordinator
 import Detection
 import HTTPTypes
-public import Ledger
-public import LedgerStore
+import Ledger
+import LedgerStore
 import NIOCore
 import NIOHTTP1
 import Security
-public import Services
+import Services
 
 extension Route {
     static let cases: [Route] = [
@@ -23,22 +23,12 @@ extension Route {
     ]
 }
 
-public protocol CaseBackend: Sendable {
-    func cases(_ query: PageQuery<CaseFilter, CaseCursor>) async throws(BackendError) -> CasePage
-    func caseDetail(_ id: TransactionID, limit: Int, consistency: ReadConsistency) async throws(BackendError)
-        -> CaseDetail
-    func assignNextCase(_ filter: CaseFilter, author: Author) async throws(BackendError) -> CaseDetail?
-    func reviewCase(_ review: CaseReview, author: Author) async throws(BackendError) -> CaseReviewAnswer
-}
-
-extension CaseService: CaseBackend {}
-
 /// Routes of cases.
 extension Responder {
     fileprivate func cases(_ request: Request) async throws -> Reply {
         let filter = try caseFilter(request, order: .newest)
         try await checkSearchByMerchant(request)
-        let page = try await backend.cases.cases(try request.query.page(filter) { try CaseCursor($0) })
+        let page = try await services.cases.cases(try request.query.page(filter) { try CaseCursor($0) })
         let documents = try page.cases.map { try request.document(of: $0) { _ in } }
         var json = JSONWriter(capacity: 128 + documents.count * 1_280)
         json.object { json in
@@ -54,7 +44,7 @@ extension Responder {
     fileprivate func caseDetail(_ request: Request) async throws -> Reply {
         let id = try await transactionID(request)
         return try request.reply(
-            with: try await backend.cases.caseDetail(
+            with: try await services.cases.caseDetail(
                 id, limit: try request.query.limit(), consistency: try request.query.consistency()))
     }
 
@@ -62,7 +52,7 @@ extension Responder {
         let filter = try caseFilter(request, order: .score)
         let advice = "a case may or may not be assigned to you. Look at GET /cases?state=assigned before asking again"
         let detail = try await write(request, isRepeatable: false, advice: advice) { () async throws(BackendError) in
-            try await backend.cases.assignNextCase(filter, author: request.author)
+            try await services.cases.assignNextCase(filter, author: request.author)
         }
         guard let detail else {
             return Reply(.noContent, completeFields: [.cacheControl: "no-store"], body: ByteBuffer())
@@ -77,7 +67,7 @@ extension Responder {
         try fields.finish()
         let advice = "the review may be made in part. Look at GET /cases/{id}, and review what is left"
         let answer = try await write(request, isRepeatable: false, advice: advice) { () async throws(BackendError) in
-            try await backend.cases.reviewCase(review!, author: request.author)
+            try await services.cases.reviewCase(review!, author: request.author)
         }
         request.notes?.describe("action=\(review!.action.rawValue) alerts=\(answer.alerts) payments=\(answer.payments)")
         return answer

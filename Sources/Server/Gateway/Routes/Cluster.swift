@@ -1,4 +1,5 @@
 import API
+import Coordinator
 import HTTPTypes
 import NIOHTTP1
 import Raft

@@ -4,6 +4,7 @@ import HTTPTypes
 import Logging
 import NIOCore
 import Security
+import Services
 
 /// Login, renewal and logout of the console.
 ///
@@ -15,7 +16,7 @@ extension Responder {
     /// Leaves room for other headers in the 4 KB that some proxies allow for the head of an answer.
     private static let usualCookieBytes = 3500
 
-    private var nowSeconds: Int64 { backend.nowMicroseconds / 1_000_000 }
+    private var nowSeconds: Int64 { nowMicroseconds / 1_000_000 }
 
     func consoleSession(_ request: Request) throws -> Reply {
         try session(of: request.principal, providerLogin(of: request), isLocal: request[.authorization] != nil)
@@ -97,7 +98,7 @@ extension Responder {
         await provider?.refresh(for: cookie)?.value
         let found = providerLogin(of: request)
         guard let provider, let seal = verifier.logins, var login = found, let refreshToken = login.refreshToken,
-            nowSeconds < login.endSeconds, !backend.access.isRevoked(login.principal),
+            nowSeconds < login.endSeconds, !services.access.isRevoked(login.principal),
             nowSeconds >= login.renewalSeconds || (try? verified(cookie)) == nil
         else { return try session(of: try verified(cookie), found) }
 

@@ -1,18 +1,21 @@
-public import API
-public import Coordinator
+import API
+import Coordinator
 import NIOHTTP1
-public import Services
+import Services
 
 extension Route {
     static let counters: [Route] = [
         Route(.GET, "/counters", .viewer, query: ["consistency"]) {
-            try .json(try await $0.backend.counters.counters(consistency: try $1.query.consistency()))
+            try .json(try await $0.counters(consistency: try $1.query.consistency()))
         }
     ]
 }
 
-public protocol CounterBackend: Sendable {
-    func counters(consistency: ReadConsistency) async throws(BackendError) -> CounterList
+extension Responder {
+    func counters(consistency: ReadConsistency) async throws(BackendError) -> CounterList {
+        var list = try await services.counters.counters(consistency: consistency)
+        guard backend.mayLackStreamedPayments else { return list }
+        for index in list.counters.indices { list.counters[index].exact = false }
+        return list
+    }
 }
-
-extension CounterService: CounterBackend {}

@@ -1,9 +1,9 @@
-public import API
+import API
 import Basics
-public import Coordinator
+import Coordinator
 public import Deliveries
 import Detection
-public import Ledger
+import Ledger
 import NIOHTTP1
 public import Services
 
@@ -12,7 +12,7 @@ extension Route {
         Route(.GET, "/webhooks", .operator, query: ["consistency"]) {
             try .json(
                 WebhookCollection(
-                    webhooks: try await $0.backend.deliveries.webhooks(
+                    webhooks: try await $0.services.deliveries.webhooks(
                         failures: 100, consistency: try $1.query.consistency())))
         },
         Route(.GET, "/webhooks/{name}", .operator, query: ["consistency"]) { try await $0.webhook($1) },
@@ -25,22 +25,10 @@ extension Route {
     ]
 }
 
-public protocol DeliveryBackend: Sendable {
-    func webhooks(failures: Int, consistency: ReadConsistency) async throws(BackendError) -> [WebhookStatus]
-    func putWebhook(
-        _ name: String, url: String, secret: [UInt8]?, nextSecret: [UInt8]?, isEnabled: Bool,
-        subscription: SubscriptionChange?, if precondition: Precondition?, author: Author
-    ) async throws(BackendError) -> WebhookReceipt
-    func removeWebhook(_ name: String, if precondition: Precondition?, author: Author)
-        async throws(BackendError) -> WebhookReceipt
-}
-
-extension DeliveryService: DeliveryBackend {}
-
 extension Responder {
     func webhook(_ request: Request) async throws -> Reply {
         let name = try request.webhookName()
-        let webhooks = try await backend.deliveries.webhooks(
+        let webhooks = try await services.deliveries.webhooks(
             failures: .max, consistency: try request.query.consistency())
         guard let webhook = webhooks.first(where: { $0.name == name }) else {
             throw Problem(.notFound, "there is no webhook \"\(name)\"")
@@ -74,7 +62,7 @@ extension Responder {
         // Secrets must not be logged, and a URL may contain one.
         note("put the webhook \(name)", request)
         return try .json(
-            try await backend.deliveries.putWebhook(
+            try await services.deliveries.putWebhook(
                 name, url: url!, secret: secret, nextSecret: nextSecret, isEnabled: isEnabled,
                 subscription: SubscriptionChange(events: events, filter: filter, format: format), if: precondition,
                 author: request.author))
@@ -84,7 +72,7 @@ extension Responder {
         let name = try request.webhookName()
         let precondition = try request.precondition()
         note("remove the webhook \(name)", request)
-        return try .json(try await backend.deliveries.removeWebhook(name, if: precondition, author: request.author))
+        return try .json(try await services.deliveries.removeWebhook(name, if: precondition, author: request.author))
     }
 
     func testWebhook(_ request: Request) async throws -> Reply {

@@ -1,12 +1,12 @@
 import API
 import Basics
-public import Coordinator
+import Coordinator
 import Detection
 import HTTPTypes
 import Ledger
-public import LedgerStore
+import LedgerStore
 import NIOHTTP1
-public import Services
+import Services
 import Synchronization
 
 extension Route {
@@ -21,12 +21,6 @@ extension Route {
         }
     ]
 }
-
-public protocol ExportBackend: Sendable {
-    func export(_ query: ExportQuery) async throws(BackendError) -> Page<TransactionView, TransactionCursor>
-}
-
-extension ExportService: ExportBackend {}
 
 extension Responder {
     /// The most pages in work at a time. They leave threads and connections to payments and to other reads.
@@ -44,7 +38,7 @@ extension Responder {
             throw Problem(.overloaded, "\(Self.exportsAtOnce) exports are in work on this node", retryAfterSeconds: 1)
         }
         return try await withTaskExecutorPreference(globalConcurrentExecutor) { () async throws -> Reply in
-            let page = try await backend.exports.export(query)
+            let page = try await services.exports.export(query)
             request.notes?.name(.user, Array(Set(page.records.lazy.map(\.customer))))
             let given = ["from", "to", "decision", "label"].compactMap { name in
                 request.query[name].map { "\(name)=\($0)" }

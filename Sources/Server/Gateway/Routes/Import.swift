@@ -1,10 +1,10 @@
-public import API
+import API
 import Basics
-public import Coordinator
-public import Ledger
+import Coordinator
+import Ledger
 import NIOCore
 import NIOHTTP1
-public import Services
+import Services
 
 extension Route {
     static let imports: [Route] = [
@@ -13,27 +13,15 @@ extension Route {
             try await $0.postImportMatches($1)
         },
         Route(.GET, "/imports", .operator, query: ["limit", "cursor"]) { try await $0.listImports($1) },
-        Route(.GET, "/imports/{name}", .operator) { try await .json($0.backend.imports.summary(ofImport: $1.name())) },
+        Route(.GET, "/imports/{name}", .operator) { try await .json($0.services.imports.summary(ofImport: $1.name())) },
         Route(.DELETE, "/imports/{name}", .operator, query: ["through"]) { try await $0.undoImport($1) },
     ]
 }
 
-public protocol ImportBackend: Sendable {
-    func importBatch(
-        _ payments: [SubmittedTransaction], labels: [ImportedLabel<ProposedLabel>], name: String?, author: Author
-    ) async throws(BackendError) -> ImportReceipt
-    func imports(before cursor: UInt64?, limit: Int) async throws(BackendError) -> ImportCollection
-    func summary(ofImport name: String) async throws(BackendError) -> ImportSummary
-    func stored(among ids: [TransactionID]) async throws(BackendError) -> Set<TransactionID>
-    func matches(of rows: [ImportCandidate]) async throws(BackendError) -> ImportMatches
-}
-
-extension ImportService: ImportBackend {}
-
 extension Responder {
     func listImports(_ request: Request) async throws -> Reply {
         let cursor = try request.query.number("cursor", in: 1...UInt64(Int64.max)).map(UInt64.init)
-        return try .json(try await backend.imports.imports(before: cursor, limit: try request.query.limit()))
+        return try .json(try await services.imports.imports(before: cursor, limit: try request.query.limit()))
     }
 
     func undoImport(_ request: Request) async throws -> Reply {
@@ -46,14 +34,13 @@ extension Responder {
     func postImport(_ request: Request) async throws -> Reply {
         let name = try request.query.value("name", ImportName.fault) { ImportName.isValid($0) ? $0 : nil }
         let receipt = try await batch { [self] in
-            var lines = ImportLines(parser: parser, now: backend.nowMicroseconds)
+            var lines = ImportLines(parser: parser, now: nowMicroseconds)
             try request.body.withUnsafeReadableBytes { body throws(Problem) in try lines.read(body) }
-            let stored = try await backend.imports.stored(among: lines.namedTwice.map(\.id))
+            let stored = try await services.imports.stored(among: lines.namedTwice.map(\.id))
             lines.chooseNames(stored: stored)
             var payments = lines.payments
-            try await ledger.prepare(&payments, for: .history)
-            try refuseForeignCustomers(in: payments)
-            var receipt = try await backend.imports.importBatch(
+            try await services.entrance.admit(&payments, for: .history)
+            var receipt = try await services.imports.importBatch(
                 payments, labels: lines.labels(stored: try await ids(of: lines.names)), name: name,
                 author: request.author)
             let warnings = payments.warningsByField.map { InputFault(field: $0.field, detail: $0.reason) }

@@ -9,7 +9,7 @@ extension Responder {
     func postImportMatches(_ request: Request) async throws -> Reply {
         try await batch { [self] () async throws -> Reply in
             let rows = try request.body.withUnsafeReadableBytes { body throws(Problem) in try candidates(in: body) }
-            let matches = try await backend.imports.matches(of: rows)
+            let matches = try await services.imports.matches(of: rows)
             request.notes?.describe(
                 "lines=\(rows.count) known=\(matches.known.count) taken_references=\(matches.takenReferences.count)")
             return try .json(matches)

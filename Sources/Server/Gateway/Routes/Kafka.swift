@@ -1,11 +1,11 @@
-public import API
+import API
 import Basics
-public import Coordinator
+import Coordinator
 import FoundationEssentials
 import HTTPTypes
-public import Ledger
+import Ledger
 import NIOHTTP1
-public import Services
+import Services
 
 extension Route {
     static let kafka: [Route] = [
@@ -19,15 +19,6 @@ extension Route {
         },
     ]
 }
-
-public protocol KafkaBackend: Sendable {
-    func changeStream(_ change: StreamChange, onlyIfUnknown: Bool, author: Author) async throws(BackendError)
-        -> StreamChangeReceipt
-    func deadLetters(after position: EntryPosition, limit: Int)
-        async throws(BackendError) -> Page<DeadLetterView, EntryPosition>
-}
-
-extension KafkaService: KafkaBackend {}
 
 /// Routes of the pipeline from Kafka to the ledger.
 extension Responder {
@@ -63,7 +54,7 @@ extension Responder {
         guard !isForgotten else {
             note("forget \(partition)", request)
             return try .json(
-                try await backend.kafka.changeStream(
+                try await services.kafka.changeStream(
                     StreamChange(partition: partition, position: nil), onlyIfUnknown: false, author: author))
         }
         note("reset \(partition) to \(offset!)", request)
@@ -89,7 +80,7 @@ extension Responder {
     func deadLetters(_ request: Request) async throws -> Reply {
         let position = try request.query.value("after", EntryPosition.fault) { EntryPosition(sentBack: $0) }
         let limit = try request.query.limit(upTo: 100, default: 20)
-        let page = try await backend.kafka.deadLetters(after: position ?? .start, limit: limit)
+        let page = try await services.kafka.deadLetters(after: position ?? .start, limit: limit)
         for letter in page.records {
             switch letter.content {
             case .transaction(let id, let payment): request.notes?.name(.user, [payment.customer(of: id)])

@@ -30,7 +30,7 @@ extension Responder {
     /// The payment that a further id of the row names. A declined one is another attempt of the same order.
     private func paidAttempt(of label: LabelRow) async throws -> TransactionID? {
         for case let id? in try await ids(of: label.names.dropFirst().map(PaymentName.reference)) {
-            let view = try await backend.payments.transaction(id, consistency: .linearizable)
+            let view = try await services.payments.transaction(id, consistency: .linearizable)
             if view?.transaction.outcome != PaymentOutcome.declined.name { return id }
         }
         return nil
@@ -45,7 +45,8 @@ extension Responder {
         }
         var rows = file.invalid
         if !file.labels.isEmpty {
-            let (now, unknown) = (backend.nowMicroseconds, TransactionID.unknown)
+            let now = nowMicroseconds
+            let unknown = TransactionID.unknown
             let body = ByteBuffer(bytes: file.labels.flatMap { $0.jsonLine })
             let checked = try await lines(of: body, "label") { $0.label(of: unknown, arrivingAt: now, from: request) }
             for (label, line) in zip(file.labels, checked) {

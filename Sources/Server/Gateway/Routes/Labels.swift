@@ -1,11 +1,11 @@
-public import API
-public import Coordinator
+import API
+import Coordinator
 import Detection
-public import Ledger
+import Ledger
 import NIOCore
 import NIOHTTP1
 import Security
-public import Services
+import Services
 
 extension Route {
     static let labels: [Route] = [
@@ -18,21 +18,12 @@ extension Route {
     ]
 }
 
-public protocol LabelBackend: Sendable {
-    func label(_ labels: [ProposedLabel], by author: Author) async throws(BackendError) -> Committed<[LabelOutcome]>
-    func userProfile(_ userID: String, consistency: ReadConsistency) async throws(BackendError) -> UserProfileAnswer?
-    func merchantProfile(_ merchant: String, consistency: ReadConsistency)
-        async throws(BackendError) -> MerchantProfileAnswer?
-}
-
-extension LabelService: LabelBackend {}
-
 /// Routes of labels and of the profiles of users and merchants.
 extension Responder {
     func postLabel(_ request: Request) async throws -> Reply {
         let id = try await transactionID(request)
         var fields = try DocumentFields(request.body)
-        let label = fields.label(of: id, arrivingAt: backend.nowMicroseconds, from: request)
+        let label = fields.label(of: id, arrivingAt: nowMicroseconds, from: request)
         try fields.finish()
         return try await answer(label: label!, request)
     }
@@ -67,7 +58,8 @@ extension Responder {
     }
 
     private func results(of request: Request) async throws -> LabelResults {
-        let (now, unknown) = (backend.nowMicroseconds, TransactionID.unknown)
+        let now = nowMicroseconds
+        let unknown = TransactionID.unknown
         let lines = try await lines(of: request.body, "label") { $0.label(of: unknown, arrivingAt: now, from: request) }
         var results = lines.map {
             LabelResults.Line(line: $0.number, transactionID: $0.id?.description, status: .invalid, errors: $0.faults)
@@ -94,7 +86,7 @@ extension Responder {
     private func send(_ labels: [ProposedLabel], by author: Author) async throws -> (
         outcomes: [LabelOutcome], logIndex: UInt64
     ) {
-        let answer = try await backend.labels.label(labels, by: author)
+        let answer = try await services.labels.label(labels, by: author)
         if author.first == nil { detectionMetrics.count(answer.outcome.map(LabelStatus.init), of: labels) }
         return (answer.outcome, answer.index)
     }
@@ -103,7 +95,8 @@ extension Responder {
 
     func userProfile(_ request: Request) async throws -> Reply {
         let id = try request.name()
-        guard let answer = try await backend.labels.userProfile(id, consistency: try request.query.consistency()) else {
+        guard let answer = try await services.labels.userProfile(id, consistency: try request.query.consistency())
+        else {
             throw Problem(.notFound, "nothing is known of the user \"\(id)\"")
         }
         return try .json(answer)
@@ -111,7 +104,7 @@ extension Responder {
 
     func merchantProfile(_ request: Request) async throws -> Reply {
         let id = try request.name()
-        guard let answer = try await backend.labels.merchantProfile(id, consistency: try request.query.consistency())
+        guard let answer = try await services.labels.merchantProfile(id, consistency: try request.query.consistency())
         else {
             throw Problem(.notFound, "nothing is known of the merchant \"\(id)\"")
         }

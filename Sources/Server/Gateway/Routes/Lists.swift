@@ -1,10 +1,10 @@
-public import API
+import API
 import Basics
-public import Coordinator
-public import Detection
+import Coordinator
+import Detection
 import Ledger
 import NIOHTTP1
-public import Services
+import Services
 
 extension Route {
     /// A whole list is one request and one log entry, so no payment meets a part of it.
@@ -25,18 +25,6 @@ extension Route {
     ]
 }
 
-public protocol ListBackend: Sendable {
-    /// Those that have the value, and those of the kind; nil: all.
-    func lists(containing value: String?, kind: ListKind?, consistency: ReadConsistency)
-        async throws(BackendError) -> [ListSummary]
-    func list(_ name: String, offset: Int, limit: Int, consistency: ReadConsistency)
-        async throws(BackendError) -> ListPage
-    func blocks(_ query: BlockQuery, offset: Int, limit: Int, consistency: ReadConsistency)
-        async throws(BackendError) -> BlockPage
-}
-
-extension ListService: ListBackend {}
-
 extension Responder {
     func lists(_ request: Request) async throws -> Reply {
         try request.checkSearch()
@@ -45,12 +33,12 @@ extension Responder {
         let consistency = try request.query.consistency()
         return try .json(
             ListCollection(
-                lists: try await backend.lists.lists(containing: value, kind: kind, consistency: consistency)))
+                lists: try await services.lists.lists(containing: value, kind: kind, consistency: consistency)))
     }
 
     func list(_ request: Request) async throws -> Reply {
         let offset = try request.query.number("offset", in: 0...1_000_000_000) ?? 0
-        let page = try await backend.lists.list(
+        let page = try await services.lists.list(
             try request.name(), offset: offset, limit: try request.query.limit(),
             consistency: try request.query.consistency())
         request.notes?.name(entries: page.entries.map(\.value), of: page.list.kind)
@@ -80,7 +68,7 @@ extension Responder {
     private func noteRemovals(from name: String, keeping kept: [String], _ request: Request) async throws {
         guard let notes = request.notes else { return }
         do {
-            let page = try await backend.lists.list(
+            let page = try await services.lists.list(
                 name, offset: 0, limit: DetectionRegistry.valuesKept, consistency: .linearizable)
             notes.name(entries: Array(Set(page.entries.map(\.value)).subtracting(kept)), of: page.list.kind)
         } catch {

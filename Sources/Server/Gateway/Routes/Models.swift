@@ -1,15 +1,15 @@
-public import API
-public import Coordinator
+import API
+import Coordinator
 import HTTPTypes
-public import Ledger
+import Ledger
 import NIOCore
 import NIOHTTP1
-public import Services
+import Services
 
 extension Route {
     static let models: [Route] = [
         Route(.GET, "/models", .viewer, query: ["consistency"]) {
-            try .json(try await $0.backend.models.models(consistency: try $1.query.consistency()))
+            try .json(try await $0.services.models.models(consistency: try $1.query.consistency()))
         },
         Route(.POST, "/models", .supervisor, body: .model) { try await $0.pushModel($1) },
         Route(.GET, "/models/compare", .viewer, query: ["a", "b", "consistency"]) { try await $0.compareModels($1) },
@@ -19,7 +19,7 @@ extension Route {
         Route(.DELETE, "/models/{id}", .supervisor) { try await $0.change(.removeModel(try $1.modelID()), $1) },
         Route(.GET, "/models/{id}/artifact", .viewer, query: ["consistency"]) {
             let id = try $1.modelID()
-            let artifact = try await $0.backend.models.modelArtifact(id, consistency: try $1.query.consistency())
+            let artifact = try await $0.services.models.modelArtifact(id, consistency: try $1.query.consistency())
             return $1.reply(Reply(.ok, artifact, contentType: "application/octet-stream"), of: id.rawValue)
         },
         Route(.POST, "/models/{id}/activate", .supervisor) {
@@ -29,17 +29,10 @@ extension Route {
     ]
 }
 
-public protocol ModelBackend: Sendable {
-    func models(consistency: ReadConsistency) async throws(BackendError) -> ModelCollection
-    func modelArtifact(_ id: ModelID, consistency: ReadConsistency) async throws(BackendError) -> [UInt8]
-}
-
-extension ModelService: ModelBackend {}
-
 extension Responder {
     func model(_ request: Request) async throws -> Reply {
         let id = try request.modelID()
-        let models = try await backend.models.models(consistency: try request.query.consistency()).models
+        let models = try await services.models.models(consistency: try request.query.consistency()).models
         guard let model = models.first(where: { $0.id == "\(id)" }) else {
             throw Problem(.notFound, "there is no model \(id)")
         }
@@ -60,7 +53,7 @@ extension Responder {
 
     /// Without ids, compares the active model with the shadow model.
     func compareModels(_ request: Request) async throws -> Reply {
-        let all = try await backend.models.models(consistency: try request.query.consistency()).models
+        let all = try await services.models.models(consistency: try request.query.consistency()).models
         func find(_ name: String, _ state: ModelSummary.State, _ words: String) throws(Problem) -> ModelSummary {
             if let id = request.query[name] {
                 guard let model = all.first(where: { $0.id == id }) else {

@@ -14,7 +14,7 @@ extension Route {
 
 extension Responder {
     func observing(_ request: Request) async throws -> Reply {
-        let setting = try await backend.ledger.control(try request.query.consistency()).registry.observing
+        let setting = try await ledger.control(try request.query.consistency()).registry.observing
         let answer = ObservingAnswer(
             observing: setting.isOn, changedBy: setting.mark?.author,
             changedAt: setting.mark.map { RFC3339.text($0.timeMicroseconds) }, version: setting.version)

@@ -44,13 +44,13 @@ extension Responder {
 
     /// Gives the report the id of the payment in the path. This node usually knows that without asking the leader.
     private func commit(_ report: inout OutcomeReport, for request: Request) async throws -> Committed<[ReportResult]> {
-        if let id = backend.payments.recentID(ofReference: try request.name()) {
+        if let id = services.payments.recentID(ofReference: try request.name()) {
             report.id = id
-            let made = try await backend.payments.report([report], by: request.author)
+            let made = try await services.payments.report([report], by: request.author)
             if made.outcome[0] != .unknownTransaction { return made }
         }
         report.id = try await transactionID(request)
-        return try await backend.payments.report([report], by: request.author)
+        return try await services.payments.report([report], by: request.author)
     }
 
     /// Outcomes are as many as payments, so the usual answer does not go through `Codable`.
@@ -66,7 +66,7 @@ extension Responder {
     }
 
     private func warnings(about report: OutcomeReport) -> [InputFault]? {
-        let found = backend.ledger.warnings(about: report)
+        let found = ledger.warnings(about: report)
         return found.isEmpty ? nil : found.map { InputFault(field: $0.field, detail: $0.reason) }
     }
 
@@ -91,7 +91,7 @@ extension Responder {
         var index: UInt64?
         for start in stride(from: 0, to: valid.count, by: partSize) {
             let part = valid[start...].prefix(partSize)
-            let made = try await backend.payments.report(part.map(\.report), by: request.author.part(start))
+            let made = try await services.payments.report(part.map(\.report), by: request.author.part(start))
             for ((place, report), result) in zip(part, made.outcome) {
                 results[place].warnings = warnings(about: report)
                 results[place].status = OutcomeStatus(result)

@@ -11,16 +11,16 @@ extension Responder {
         let (from, to) = try request.query.times()
         let filter = TransactionFilter(fromMicroseconds: from, toMicroseconds: to)
         let query: TransactionQuery = try request.query.page(filter) { try TransactionCursor($0) }
-        return try .json(try await backend.payments.totals(query))
+        return try .json(try await services.payments.totals(query))
     }
 
     func busiestOrigins(_ request: Request) async throws -> Reply {
         let minutes = try request.query.number("minutes", in: 1...1_440) ?? 60
-        let from = backend.nowMicroseconds - Int64(minutes) * 60_000_000
+        let from = nowMicroseconds - Int64(minutes) * 60_000_000
         var query = TransactionQuery(TransactionFilter(fromMicroseconds: from))
         query.limit = try request.query.limit(upTo: 100, default: 5)
         query.consistency = try request.query.consistency()
-        let answer = try await backend.payments.busiest(query)
+        let answer = try await services.payments.busiest(query)
         request.notes?.name(.device, answer.devices.map(\.id))
         request.notes?.name(.address, answer.addresses.map(\.id))
         return try .json(answer)

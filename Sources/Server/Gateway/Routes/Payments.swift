@@ -1,14 +1,14 @@
-public import API
+import API
 import Basics
-public import Coordinator
+import Coordinator
 import Detection
 import HTTPTypes
-public import Ledger
-public import LedgerStore
+import Ledger
+import LedgerStore
 import NIOCore
 import NIOHTTP1
 import Raft
-public import Services
+import Services
 
 extension Route {
     static let payments: [Route] = [
@@ -39,61 +39,38 @@ extension Route {
         Route(.GET, "/activity", .viewer, query: ["step", "consistency"]) {
             let step = try $1.query.value("step", "must be \"minute\" or \"hour\"") { Activity.Step(rawValue: $0) }
             return try .json(
-                try await $0.backend.payments.activity(per: step ?? .minute, consistency: try $1.query.consistency()))
+                try await $0.services.payments.activity(per: step ?? .minute, consistency: try $1.query.consistency()))
         },
     ]
 }
-
-public protocol PaymentBackend: Sendable {
-    func dryRun(_ submitted: SubmittedTransaction) async throws(BackendError) -> ScoredDecision
-    func ids(ofReferences references: [String], consistency: ReadConsistency) async throws(BackendError)
-        -> [TransactionID?]
-    func recentID(ofReference reference: String) -> TransactionID?
-    func report(_ reports: [OutcomeReport], by author: Author) async throws(BackendError) -> Committed<[ReportResult]>
-    func transaction(_ id: TransactionID, consistency: ReadConsistency) async throws(BackendError) -> TransactionView?
-    func transactions(_ query: TransactionQuery) async throws(BackendError) -> Page<TransactionView, TransactionCursor>
-    func scan(_ query: TransactionQuery, _ sieve: PaymentSieve)
-        async throws(BackendError) -> (Page<TransactionView, TransactionCursor>, ScanProgress)
-    func totals(_ query: TransactionQuery) async throws(BackendError) -> ActivityTotals
-    func busiest(_ query: TransactionQuery) async throws(BackendError) -> BusiestOrigins
-    func links(of kind: LinkGraph.Kind, _ id: String, consistency: ReadConsistency)
-        async throws(BackendError) -> LinkGraph
-    func activity(per step: Activity.Step, consistency: ReadConsistency) async throws(BackendError) -> ActivityAnswer
-}
-
-extension PaymentService: PaymentBackend {}
 
 extension Responder {
     func postTransaction(_ request: Request) async throws -> Reply {
         let key = try request.idempotencyKey()
         let preferences = Preferences(request.list(.prefer))
-        let now = backend.nowMicroseconds
-        var transactions = try request.body.withUnsafeReadableBytes { body throws(Problem) in
+        let now = nowMicroseconds
+        var payment = try request.body.withUnsafeReadableBytes { body throws(Problem) in
             do throws(TransactionParserError) {
-                return [try parser.parse(body, nowMicroseconds: now)]
+                return try parser.parse(body, nowMicroseconds: now)
             } catch {
                 throw Problem(error)
             }
         }
-        let isDryRun = try request.query.value("dry_run", "must be \"true\" or \"false\"") { Bool($0) } == true
-        try await ledger.prepare(&transactions, for: isDryRun ? .dryRun : .live)
-        try refuseForeignCustomers(in: transactions)
-        let submitted = transactions[0]
-        if isDryRun {
-            let decision = try await backend.payments.dryRun(submitted)
+        if try request.query.value("dry_run", "must be \"true\" or \"false\"", { Bool($0) }) == true {
+            let decision = try await services.entrance.dryRun(&payment)
             var json = JSONWriter()
             json.object { json in
                 json.field("dry_run", true)
-                json.write(decision, about: submitted.transaction)
-                json.writeWarnings(of: submitted)
+                json.write(decision, about: payment.transaction)
+                json.writeWarnings(of: payment)
             }
             return Reply(.ok, json.bytes)
         }
-        let receipt = try await submit(
-            Submission(
-                subject: request.subject, idempotencyKey: key, transactions: transactions,
-                wantsDecisions: preferences.wait,
-                deadlineMilliseconds: preferences.deadlineMilliseconds(configuration)), request)
+        var submission = Submission(
+            subject: request.subject, idempotencyKey: key, transactions: [payment], wantsDecisions: preferences.wait,
+            deadlineMilliseconds: preferences.deadlineMilliseconds(configuration))
+        let receipt = try await submit(&submission)
+        let submitted = submission.transactions[0]
         guard let item = receipt.items.first else {
             throw BackendError.internal("a receipt without items for one transaction")
         }
@@ -107,21 +84,21 @@ extension Responder {
         let key = try request.idempotencyKey()
         let preferences = Preferences(request.list(.prefer))
         let (transactions, receipt) = try await batch { [self] in
-            let now = backend.nowMicroseconds
-            var transactions = try request.body.withUnsafeReadableBytes { body throws(Problem) in
+            let now = nowMicroseconds
+            var submission = try request.body.withUnsafeReadableBytes { body throws(Problem) in
                 do throws(TransactionBatchError) {
-                    return try batchParser.parse(body, nowMicroseconds: now)
+                    return Submission(
+                        subject: request.subject, idempotencyKey: key,
+                        transactions: try batchParser.parse(body, nowMicroseconds: now),
+                        wantsDecisions: preferences.wait,
+                        deadlineMilliseconds: preferences.deadlineMilliseconds(configuration))
                 } catch {
                     throw Problem(error)
                 }
             }
-            try await ledger.prepare(&transactions, for: .live)
-            try refuseForeignCustomers(in: transactions)
-            let submission = Submission(
-                subject: request.subject, idempotencyKey: key, transactions: transactions,
-                wantsDecisions: preferences.wait, deadlineMilliseconds: preferences.deadlineMilliseconds(configuration))
-            let areNeeded = preferences.wait || transactions.contains { !$0.warnings.isEmpty }
-            return (areNeeded ? transactions : [], try await submit(submission, request))
+            let receipt = try await submit(&submission)
+            let areNeeded = preferences.wait || submission.transactions.contains { !$0.warnings.isEmpty }
+            return (areNeeded ? submission.transactions : [], receipt)
         }
         let duplicates = receipt.items.count { $0.isDuplicate }
         var json = JSONWriter(capacity: 96 + receipt.items.count * (preferences.wait ? 256 : 33))
@@ -137,19 +114,18 @@ extension Responder {
         return preferences.wait ? waited(json) : Reply(.accepted, json.bytes).following(receipt)
     }
 
-    private func submit(_ submission: Submission, _ request: Request) async throws -> SubmissionReceipt {
-        try await write(
-            request,
-            isRepeatable: submission.idempotencyKey != nil
-                || submission.transactions.allSatisfy {
-                    $0.id != nil || $0.transaction.reference != nil || $0.transaction.providerReference != nil
-                },
-            advice: """
+    private func submit(_ submission: inout Submission) async throws -> SubmissionReceipt {
+        do {
+            return try await services.entrance.submit(&submission)
+        } catch BackendError.deadlineExceeded where !submission.isRepeatable {
+            throw Problem(
+                outcomeUnknown: .outcomeUnknownOnce,
+                """
                 the request may or may not have been taken, and would be taken again if you repeated it. After some \
                 seconds look for its payments with GET /transactions, and send what is missing. A request with an \
                 Idempotency-Key, or with a transaction_id for each payment, may be repeated at once: it takes effect once
-                """
-        ) { () async throws(BackendError) in try await backend.submit(submission) }
+                """)
+        }
     }
 
     func links(_ request: Request) async throws -> Reply {
@@ -163,7 +139,7 @@ extension Responder {
         guard starts.count == 1, let (kind, id) = starts.first else {
             throw Problem(.invalidRequest, "one of user_id, device_id and ip must be given, and only one")
         }
-        let graph = try await backend.payments.links(of: kind, id, consistency: try query.consistency())
+        let graph = try await services.payments.links(of: kind, id, consistency: try query.consistency())
         // The first one is in the query.
         for node in graph.nodes.dropFirst() { request.notes?.name(node.kind, [node.id]) }
         return try .json(graph)
@@ -180,7 +156,8 @@ extension Responder {
 
     func transaction(_ request: Request) async throws -> Reply {
         let id = try await transactionID(request)
-        guard let view = try await backend.payments.transaction(id, consistency: try request.query.consistency()) else {
+        guard let view = try await services.payments.transaction(id, consistency: try request.query.consistency())
+        else {
             throw Problem(.notFound, "there is no transaction \(id)")
         }
         request.notes?.name(.user, [view.customer])
@@ -203,9 +180,9 @@ extension Responder {
         let wanted: TransactionQuery = try query.page(filter) { try TransactionCursor($0) }
         try await checkSearchByMerchant(request)
         guard let sieve = try request.sieve() else {
-            return paymentPage(try await backend.payments.transactions(wanted), scanned: nil, request)
+            return paymentPage(try await services.payments.transactions(wanted), scanned: nil, request)
         }
-        let (page, scanned) = try await backend.payments.scan(wanted, sieve)
+        let (page, scanned) = try await services.payments.scan(wanted, sieve)
         return paymentPage(page, scanned: scanned, request)
     }
 

@@ -1,15 +1,15 @@
-public import API
+import API
 import Basics
-public import Coordinator
+import Coordinator
 import HTTPTypes
-public import Ledger
-public import LedgerStore
+import Ledger
+import LedgerStore
 import NIOHTTP1
-public import Services
+import Services
 
 extension Route {
     static let privacy: [Route] = [
-        Route(.GET, "/retention", .supervisor) { r, _ in try .json(try await r.backend.privacy.retentionPolicy()) },
+        Route(.GET, "/retention", .supervisor) { r, _ in try .json(try await r.services.privacy.retentionPolicy()) },
         Route(.PUT, "/retention", .operator, body: .json(4096)) {
             try await $0.setRetention(try await $0.retentionPolicy(of: $1), $1)
         },
@@ -26,41 +26,26 @@ extension Route {
     ]
 }
 
-public protocol PrivacyBackend: Sendable {
-    func retentionPolicy() async throws(BackendError) -> RetentionAnswer
-    func setRetention(_ policy: RetentionPolicy?, author: Author) async throws(BackendError) -> SettingReceipt
-    func countExpired(by policy: RetentionPolicy, after cursor: TransactionCursor?) async throws(BackendError)
-        -> RetentionCounts
-    func holds() async throws(BackendError) -> HoldCollection
-    func hold(_ userID: String, reason: String?, author: Author) async throws(BackendError) -> SettingReceipt
-    func erase(_ userID: String, author: Author, streamEnds: () async throws -> [StreamEnd]) async throws(BackendError)
-        -> ErasureReceipt
-    func erasure(_ number: UInt64) async throws(BackendError) -> ErasureReceipt
-    func export(_ userID: String, after cursor: UserExport.Cursor?) async throws(BackendError) -> UserExport
-}
-
-extension PrivacyService: PrivacyBackend {}
-
 /// The node's log must not name a customer, so no note here has an id.
 extension Responder {
     func setRetention(_ policy: RetentionPolicy?, _ request: Request) async throws -> Reply {
         try request.checkPreconditionWithoutTag()
         note(policy.map { "delete payments after \($0.days) days" } ?? "keep payments for ever", request)
-        return try .json(try await backend.privacy.setRetention(policy, author: request.author))
+        return try .json(try await services.privacy.setRetention(policy, author: request.author))
     }
 
     func retentionPolicy(of request: Request) async throws -> RetentionPolicy {
-        try request.retentionPolicy(changing: try await backend.privacy.retentionPolicy())
+        try request.retentionPolicy(changing: try await services.privacy.retentionPolicy())
     }
 
     func countExpired(_ request: Request) async throws -> Reply {
         let cursor = try request.query.value("cursor", QueryParameters.cursorFault) { try? TransactionCursor($0) }
         return try .json(
-            try await backend.privacy.countExpired(by: try await retentionPolicy(of: request), after: cursor))
+            try await services.privacy.countExpired(by: try await retentionPolicy(of: request), after: cursor))
     }
 
     func holds(_ request: Request) async throws -> Reply {
-        let collection = try await backend.privacy.holds()
+        let collection = try await services.privacy.holds()
         request.notes?.name(.user, collection.holds.map(\.userID))
         return try .json(collection)
     }
@@ -75,28 +60,28 @@ extension Responder {
         try fields.finish()
         try request.checkPreconditionWithoutTag()
         note("place a legal hold", request)
-        return try .json(try await backend.privacy.hold(user, reason: reason, author: request.author))
+        return try .json(try await services.privacy.hold(user, reason: reason, author: request.author))
     }
 
     func deleteHold(_ request: Request) async throws -> Reply {
         let user = try request.userID()
         try request.checkPreconditionWithoutTag()
         note("release a legal hold", request)
-        return try .json(try await backend.privacy.hold(user, reason: nil, author: request.author))
+        return try .json(try await services.privacy.hold(user, reason: nil, author: request.author))
     }
 
     func erase(_ request: Request) async throws -> Reply {
         let user = try request.userID()
         note("erase a customer", request)
         return try .json(
-            try await backend.privacy.erase(user, author: request.author, streamEnds: backend.streamEnds), .accepted)
+            try await services.privacy.erase(user, author: request.author, streamEnds: backend.streamEnds), .accepted)
     }
 
     func erasure(_ request: Request) async throws -> Reply {
         guard let number = QueryParameters.digits(request.parameter) else {
             throw Problem(.notFound, "an erasure has a number")
         }
-        return try .json(try await backend.privacy.erasure(number))
+        return try .json(try await services.privacy.erasure(number))
     }
 
     func export(_ request: Request) async throws -> Reply {
@@ -105,7 +90,7 @@ extension Responder {
             if let position = EntryPosition(sentBack: text) { return .deadLetters(position) }
             return (try? TransactionCursor(text)).map { .payments($0) }
         }
-        let export = try await backend.privacy.export(user, after: cursor)
+        let export = try await services.privacy.export(user, after: cursor)
         let (profile, hold) = (try JSONDocument.encode(export.profile), try JSONDocument.encode(export.hold))
         let lists = try JSONDocument.encode(export.lists)
         let alerts = try export.alerts.map { try $0.alert.document(with: $0.reviews) }

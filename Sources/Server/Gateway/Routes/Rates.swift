@@ -8,7 +8,7 @@ import Services
 extension Route {
     static let rates: [Route] = [
         Route(.GET, "/rates", .viewer, query: ["consistency"]) {
-            let table = try await $0.backend.rules.rates(consistency: try $1.query.consistency())
+            let table = try await $0.services.rules.rates(consistency: try $1.query.consistency())
             return try .json(table).tagged(table.version)
         },
         Route(.PUT, "/rates", .supervisor, body: .json(65_536)) { try await $0.putRates($1) },

@@ -1,14 +1,7 @@
-public import API
-public import Coordinator
-public import Ledger
-public import Services
-
-public protocol RegistryBackend: Sendable {
-    func change(_ change: DetectionChange, if precondition: Precondition?, author: Author)
-        async throws(BackendError) -> ChangeReceipt
-}
-
-extension RegistryService: RegistryBackend {}
+import API
+import Coordinator
+import Ledger
+import Services
 
 extension Responder {
     /// Performs an operator's change of rules, lists or models, if the request's preconditions hold.
@@ -29,7 +22,7 @@ extension Responder {
         note(change, request)
         let isRepeatable = change.isRepeatable || precondition?.match != nil
         let receipt = try await write(request, isRepeatable: isRepeatable) { () async throws(BackendError) in
-            try await backend.registry.change(change, if: precondition, author: request.author)
+            try await services.registry.change(change, if: precondition, author: request.author)
         }
         if let id = receipt.approval { return try .pending(id) }
         return try reply(receipt)

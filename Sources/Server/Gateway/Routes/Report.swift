@@ -1,11 +1,11 @@
-public import API
+import API
 import Basics
-public import Coordinator
+import Coordinator
 import Detection
 import HTTPTypes
 import Ledger
 import NIOHTTP1
-public import Services
+import Services
 
 extension Route {
     static let reports: [Route] = [
@@ -13,18 +13,12 @@ extension Route {
     ]
 }
 
-public protocol ReportBackend: Sendable {
-    func report(_ query: ReportQuery) async throws(BackendError) -> MonthlyReport
-}
-
-extension ReportService: ReportBackend {}
-
 extension Responder {
     fileprivate func report(_ request: Request) async throws -> Reply {
         let isCSV = try request.query.value("format", "must be \"json\" or \"csv\"") {
             ["json": false, "csv": true][$0]
         }
-        let report = try await backend.reports.report(try request.query.report())
+        let report = try await services.reports.report(try request.query.report())
         guard isCSV == true else { return try .json(report) }
         return Reply(.ok, Array(report.csv.utf8), contentType: "text/csv; charset=utf-8")
     }

@@ -1,11 +1,11 @@
-public import API
-public import Coordinator
-public import Detection
+import API
+import Coordinator
+import Detection
 import HTTPTypes
 import Ledger
 import NIOCore
 import NIOHTTP1
-public import Services
+import Services
 
 extension Route {
     static let rules: [Route] = [
@@ -13,20 +13,20 @@ extension Route {
         Route(.PUT, "/rules", .supervisor, query: ["comment"], body: .rules) { try await $0.putRules($1) },
         vocabulary,
         Route(.GET, "/rules/history", .viewer, query: ["consistency"]) {
-            try .json(try await $0.backend.rules.ruleHistory(consistency: try $1.query.consistency()))
+            try .json(try await $0.services.rules.ruleHistory(consistency: try $1.query.consistency()))
         },
         Route(.POST, "/rules/rollback", .supervisor, body: .json(4096)) { try await $0.rollBackRules($1) },
         Route(.POST, "/rules/validate", .viewer, body: .rules, keeps: .nothing) { try await $0.validateRules($1) },
-        Route(.GET, "/rules/backtest", .viewer) { r, _ in try .json(await r.backend.backtests.allBacktests()) },
+        Route(.GET, "/rules/backtest", .viewer) { r, _ in try .json(await r.services.backtests.allBacktests()) },
         Route(.POST, "/rules/backtest", .supervisor, query: ["version", "from", "to"], body: .rules, keeps: .reply) {
             try await $0.postBacktest($1)
         },
         Route(.GET, "/rules/backtest/{id}", .viewer) {
-            try .json(try await $0.backend.backtests.backtest(String($1.parameter)))
+            try .json(try await $0.services.backtests.backtest(String($1.parameter)))
         },
         Route(.DELETE, "/rules/backtest/{id}", .supervisor, keeps: .reply) {
             try $1.checkPreconditionWithoutTag()
-            return try .json(try await $0.backend.backtests.cancelBacktest(String($1.parameter)))
+            return try .json(try await $0.services.backtests.cancelBacktest(String($1.parameter)))
         },
         Route(.GET, "/rules/backtest/{id}/payments", .viewer, query: ["group", "label"]) {
             try await $0.backtestPayments($1)
@@ -34,32 +34,10 @@ extension Route {
     ]
 }
 
-public protocol RuleBackend: Sendable {
-    func rates(consistency: ReadConsistency) async throws(BackendError) -> RateTable
-    func findings(in program: RuleProgram) async -> (warnings: [RuleWarning], removed: [String])
-    func rules(version: UInt64?, consistency: ReadConsistency) async throws(BackendError) -> RuleVersion
-    func ruleHistory(consistency: ReadConsistency) async throws(BackendError) -> RuleHistory
-    func ownHits() async throws(BackendError) -> [RuleVersion.Hits]
-}
-
-extension RuleService: RuleBackend {}
-
-public protocol BacktestBackend: Sendable {
-    func startBacktest(_ request: BacktestRequest) async throws(BackendError) -> BacktestStatus
-    func allBacktests() async -> BacktestList
-    func backtestPayments(
-        _ id: String, group: String, label: BacktestListing.Label?
-    ) async throws(BackendError) -> BacktestListing
-    func backtest(_ id: String) async throws(BackendError) -> BacktestStatus
-    func cancelBacktest(_ id: String) async throws(BackendError) -> BacktestStatus
-}
-
-extension BacktestService: BacktestBackend {}
-
 extension Responder {
     func rules(_ request: Request) async throws -> Reply {
         let number = try request.query.value("version", "must be a version's number") { QueryParameters.digits($0) }
-        let version = try await backend.rules.rules(version: number, consistency: try request.query.consistency())
+        let version = try await services.rules.rules(version: number, consistency: try request.query.consistency())
         if let accepted = request.list(.accept), accepted.contains("yaml"), !accepted.contains("json") {
             let text = Reply(.ok, Array((version.rules ?? "").utf8), contentType: "application/yaml")
             return request.reply(text, of: version.version)
@@ -111,7 +89,7 @@ extension Responder {
             rules: program.rules.count, live: program.rules.count { $0.mode == .live },
             shadow: program.rules.count { $0.mode == .shadow }, fingerprint: program.fingerprint)
         answer.declared = try RuleWord.declared(in: program.text).map { Vocabulary.Word($0) }
-        let findings = await backend.rules.findings(in: program)
+        let findings = await services.rules.findings(in: program)
         answer.warnings = findings.warnings
         answer.removedRules = findings.removed
         return try .json(answer)
@@ -141,9 +119,9 @@ extension Responder {
         } else if let version = body.version {
             rules = .version(version)
         } else {
-            rules = .version(try await backend.rules.rules(version: nil, consistency: .linearizable).version)
+            rules = .version(try await services.rules.rules(version: nil, consistency: .linearizable).version)
         }
-        let status = try await backend.backtests.startBacktest(
+        let status = try await services.backtests.startBacktest(
             BacktestRequest(
                 rules: rules, fromMicroseconds: body.fromMicroseconds, toMicroseconds: body.toMicroseconds))
         var reply = try Reply.json(status, .accepted)

@@ -96,16 +96,3 @@ extension NodeBackend {
         return streams.worker
     }
 }
-
-/// The counters lack the events that wait in Kafka, so none is exact while that is a problem.
-struct CountersBesideKafka: CounterBackend {
-    let service: CounterService
-    let streams: NodeStreams?
-
-    func counters(consistency: ReadConsistency) async throws(BackendError) -> CounterList {
-        var list = try await service.counters(consistency: consistency)
-        guard streams?.problems.isEmpty == false else { return list }
-        for index in list.counters.indices { list.counters[index].exact = false }
-        return list
-    }
-}

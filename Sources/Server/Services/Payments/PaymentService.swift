@@ -54,10 +54,6 @@ public struct PaymentService: LedgerService {
             review: payments.map(\.review), block: payments.map(\.block), challenge: payments.map(\.challenge))
     }
 
-    public func dryRun(_ submitted: SubmittedTransaction) async throws(BackendError) -> ScoredDecision {
-        try await coordinator.dryRun(submitted)
-    }
-
     public func ids(
         ofReferences references: [String], consistency: ReadConsistency
     ) async throws(BackendError) -> [TransactionID?] {

@@ -149,9 +149,11 @@ public struct PrivacyService: LedgerService {
         let request = UInt64.random(in: .min ... .max)
         let inLists = try await coordinator.lists.furtherKeys(ofUser: userID)
         let ofGuest = try await guestKeys(of: userID)
+        let isListed = try await coordinator.registry.current().registry.listsName(anyOf: keys + inLists)
+        let isKnown = payments > 0 || hasProfile || isListed
         let erasure = PrivacyChange.erase(
             request: request, userKeys: keys + inLists + ofGuest, payments: UInt64(payments), unread: unread)
-        let memo = try await make(erasure, by: author, memo: [request, payments > 0 || hasProfile ? 1 : 0].encoded)
+        let memo = try await make(erasure, by: author, memo: [request, isKnown ? 1 : 0].encoded)
             .memo(as: [UInt64].self)
         // It is committed, so no error may say that nothing was done.
         guard var receipt = try? await erasureReceipt(where: { $0.request == memo[0] }) else { throw .deadlineExceeded }
