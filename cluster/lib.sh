@@ -276,7 +276,7 @@ node_get() {
 
 # Waits until a node answers. The first nodes that start cannot answer before a majority runs.
 wait_answer() {
-    local number running=0 end=$((SECONDS + 60))
+    local number last running=0 end=$((SECONDS + 60)) said=$SECONDS
     for number in "${NODES[@]}"; do
         if find_node "$number"; then running=$((running + 1)); fi
     done
@@ -289,8 +289,19 @@ wait_answer() {
             tail -n 20 "$(node_directory "$1")/log" >&2
             fail "node $1 does not answer; its log is $(node_directory "$1")/log"
         fi
+        if ((SECONDS - said >= 5)); then
+            said=$SECONDS
+            last=$(conversion_news "$1")
+            [[ -z $last ]] || say "  $last"
+            [[ $last != *'converts its data'* ]] || end=$((SECONDS + 60))
+        fi
         pause 0.05
     done
+}
+
+# Prints what a node has last said of a conversion. That takes as long as its payments need, and reports every few seconds.
+conversion_news() {
+    tail -n 5 "$(node_directory "$1")/log" | grep -E 'converts its data|must be converted' | tail -n 1 || true
 }
 
 is_ready() {
@@ -314,8 +325,7 @@ wait_ready() {
             if ((SECONDS - said >= 5)); then
                 said=$SECONDS
                 say "  still waiting for node $number ($((SECONDS - began)) s)"
-                # A conversion takes as long as its payments need, and reports every few seconds.
-                last=$(tail -n 5 "$(node_directory "$number")/log" | grep -E 'converts its data|must be converted' | tail -n 1) || true
+                last=$(conversion_news "$number")
                 [[ -z $last ]] || say "  $last"
                 [[ $last != *'converts its data'* ]] || end=$((SECONDS + 120))
             fi

@@ -143,4 +143,17 @@ struct MembershipGoalTests {
         #expect(notes.count == (words == nil ? 0 : 1))
         #expect(words.map { notes[0].contains($0) } ?? true)
     }
+
+    @Test func `A node that has applied nothing says nothing of the cluster's version`() throws {
+        let endpoint = try #require(HTTPSEndpoint("https://n1:8441"))
+        let observations = try [(1, "0.1", 0), (2, "0.5", 7)].map { node, version, folded in
+            var status = try report(
+                node: node, voters: [1, 2], members: [member(1, "voter"), member(2, "leader")].joined(separator: ","))
+            status.version = "0.5"
+            status.clusterVersion = version
+            status.foldedIndex = UInt64(folded)
+            return NodeObservation(endpoint: endpoint, report: .success(status), isReady: true)
+        }
+        for count in [1, 2] { #expect(!ClusterSummary(Array(observations.prefix(count))).text.contains("formats of")) }
+    }
 }

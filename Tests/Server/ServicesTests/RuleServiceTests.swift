@@ -15,8 +15,6 @@ import Testing
 
     init() async throws {
         node = try SoloNode.leading()
-        _ = try await node.coordinator.change(VersionChange(to: .latest), by: "ada")
-        try await eventually("the new version") { node.coordinator.clusterVersion == .latest }
     }
 
     deinit { node.stop() }
@@ -90,6 +88,14 @@ import Testing
                 "For 1 of 4 payments the list shops did not exist yet, so rules were not tried with its entries.",
                 "For 2 of 4 payments the rates differed from today's, and rules were tried with those.",
             ])
+    }
+
+    @Test func `a backtest says that it lacks the payments of erased customers`() async throws {
+        for user in ["ada", "bo"] { try await pay(10, by: user) }
+        _ = try await node.coordinator.privacy.erase("bo", author: "ada") { [] }
+        try await pay(10)
+        let sentences = try await backtest("rules: []").notTried ?? []
+        #expect(sentences.count == 1 && sentences[0].hasPrefix("Customers were erased after 1 of 2 payments"))
     }
 
     @Test func aModelBringsItsCounterAndABacktestRepeatsIt() async throws {

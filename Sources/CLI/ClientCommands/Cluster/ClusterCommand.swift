@@ -62,8 +62,12 @@ package struct ClusterSummary: CommandResult {
         term = leader == nil ? nil : latest?.term
         membership = latest?.membership
         members = observations.map { Member($0, highestCommitIndex: commitIndex) }
-        clusterVersion = latest.map { _ in reports.lazy.compactMap(\.clusterVersion).first ?? Self.silentVersion }
-        notes = latest.map { Self.notes(reports, latest: $0) + Self.upgradeNotes(reports) } ?? []
+        // A node that has applied nothing does not know the cluster's version yet.
+        let informed =
+            reports.first { $0.foldedIndex > 0 && $0.clusterVersion != nil } ?? reports.first { $0.foldedIndex > 0 }
+        let used = informed.map { $0.clusterVersion ?? Self.silentVersion }
+        clusterVersion = used
+        notes = latest.map { Self.notes(reports, latest: $0) + Self.upgradeNotes(reports, clusterVersion: used) } ?? []
     }
 
     package var isFailure: Bool { leader == nil || members.contains { !$0.ready } }
@@ -87,8 +91,8 @@ package struct ClusterSummary: CommandResult {
     static let silentVersion = "0.1"
 
     /// About an upgrade that is under way.
-    private static func upgradeNotes(_ reports: [ClusterStatus]) -> [String] {
-        let used = reports.lazy.compactMap(\.clusterVersion).first ?? silentVersion
+    private static func upgradeNotes(_ reports: [ClusterStatus], clusterVersion: String?) -> [String] {
+        guard let used = clusterVersion else { return [] }
         let versions = reports.map { $0.version ?? silentVersion }
         guard let version = versions.first(where: { $0 != used }) else { return [] }
         guard versions.allSatisfy({ $0 == version }) else {

@@ -63,7 +63,10 @@ package enum AdministrationFailure: Error, Sendable, Equatable, CustomStringConv
             "\(node) refused: \(text) (\(status) \(code))" + (Self.advice(code).map { "\n" + $0 } ?? "")
         case .unreachable(let reasons):
             (["No node could be reached:"] + reasons.map { "  " + $0 }
-                + ["Are the addresses right (--url, REDOUBT_URLS), and do the nodes run?"])
+                + [
+                    "Are the addresses right (--url, REDOUBT_URLS), and do the nodes run?",
+                    "A node that converts older data opens its port afterwards. Its log shows the progress.",
+                ])
                 .joined(separator: "\n")
         case .untrusted(let reasons):
             (reasons + ["Are the authority (--cacert, REDOUBT_CACERT) and the address (--url, REDOUBT_URLS) right?"])

@@ -197,6 +197,8 @@ public final class BacktestService: LedgerService {
         var effects = BacktestEffects(candidate: rules, rules: inQuestion ?? [])
         var processed: UInt64 = 0
         var decidedOtherwise = 0
+        var beforeErasure = 0
+        let lastErasure = erasures.last { $0.payments > 0 }?.timeMicroseconds ?? .min
         let range = (request.fromMicroseconds ?? .min)..<(request.toMicroseconds ?? .max)
         try history.read { item in
             try replay.take(item, of: history) { moment, replay in
@@ -213,6 +215,7 @@ public final class BacktestService: LedgerService {
                     return moment.transaction.ruling
                 }
                 if !replay.registry.version.isSupported { decidedOtherwise += 1 }
+                if time < lastErasure { beforeErasure += 1 }
                 judge.adopt(replay.registry)
                 judge.stage(moment.event, moment.observation, history: moment.history)
                 let assessment = judge.judgeStaged(&budgets, terms, mode: moment.transaction.ruling.mode)[0].assessment
@@ -243,6 +246,11 @@ public final class BacktestService: LedgerService {
             notTried.append(
                 "For \(decidedOtherwise) of \(report.payments) payments an earlier version of Redoubt decided with other "
                     + "computations, so their differences count as changes too.")
+        }
+        if beforeErasure > 0 {
+            notTried.append(
+                "Customers were erased after \(beforeErasure) of \(report.payments) payments were decided. The replay lacks "
+                    + "their payments, which had counted for shared merchants, devices and addresses.")
         }
         report.notTried = notTried
         return (report, effects)
