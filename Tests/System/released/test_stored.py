@@ -1,6 +1,7 @@
 """What each release stored opens with today's program. The scripts in ReleasedTests/Cluster say what is in it."""
 
 import fcntl
+import http.client
 import json
 import os
 import random
@@ -60,6 +61,13 @@ def metrics(cluster):
                 names = set(re.findall(r'(\w+)="(?:[^"\\]|\\.)*"', labels or "")) - {"le"}
                 found.add((types[name], name, *sorted(names)))
     return found
+
+
+def all_ready(cluster):
+    try:
+        return all(cluster.request("GET", "/health/ready", node=node)[0] == 200 for node in NODES)
+    except (OSError, http.client.HTTPException):
+        return False
 
 
 class Stored(ClusterTest):
@@ -160,7 +168,8 @@ class Stored(ClusterTest):
                 break
             before = self.count(cluster, step)
             cluster.shell("for node in 1 2 3; do start_node $node; done")
-            eventually(step, lambda step=step, before=before: self.count(cluster, step) > before)
+            # A node that was killed between its checkpoint and its last words, or that gets a snapshot, says no more.
+            eventually(step, lambda step=step, before=before: self.count(cluster, step) > before or all_ready(cluster))
             time.sleep(random.uniform(0, 0.3))
             cluster.kill_all()
         cluster.script("up", "--no-sample")
