@@ -20,7 +20,7 @@ struct StoredHistory: HistorySource {
     let sealer: Sealer
     /// What the replay can't know.
     let warnings: [String]
-    /// Those of the node's newest checkpoint. PostgreSQL has no trace of them.
+    /// The erasures come from the node's newest checkpoint. PostgreSQL has no trace of them.
     let erasures: [Erasure]
     private(set) var isFromFile = false
     private(set) var erasedUsers: [UInt64] = []

@@ -122,7 +122,7 @@ final class ImportingShop: Sendable {
     func profiles() async throws -> [[UInt8]] {
         let state = try await coordinator.sequencer.committedFold().state
         var all = [SharedProfiles(of: state.profiles).encoded]
-        for shard in 0..<Records.shardCount {
+        for shard in 0..<RecordKey.shardCount {
             try state.records[shard: shard].scan { key, bytes in
                 if !key.kind.isOfIndex { all.append(key.encoded + bytes) }
                 return true

@@ -79,7 +79,7 @@ import Testing
         #expect(try await shop.coordinator.control().bookmarks.erasureSweep == .init(lastErasure: 1, shard: 100))
 
         var next = runner(ErasureSweepJob.self)
-        for _ in 100...Records.shardCount { try #require(await next.takeTurn()) }
+        for _ in 100...RecordKey.shardCount { try #require(await next.takeTurn()) }
         #expect(try await shop.coordinator.control().privacy.unswept.map(\.number) == [2])
         while await next.takeTurn() {}
         let state = try await shop.coordinator.control()

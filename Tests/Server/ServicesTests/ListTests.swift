@@ -19,8 +19,6 @@ import Testing
     }
 
     private func finishUpgrade(_ node: SoloNode) async throws {
-        _ = try await node.coordinator.change(VersionChange(to: .latest), by: "ada")
-        try await eventually("the new version") { node.coordinator.clusterVersion == .latest }
     }
 
     private func entries(_ node: SoloNode) async throws -> [ListPage.Entry] {

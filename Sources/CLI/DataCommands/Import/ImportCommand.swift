@@ -166,7 +166,8 @@ struct ImportCommand: AsyncParsableCommand {
         let labels = try labels.flatMap { try TableFolder.files(at: $0, notice: StandardError.line) }
         var options = try tables.reading()
         (options.labels, options.keepsOtherColumns) = (noLabels ? .ignored : .optional, true)
-        (options.declared, options.keepsSpelling) = (target.declared, target.newest != nil)
+        options.declared = target.declared
+        options.keepsSpelling = target.newest != nil
         options.lastSpelledMicroseconds = target.newest ?? .max
         options.placeholders = target.placeholders
         options.keepsPlaceholders = true

@@ -8,7 +8,7 @@ import Ledger
 /// The time of day selects the shard, so a new leader goes on where the last one was.
 struct DailySweepJob: LeaderJob {
     static let name = "daily_sweep"
-    private static let shardCount = Int64(Records.shardCount)
+    private static let shardCount = Int64(RecordKey.shardCount)
     private static let microsecondsOfShard = 86_400_000_000 / shardCount
 
     private let coordinator: Coordinator

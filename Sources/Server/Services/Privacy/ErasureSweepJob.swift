@@ -35,7 +35,7 @@ package struct ErasureSweepJob: LeaderJob {
             sweep = ShardSweep(shard: 0)
         }
         guard let last = erasures.last else { return nil }
-        if sweep.shard >= Records.shardCount {
+        if sweep.shard >= RecordKey.shardCount {
             var end = try await coordinator.read { [erasures] state, _ in RecordSweep(of: state, erasures: erasures) }
             end.finishedErasures = last.number
             try await coordinator.change(end)
@@ -43,6 +43,6 @@ package struct ErasureSweepJob: LeaderJob {
         } else if try await sweep.step(for: erasures, coordinator) {
             sweep = ShardSweep(shard: sweep.shard + 1)
         }
-        return JobStep(rows: nil, progress: Double(sweep.shard) / Double(Records.shardCount))
+        return JobStep(rows: nil, progress: Double(sweep.shard) / Double(RecordKey.shardCount))
     }
 }
