@@ -294,6 +294,10 @@ wait_answer() {
             last=$(conversion_news "$1")
             [[ -z $last ]] || say "  $last"
             [[ $last != *'converts its data'* ]] || end=$((SECONDS + 60))
+            if [[ $last == *'must be converted'* ]] && ((running < ${#NODES[@]})); then
+                say "node $1 answers after the conversion, which begins when all nodes run"
+                return
+            fi
         fi
         pause 0.05
     done

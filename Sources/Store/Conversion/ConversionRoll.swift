@@ -44,8 +44,9 @@ package struct ConversionRoll: Sendable {
             reason: """
                 this node's data must be converted, and it waits for \(names). Nothing was changed. Either stop all nodes and \
                 start each with this program, which converts the data. Or go back, upgrade node by node to release \
-                \(ClusterVersion.previous).0, and finish that upgrade first. "The conversion" in the manual says what to do if \
-                a member has lost its data, or if that upgrade is finished
+                \(ClusterVersion.previous).0, and finish that upgrade first. If it is finished, this node only lacks a checkpoint: \
+                see "Before you begin" in the manual's "Upgrading". Its "The conversion" says what to do if a member has lost \
+                its data
                 """)
     }
 

@@ -95,7 +95,7 @@ import Testing
         _ = try await node.coordinator.privacy.erase("bo", author: "ada") { [] }
         try await pay(10)
         let sentences = try await backtest("rules: []").notTried ?? []
-        #expect(sentences.count == 1 && sentences[0].hasPrefix("Customers were erased after 1 of 2 payments"))
+        #expect(sentences.count == 1 && sentences[0].hasPrefix("1 of 2 payments were decided before an erasure"))
     }
 
     @Test func aModelBringsItsCounterAndABacktestRepeatsIt() async throws {

@@ -1,5 +1,6 @@
 package import API
 package import ArgumentParser
+import Basics
 
 package struct ClusterTransferCommand: AdministrationCommand {
     package static let configuration = CommandConfiguration(
@@ -129,11 +130,17 @@ package struct ClusterUpgradeFinishCommand: AdministrationCommand {
     package init() {}
 
     package func answer(from cluster: ClusterClient) async throws -> UpgradeReceipt {
-        // Version 0.1 does not know the request.
-        if let old = await cluster.reports().first(where: { $0.version == nil }) {
+        // A leader with the older program would answer that nothing is left to finish.
+        let reports = await cluster.reports()
+        func rank(_ report: ClusterStatus) -> Int {
+            ClusterVersion.allCases.firstIndex { "\($0)" == report.version ?? ClusterSummary.silentVersion } ?? .max
+        }
+        if let old = reports.min(by: { rank($0) < rank($1) }),
+            old.version == nil || reports.contains(where: { rank($0) > rank(old) })
+        {
             throw AdministrationFailure.refused(
                 node: "node \(old.node)", status: 409, code: "upgrade-under-way",
-                text: "it runs \(ClusterSummary.silentVersion): upgrade it first")
+                text: "it runs \(old.version ?? ClusterSummary.silentVersion): upgrade it first")
         }
         return try await cluster.send(.finishUpgrade)
     }

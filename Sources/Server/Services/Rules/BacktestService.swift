@@ -245,12 +245,13 @@ public final class BacktestService: LedgerService {
         if decidedOtherwise > 0 {
             notTried.append(
                 "For \(decidedOtherwise) of \(report.payments) payments an earlier version of Redoubt decided with other "
-                    + "computations, so their differences count as changes too.")
+                    + "computations, so their differences count as changes too. Later payments of their customers may differ as well."
+            )
         }
         if beforeErasure > 0 {
             notTried.append(
-                "Customers were erased after \(beforeErasure) of \(report.payments) payments were decided. The replay lacks "
-                    + "their payments, which had counted for shared merchants, devices and addresses.")
+                "\(beforeErasure) of \(report.payments) payments were decided before an erasure. The erased payments had "
+                    + "counted for shared merchants, devices and addresses, and the backtest lacks them.")
         }
         report.notTried = notTried
         return (report, effects)
