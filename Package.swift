@@ -153,6 +153,7 @@ let package = Package(
             name: "CRocksDB", path: "Sources/C/CRocksDB", cxxSettings: [.unsafeFlags(["-fno-rtti"])],
             linkerSettings: [.linkedLibrary("rocksdb")]),
         .shim("CChecksum"),
+        .shim("CMappedFile"),
         .shim("CScoring"),
         .target(
             name: "CCrashReport", path: "Sources/C/CCrashReport",
@@ -176,7 +177,7 @@ let package = Package(
         .module("Consensus/Raft", optimised: .always),
         .module("Base/EventLoop", ["CLibuv"]),
         .module("Base/Security", ["Basics", "COpenSSL"], optimised: .always),
-        .module("Base/DiskStore", ["Basics", "CRocksDB", "CXXHash"], optimised: .always),
+        .module("Base/DiskStore", ["Basics", "CMappedFile", "CRocksDB", "CXXHash"], optimised: .always),
         .module("Base/Postgres", ["CLibpq", "Basics", logging]),
         .module("Base/Kafka", ["CRdkafka", "CRdkafkaShims", "Basics", deque, logging]),
         // What detectors see of a payment, and the names of its features.
@@ -536,3 +537,8 @@ let package = Package(
     ],
     swiftLanguageModes: [.v6]
 )
+
+// For chaos/sanitize, which needs only a few of the tests.
+if let names = Context.environment["REDOUBT_TEST_TARGETS"]?.split(separator: " ") {
+    package.targets.removeAll { $0.isTest && !names.contains($0.name[...]) }
+}

@@ -15,6 +15,12 @@ public enum FileError: Error, Equatable, Sendable, CustomStringConvertible {
         .system(path: path, operation: operation, reason: String(cString: strerror(errno)))
     }
 
+    /// The same for a read. A disk reports a sector that it has lost as an I/O error.
+    package static func lastReadError(_ path: String, _ operation: String) -> FileError {
+        guard errno == EIO else { return lastSystemError(path, operation) }
+        return .damaged(path: path, reason: "it can't be read: \(String(cString: strerror(EIO)))")
+    }
+
     public var description: String {
         switch self {
         case .system(let path, let operation, let reason): "\(path): cannot \(operation): \(reason)"
@@ -49,7 +55,7 @@ package enum FileSystem {
             while filled < buffer.count {
                 let count = read(descriptor, buffer.baseAddress! + filled, min(pieceBytes, buffer.count - filled))
                 if count < 0, errno == EINTR { continue }
-                if count < 0 { failure = .lastSystemError(path, "read") }
+                if count < 0 { failure = .lastReadError(path, "read") }
                 if count <= 0 { break }
                 filled += count
                 pace.spend(count)

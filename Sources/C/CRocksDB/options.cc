@@ -1,4 +1,4 @@
-// How RocksDB is set up. Benchmarks/stores.py measures what a change here does to the cost of a payment.
+// How RocksDB is set up.
 #include <rocksdb/cache.h>
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/table.h>

@@ -4,7 +4,6 @@
 // memtable nor a write-ahead log. It also bypasses RocksDB's write stalls, so a batch waits for compaction here.
 #include "store.hh"
 
-#include <fcntl.h>
 #include <rocksdb/convenience.h>
 #include <rocksdb/snapshot.h>
 #include <rocksdb/sst_file_writer.h>
@@ -12,7 +11,6 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include <cstdio>
 #include <set>
 #include <thread>
 
@@ -26,7 +24,9 @@ using namespace std::chrono_literals;
 
 /// A wrong byte in a table's footer, which has no checksum, can look like an unknown format.
 static bool is_damage(const Status &status) {
-    return status.IsCorruption() || status.IsPathNotFound() || status.IsNotSupported();
+    bool is_bad_sector = status.IsIOError() && status.ToString().find("While pread") != std::string::npos &&
+                         status.ToString().find(strerror(EIO)) != std::string::npos;
+    return status.IsCorruption() || status.IsPathNotFound() || status.IsNotSupported() || is_bad_sector;
 }
 
 /// Lowers the priority of compactions, and keeps their errors for the next batch.
@@ -287,7 +287,3 @@ rocks_status rocks_batch_commit(rocks_batch *batch) {
 }
 
 void rocks_batch_free(rocks_batch *batch) { delete batch; }
-
-bool rocks_exchange(const char *one, const char *other) {
-    return renameat2(AT_FDCWD, one, AT_FDCWD, other, RENAME_EXCHANGE) == 0;
-}

@@ -25,14 +25,6 @@ void rocks_view_free(rocks_view *view) {
     delete view;
 }
 
-bool rocks_view_is_oldest(const rocks_view *view) {
-    // An ingestion has a snapshot of its own.
-    std::lock_guard lock(view->store->files);
-    uint64_t oldest = 0;
-    view->store->db->GetIntProperty(DB::Properties::kOldestSnapshotSequence, &oldest);
-    return oldest == view->options.snapshot->GetSequenceNumber();
-}
-
 rocks_status rocks_read(const rocks_view *view, const rocks_key *keys, size_t count, rocks_visitor visit, void *context) {
     // As many as RocksDB looks up together. Each value that is held pins a block.
     constexpr size_t group_size = 32;
@@ -50,7 +42,7 @@ rocks_status rocks_read(const rocks_view *view, const rocks_key *keys, size_t co
             slices[index] = encoded[index].slice();
             values[index].Reset();
         }
-        db.MultiGet(view->options, db.DefaultColumnFamily(), size, slices, values, statuses, /* sorted_input */ true);
+        db.MultiGet(view->options, db.DefaultColumnFamily(), size, slices, values, statuses, /* sorted_input */ false);
         for (size_t index = 0; index < size; index++) {
             if (statuses[index].IsNotFound()) continue;
             if (!statuses[index].ok()) return report(statuses[index]);

@@ -8,6 +8,7 @@ package final class MemoryKeyValueStore: KeyValueStore {
 
     /// Whether `paceCompactions` has been called. A test may reset it.
     package let isPaced = Mutex(false)
+    package let isUpgraded = Mutex(false)
     private let content: Mutex<Content>
     private let isFull: @Sendable () -> Bool
 
@@ -23,6 +24,8 @@ package final class MemoryKeyValueStore: KeyValueStore {
     /// It has no work of its own, so it never pauses.
     package func paceCompactions(by pause: @escaping @Sendable () -> Void) { isPaced.withLock { $0 = true } }
 
+    package func upgradeFormat() { isUpgraded.withLock { $0 = true } }
+
     package func view() -> any KeyValueView { snapshot }
 
     package func write(_ fill: (Put) throws -> Void) throws {
@@ -37,10 +40,10 @@ package final class MemoryKeyValueStore: KeyValueStore {
         content.withLock { $0 = Content(parts: parts) }
     }
 
-    /// It has no files, so these three do nothing.
+    /// It has no files, so these do nothing.
     package func save(to folder: String) {}
-    package func compact(through view: any KeyValueView) -> Bool { true }
-    package var diskBytes: Int { 0 }
+    package func beginCompaction(givesWay: Bool) -> Compaction { { .finished } }
+    package func status() -> StoreStatus { StoreStatus() }
 
     package final class Content: KeyValueView {
         /// By the first byte of the keys, so that a write copies little and a scan sorts little.
@@ -50,8 +53,7 @@ package final class MemoryKeyValueStore: KeyValueStore {
         fileprivate init(parts: [UInt16: [StoreKey: [UInt8]]]) { self.parts = parts }
 
         package func read(_ keys: ArraySlice<StoreKey>, found: (Int, UnsafeRawBufferPointer) throws -> Void) throws {
-            precondition(zip(keys, keys.dropFirst()).allSatisfy { $0 < $1 }, "the keys of a read ascend")
-            for (index, key) in zip(keys.indices, keys) {
+            for (index, key) in zip(keys.indices, keys).reversed() {
                 try parts[key.prefix >> 8]?[key]?.withUnsafeBytes { try found(index, $0) }
             }
         }

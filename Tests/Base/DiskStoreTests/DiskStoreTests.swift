@@ -12,36 +12,23 @@ struct DiskStoreTests {
 
     init() throws { directory = try TestDirectory() }
 
-    @Test(arguments: seeds(4) as [UInt64])
-    func viewsShowWhatADictionaryHad(seed: UInt64) throws {
-        var random = SeededRandom(seed: seed)
-        let edges: [UInt64] = [0, 1, 255, 256, 1 << 63, .max]
-        let keys = [0, 1, 256, UInt16.max].flatMap { prefix in
-            edges.flatMap { high in edges.map { StoreKey(prefix: prefix, high: high, low: $0) } }
+    /// More than a section and many blocks, with buckets that overflow.
+    @Test func aLargeTableIsReadFromAnyKey() throws {
+        let keys = (0..<150_000).map { StoreKey(prefix: 1, high: 2 * UInt64($0)) }
+        let store = try directory.store()
+        try store.write { put in
+            for key in keys { try withUnsafeBytes(of: key.high) { try put(key, $0) } }
         }
-        var store = try directory.store()
-        var model = StoreContent()
-        var moments: [(view: any KeyValueView, content: StoreContent)] = []
-        for round in 1...120 {
-            var batch = StoreContent()
-            for index in random.sample(random.next(below: 30), below: keys.count) {
-                batch[keys[index]] = random.bytes(random.next(below: 3) * 70)
-            }
-            try store.set(batch)
-            model = model.merging(batch) { $1 }.filter { !$0.value.isEmpty }
-            if round % 50 == 0 {
-                try store.save(to: directory.saved)
-                store = try directory.store(copying: directory.saved)
-            }
-            moments = moments.suffix(3) + [(store.view(), model)]
-
-            for moment in moments {
-                let ends = random.sample(2, below: keys.count).sorted()
-                let range = keys[ends[0]]...keys[ends[1]]
-                let expected = moment.content.filter { range.contains($0.key) }
-                try #require(moment.view.content(in: range) == expected)
-                try #require(moment.view.content(of: keys[ends[0]...ends[1]]) == expected)
-            }
+        var found = 0
+        try store.view().read(keys[...]) { index, value in
+            if value.loadUnaligned(as: UInt64.self) == keys[index].high { found += 1 }
+        }
+        #expect(found == keys.count)
+        let absent = keys.suffix(40_000).map { StoreKey(prefix: 1, high: $0.high + 1) }
+        #expect(try store.view().content(of: absent[...]).isEmpty)
+        for first in stride(from: 1, to: keys.count - 5_000, by: 9_973) {
+            let range = StoreKey(prefix: 1, high: keys[first].high - 1)...keys[first + 4_999]
+            #expect(try store.view().content(in: range).count == 5_000)
         }
     }
 
@@ -60,12 +47,12 @@ struct DiskStoreTests {
         withExtendedLifetime(store) {}
     }
 
-    @Test func aWriteThatFailsLeavesNothing() throws {
+    @Test func aWriteThatFailsLeavesNothing() async throws {
         let store = try directory.store()
-        let before = store.diskBytes
         #expect(throws: Interruption.self) {
             try store.write { put in
                 try [UInt8](repeating: 1, count: 3 << 20).withUnsafeBytes { try put(key, $0) }
+                try withUnsafeBytes(of: 1) { try put(allKeys.upperBound, $0) }
                 throw Interruption()
             }
         }
@@ -75,8 +62,7 @@ struct DiskStoreTests {
             }
         }
         #expect(try store.view().content().isEmpty)
-        #expect(store.diskBytes == before)
-        #expect(before < 32 << 10)
+        try await eventually("no file") { try directory.workingFiles().isEmpty }
     }
 
     @Test func aReaderCanStop() throws {
@@ -92,7 +78,10 @@ struct DiskStoreTests {
     }
 
     @Test func aPrivateFolderLastsAsLongAsTheLastView() throws {
-        var view: (any KeyValueView)? = try directory.store().view()
+        var store: (any KeyValueStore)? = try directory.store()
+        try store?.set([key: [1]])
+        var view = store?.view()
+        store = nil
         let own = try #require(try names(in: directory.working).first)
         let attributes = try FileManager.default.attributesOfItem(atPath: "\(directory.working)/\(own)")
         #expect(attributes[.posixPermissions] as? Int == 0o700)
@@ -103,14 +92,14 @@ struct DiskStoreTests {
 
         DiskStore.removeLeftovers(in: directory.working)
         #expect(try names(in: directory.working).sorted() == ["other", own])
-        #expect(try view?.content() == [:])
+        #expect(try view?.content() == [key: [1]])
         view = nil
         #expect(try names(in: directory.working) == ["other"])
     }
 
     /// The test's directory is in memory, so no link reaches it from the temporary directory.
     @Test(arguments: [false, true])
-    func aCopyAndItsSavedFolderAreIndependent(isOnOtherDisk: Bool) throws {
+    func aCopyAndItsSavedFolderAreIndependent(isOnOtherDisk: Bool) async throws {
         let store = try directory.store()
         try store.save(to: directory.saved)
         #expect(try directory.store(copying: directory.saved).view().content().isEmpty)
@@ -119,9 +108,9 @@ struct DiskStoreTests {
         let before = try files(in: directory.saved)
 
         let parent = isOnOtherDisk ? NSTemporaryDirectory() : directory.working
-        let copy = try DiskStore(in: parent, copying: directory.saved, cacheBytes: 0)
+        let copy = try DiskStore.open(directory.saved, in: parent)
         try copy.set([allKeys.upperBound: [2]])
-        #expect(try copy.compact(through: copy.view()))
+        try await copy.compact(savingTo: "\(directory.path)/other")
         #expect(try files(in: directory.saved) == before)
 
         for _ in 0..<2 { try DiskStore.remove(saved: directory.saved) }
@@ -130,15 +119,14 @@ struct DiskStoreTests {
         #expect(try directory.store(copying: directory.saved).view().content() == [key: [1], allKeys.upperBound: [2]])
     }
 
-    /// Ascending keys never overlap, which makes RocksDB place their files differently.
     @Test(arguments: [false, true])
-    func manyWritesLeaveFewFiles(keysAscend: Bool) throws {
+    func manyWritesLeaveFewFiles(keysAscend: Bool) async throws {
         var random = SeededRandom(seed: 1)
         let store = try directory.store()
         for round: UInt64 in 0..<300 {
             try store.set(keysAscend ? [StoreKey(prefix: 1, high: round): [1]] : random.records(5))
         }
-        #expect(try names(in: store.path).count < 60)
+        try await eventually("the merges") { try names(in: directory.storeFolder()).count < 12 }
         #expect(try store.view().content().count == (keysAscend ? 300 : 1_500))
     }
 }

@@ -11,12 +11,38 @@ extension TestDirectory {
     var working: String { "\(path)/stores/working" }
     var saved: String { "\(path)/saves/one" }
 
-    func store(copying saved: String? = nil) throws -> DiskStore {
-        try DiskStore(in: working, copying: saved, cacheBytes: 0)
+    func store(version: ClusterVersion = .latest) throws -> any KeyValueStore {
+        try DiskStore.make(in: working, version: version)
+    }
+
+    func store(copying saved: String) throws -> any KeyValueStore { try DiskStore.open(saved, in: working) }
+
+    /// The folder of the only store.
+    func storeFolder() throws -> String { "\(working)/\(try names(in: working)[0])" }
+
+    /// The files of all stores, by their names.
+    func workingFiles() throws -> [String: Data] {
+        // A store may end meanwhile.
+        try names(in: working).reduce(into: [:]) { $0.merge((try? files(in: "\(working)/\($1)")) ?? [:]) { $1 } }
     }
 }
 
 extension KeyValueStore {
+    /// Compacts as a node does.
+    func compact(savingTo folder: String) async throws {
+        let compaction = beginCompaction(givesWay: false)
+        try await eventually("the compaction") {
+            let progress = try compaction()
+            if progress == .needsSave { try save(to: folder) }
+            return progress == .finished
+        }
+    }
+
+    /// The keys must ascend.
+    func set(_ keys: [StoreKey], to value: [UInt8]) throws {
+        try write { put in try value.withUnsafeBytes { for key in keys { try put(key, $0) } } }
+    }
+
     func set(_ content: StoreContent) throws {
         try write { put in
             for (key, value) in content.sorted(by: { $0.key < $1.key }) {
@@ -46,6 +72,8 @@ extension KeyValueView {
 extension SeededRandom {
     /// They don't compress, so a search of the files finds them.
     mutating func bytes(_ count: Int) -> [UInt8] { (0..<count).map { _ in UInt8(truncatingIfNeeded: next()) } }
+
+    mutating func key() -> StoreKey { StoreKey(prefix: UInt16(truncatingIfNeeded: next()), high: next()) }
 
     mutating func records(_ count: Int) -> StoreContent {
         StoreContent(uniqueKeysWithValues: (0..<count).map { _ in (StoreKey(prefix: 7, high: next()), bytes(100)) })

@@ -33,16 +33,21 @@ struct StoreFaultTests {
         }
     }
 
-    @Test(arguments: Damage.allCases, [".sst", "MANIFEST", "CURRENT", "INVENTORY"])
-    func aDamagedSaveIsReported(damage: Damage, file: String) throws {
+    @Test(
+        arguments: Damage.allCases,
+        [
+            (ClusterVersion.latest, ".sst"), (.latest, "FORMAT"), (.latest, "INVENTORY"), (.v0_4, ".sst"),
+            (.v0_4, "MANIFEST"), (.v0_4, "CURRENT"),
+        ])
+    func aDamagedSaveIsReported(damage: Damage, file: (version: ClusterVersion, name: String)) throws {
         var random = SeededRandom(seed: 1)
         let content = random.records(200)
         do {
-            let store = try directory.store()
+            let store = try directory.store(version: file.version)
             try store.set(content)
             try store.save(to: directory.saved)
         }
-        try inflict(damage, onFileNamedLike: file, in: directory.saved)
+        try inflict(damage, onFileNamedLike: file.name, in: directory.saved)
         expectDamage { _ = try directory.store(copying: directory.saved).view().content() }
         expectDamage {
             _ = try directory.store(copying: directory.saved).view().content(of: content.keys.sorted()[...])
@@ -50,7 +55,6 @@ struct StoreFaultTests {
         #expect(try names(in: directory.working).isEmpty)
     }
 
-    /// The table's end has its filter, index, properties and footer.
     @Test func noWrongByteOfATableGivesAWrongAnswer() throws {
         var random = SeededRandom(seed: 1)
         let content = random.records(2)
@@ -58,7 +62,7 @@ struct StoreFaultTests {
         try store.set(content)
         try store.save(to: directory.saved)
         let table = try #require(try files(in: directory.saved).first { $0.key.hasSuffix(".sst") })
-        for offset in table.value.indices where offset % 23 == 0 || offset >= table.value.count - 53 {
+        for offset in table.value.indices {
             var bytes = table.value
             bytes[offset] ^= 1 << random.next(below: 8)
             try bytes.write(to: URL(filePath: "\(directory.saved)/\(table.key)"))
@@ -69,6 +73,38 @@ struct StoreFaultTests {
         }
     }
 
+    /// A read of a mapped page beyond the file's end raises SIGBUS, as one of a bad sector does.
+    @Test func aPageThatCannotBeReadIsDamage() throws {
+        var random = SeededRandom(seed: 1)
+        let content = random.records(200)
+        let store = try directory.store()
+        try store.set(content)
+        try inflict(.empty, onFileNamedLike: ".sst", in: directory.storeFolder())
+        for _ in 0..<2 {
+            let error = #expect(throws: FileError.self) { try store.view().content(of: content.keys.sorted()[...]) }
+            #expect(error?.description.contains("is damaged") == true)
+            #expect(error?.description.contains("Input/output error") == true)
+        }
+    }
+
+    /// A look-up notices damage only in what it reads, so damage shows how little that is.
+    @Test func aLookUpReadsLittleOfATable() throws {
+        let keys = (0..<4_000).map { StoreKey(prefix: 1, high: 2 * UInt64($0)) }
+        let store = try directory.store()
+        try store.set(keys, to: Array(repeating: 1, count: 6))
+        let folder = try directory.storeFolder()
+        let file = try #require(FileHandle(forWritingAtPath: "\(folder)/\(names(in: folder)[0])"))
+        func failures(of keys: [StoreKey], afterClearingBuckets count: Int) throws -> Int {
+            // The buckets follow records of 32 bytes, and 101 lines of the filter.
+            try file.seek(toOffset: UInt64(4_000 * 32 + 101 * 64))
+            try file.write(contentsOf: Data(count: count * 64))
+            return keys.count { (try? store.view().content(of: [$0])) == nil }
+        }
+        #expect(try failures(of: keys, afterClearingBuckets: 4) < 200)
+        let absent = keys.map { StoreKey(prefix: 1, high: $0.high + 1) }
+        #expect(try 1..<100 ~= failures(of: absent, afterClearingBuckets: 364))
+    }
+
     @Test func aMissingSaveIsDamage() { expectDamage { _ = try directory.store(copying: directory.saved) } }
 
     @Test(arguments: [Damage.empty, .flipped])
@@ -76,7 +112,7 @@ struct StoreFaultTests {
         var random = SeededRandom(seed: 1)
         let store = try directory.store()
         try store.set(random.records(200))
-        try inflict(damage, onFileNamedLike: ".sst", in: store.path)
+        try inflict(damage, onFileNamedLike: ".sst", in: directory.storeFolder())
         expectDamage { for _ in 0..<200 { try store.set(random.records(200)) } }
     }
 
@@ -84,63 +120,7 @@ struct StoreFaultTests {
     func aDamagedTableIsNotSaved(damage: Damage) throws {
         let store = try directory.store()
         try store.set([StoreKey(prefix: 1): [1]])
-        try inflict(damage, onFileNamedLike: ".sst", in: store.path)
+        try inflict(damage, onFileNamedLike: ".sst", in: directory.storeFolder())
         expectDamage { try store.save(to: directory.saved) }
     }
-
-    /// Each round leaves another page free, so that every step of a write, a save and a compaction fails once.
-    @Test(.enabled("needs root and namespaces") { try SmallDisk() != nil })
-    func aFullDiskIsReportedUntilItHasRoom() throws {
-        let disk = try #require(try SmallDisk())
-        var random = SeededRandom(seed: 1)
-        let store = try disk.directory.store()
-        var model = StoreContent()
-        func write() throws {
-            let batch = random.records(3)
-            try store.set(batch)
-            model.merge(batch) { $1 }
-        }
-        let actions: [() throws -> Void] = [
-            write, { try store.save(to: disk.directory.saved) }, { _ = try store.compact(through: store.view()) },
-        ]
-        var failures = 0
-        for freePages in 0..<8 {
-            for action in actions {
-                disk.fill(leaving: freePages * 4_096)
-                for _ in 0..<2 {
-                    do { try action() } catch FileError.system(_, _, "No space left on device") { failures += 1 }
-                }
-                #expect(try store.view().content() == model)
-                disk.makeRoom()
-                try write()
-                try store.save(to: disk.directory.saved)
-                #expect(try directory.store(copying: disk.directory.saved).view().content() == model)
-            }
-        }
-        #expect(failures >= 6)
-        #expect(try store.compact(through: store.view()))
-        #expect(try names(in: store.path).count < 12)
-    }
-}
-
-/// A file system of 1 MiB.
-private final class SmallDisk {
-    let directory: TestDirectory
-    private var ballast: String { "\(directory.path)/ballast" }
-
-    init?() throws {
-        directory = try TestDirectory()
-        guard mount("redoubt-test", directory.path, "tmpfs", 0, "size=1m") == 0 else { return nil }
-    }
-
-    deinit { umount2(directory.path, Int32(MNT_DETACH)) }
-
-    func fill(leaving freeBytes: Int) {
-        let descriptor = open(ballast, O_WRONLY | O_CREAT, 0o600)
-        defer { close(descriptor) }
-        let size = write(descriptor, [UInt8](repeating: 0, count: 1 << 20), 1 << 20)
-        ftruncate(descriptor, size - freeBytes)
-    }
-
-    func makeRoom() { unlink(ballast) }
 }

@@ -1,4 +1,4 @@
-// What DiskStore needs of RocksDB. The library's own C API has no kinds of errors and cannot resume after a full disk.
+// What RocksStore needs of RocksDB. The library's own C API has no kinds of errors and cannot resume after a full disk.
 #pragma once
 
 #include <stdbool.h>
@@ -56,14 +56,8 @@ void rocks_batch_free(rocks_batch *batch);
 
 rocks_view *rocks_view_new(rocks_store *store);
 void rocks_view_free(rocks_view *view);
-/// Whether no other view shows an earlier content.
-bool rocks_view_is_oldest(const rocks_view *view);
-/// Keys must ascend.
 rocks_status rocks_read(const rocks_view *view, const rocks_key *keys, size_t count, rocks_visitor visit, void *context);
 rocks_status rocks_scan(const rocks_view *view, rocks_key first, rocks_key last, rocks_visitor visit, void *context);
-
-/// Swaps two names in one step, if both exist and the file system can. Swift does not import `renameat2`.
-bool rocks_exchange(const char *one, const char *other);
 
 #ifdef __cplusplus
 }

@@ -17,6 +17,31 @@ enum FolderTree {
         return stat(path, &status) == 0 ? status.st_size : nil
     }
 
+    /// What this process may still write to the file system. A failure counts as room, because the write will then name it.
+    static func freeBytes(at path: String) -> Int {
+        var status = statvfs()
+        let unknown = 1 << 60
+        guard statvfs(path, &status) == 0, status.f_blocks > 0 else { return unknown }
+        return min(unknown, Int(clamping: status.f_bavail * status.f_frsize))
+    }
+
+    /// For a file that never changes. A copy is durable.
+    static func linkOrCopy(_ source: String, to target: String) throws(FileError) {
+        if link(source, target) != 0 { try copy(source, to: target) }
+    }
+
+    static func copy(_ source: String, to target: String) throws(FileError) {
+        let writer = try FileWriter(path: target)
+        while true {
+            guard let piece = try FileSystem.contents(of: source, from: writer.byteCount, count: FileSystem.pieceBytes)
+            else { throw .damaged(path: source, reason: "it was removed while it was copied") }
+            if piece.isEmpty { return try writer.finish() }
+            try piece.withUnsafeBufferPointer { piece throws(FileError) in
+                try writer.write(UnsafeRawBufferPointer(piece))
+            }
+        }
+    }
+
     /// Whether it belongs to the user of this process.
     static func isOwn(_ path: String) -> Bool {
         var status = stat()
@@ -37,5 +62,12 @@ enum FolderTree {
         guard errno == EISDIR else { throw .lastSystemError(path, "delete") }
         for name in try children(of: path) { try remove("\(path)/\(name)") }
         guard rmdir(path) == 0 else { throw .lastSystemError(path, "delete") }
+    }
+}
+
+extension FileError {
+    /// For work that was not begun, because it would have filled the disk.
+    static func noRoom(_ path: String, _ operation: String) -> FileError {
+        .system(path: path, operation: operation, reason: String(cString: strerror(ENOSPC)))
     }
 }

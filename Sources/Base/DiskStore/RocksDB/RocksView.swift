@@ -1,8 +1,9 @@
 import Basics
 import CRocksDB
+import Synchronization
 
-/// A snapshot of a `DiskStore`. It keeps the store open.
-final class DiskView: KeyValueView, @unchecked Sendable {
+/// A snapshot of a `RocksStore`. It keeps the store open.
+final class RocksView: KeyValueView, @unchecked Sendable {
     private typealias Visit = (rocks_record) throws -> Bool
 
     /// Carries a closure through C, and its error back.
@@ -11,18 +12,24 @@ final class DiskView: KeyValueView, @unchecked Sendable {
         var failure: (any Error)?
     }
 
-    let store: DiskStore
+    private let store: RocksStore
+    private let write: UInt64
     /// A snapshot never changes, so any thread may use it.
     private let handle: OpaquePointer
 
-    init(of store: DiskStore) {
+    init(of store: RocksStore, afterWrite write: UInt64) {
         self.store = store
+        self.write = write
+        store.views.withLock { $0.append(write) }
         handle = rocks_view_new(store.handle)
     }
 
-    deinit { rocks_view_free(handle) }
-
-    var isOldest: Bool { rocks_view_is_oldest(handle) }
+    deinit {
+        rocks_view_free(handle)
+        store.views.withLock { views in
+            if let position = views.firstIndex(of: write) { views.remove(at: position) }
+        }
+    }
 
     func read(_ keys: ArraySlice<StoreKey>, found: (Int, UnsafeRawBufferPointer) throws -> Void) throws {
         try visitRecords { callback, context in

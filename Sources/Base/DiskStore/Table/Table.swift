@@ -1,0 +1,129 @@
+import Basics
+import Dispatch
+import Glibc
+import Synchronization
+
+/// An open table in a store's working folder; `TableFormat` describes its bytes. The file ends with this object.
+final class Table: Sendable {
+    let name: TableName
+    let seed: UInt64
+    let file: MappedFile
+    let directory: TableDirectory
+    /// The folder must outlast the table.
+    private let folder: WorkingFolder
+    private let isDurable = Atomic(false)
+
+    init(_ name: TableName, in folder: WorkingFolder) throws(FileError) {
+        let file = try MappedFile(path: "\(folder.path)/\(name)")
+        do {
+            directory = try Self.readDirectory(of: file, seed: name.seed)
+        } catch {
+            file.unmap()
+            throw error
+        }
+        self.name = name
+        self.file = file
+        self.folder = folder
+        seed = name.seed
+    }
+
+    deinit {
+        // This takes long for a large file, and the last reader may be the thread that decides payments.
+        DispatchQueue.global(qos: .utility).async { [file] in
+            file.unmap()
+            unlink(file.path)
+        }
+    }
+
+    var byteCount: Int { file.byteCount }
+
+    private static func readDirectory(of file: MappedFile, seed: UInt64) throws(FileError) -> TableDirectory {
+        var trailer = SIMD2<UInt32>()
+        let end = file.byteCount - MemoryLayout.size(ofValue: trailer)
+        try withUnsafeMutableBytes(of: &trailer) { room throws(FileError) in try file.copy(from: end, to: room) }
+        let start = end - Int(trailer[0])
+        guard start >= 0 else { throw file.damage(at: end, "is no end of a table") }
+
+        let bytes = UnsafeMutableRawBufferPointer.allocate(byteCount: end - start, alignment: 1)
+        defer { bytes.deallocate() }
+        file.request(at: start, count: bytes.count)
+        try file.copy(from: start, to: bytes)
+        guard TableFormat.checksum(of: UnsafeRawBufferPointer(bytes), at: start, seed: seed) == trailer[1] else {
+            throw file.damage(at: start, "does not fit its checksum")
+        }
+        do {
+            var reader = ByteReader(UnsafeRawBufferPointer(bytes))
+            return try TableDirectory(from: &reader, end: start)
+        } catch {
+            throw file.damage(at: start, "has \(error.reason)")
+        }
+    }
+
+    // MARK: Reading
+
+    @inline(__always)
+    func line(at offset: Int) throws(FileError) -> IndexLine {
+        var line = IndexLine()
+        try withUnsafeMutableBytes(of: &line) { room throws(FileError) in try file.copy(from: offset, to: room) }
+        guard line.isSound(at: offset, seed: seed) else { throw file.damage(at: offset, "does not fit its checksum") }
+        return line
+    }
+
+    /// Shows the key's value, which is empty for a removal. False if the section lacks the key.
+    func find(
+        _ key: StoreKey, _ hash: KeyHash, in section: TableDirectory.Section,
+        found: (UnsafeRawBufferPointer) throws -> Void
+    ) throws -> Bool {
+        var bucket = hash.bucket(of: section.buckets)
+        for _ in 0..<section.buckets {
+            let line = try line(at: section.offset(ofBucket: bucket))
+            var slot = 0
+            while let candidate = line.candidate(for: hash, from: slot) {
+                let offset = section.records.lowerBound + candidate.offset
+                if try read(key, at: offset, end: section.records.upperBound, found: found) { return true }
+                slot = candidate.slot + 1
+            }
+            guard line.isFull else { break }
+            bucket = (bucket + 1) % section.buckets
+        }
+        return false
+    }
+
+    /// False if the record there has another key.
+    private func read(
+        _ key: StoreKey, at offset: Int, end: Int, found: (UnsafeRawBufferPointer) throws -> Void
+    ) throws -> Bool {
+        let byteCount = try withUnsafeTemporaryAllocation(byteCount: TableFormat.recordHeadBytes, alignment: 1) {
+            try file.copy(from: offset, to: $0)
+            return TableRecord(bytes: UnsafeRawBufferPointer($0)).byteCount
+        }
+        guard byteCount <= end - offset else { throw file.damage(at: offset, "is too long") }
+        return try withUnsafeTemporaryAllocation(byteCount: byteCount, alignment: 1) { room in
+            try file.copy(from: offset, to: room)
+            let record = TableRecord(bytes: UnsafeRawBufferPointer(room))
+            guard record.isSound(at: offset, seed: seed) else {
+                throw file.damage(at: offset, "does not fit its checksum")
+            }
+            guard record.key == key else { return false }
+            try found(record.value)
+            return true
+        }
+    }
+
+    // MARK: Saving
+
+    /// Throws damage if the file is gone or cut short, which reads notice only when they come to that part.
+    func makeDurable() throws(FileError) {
+        let descriptor = try MappedFile.openForReading(file.path)
+        defer { close(descriptor) }
+        guard lseek(descriptor, 0, SEEK_END) == byteCount else {
+            throw .damaged(path: file.path, reason: "it has the wrong size")
+        }
+        if isDurable.load(ordering: .relaxed) { return }
+        // The kernel may have dropped the pages that it could not write, and a second attempt would not say so.
+        guard fdatasync(descriptor) == 0 else {
+            throw .damaged(path: file.path, reason: "it can't be flushed: \(String(cString: strerror(errno)))")
+        }
+        isDurable.store(true, ordering: .relaxed)
+    }
+}

@@ -1,0 +1,98 @@
+import Basics
+
+/// The end of a table, which says where its parts are. It stays in memory, and takes 0.03 % of the table's size.
+struct TableDirectory: Sendable {
+    /// Records with their filter and hash table.
+    struct Section: Sendable {
+        let firstKey: StoreKey
+        let records: Range<Int>
+        let recordCount: Int
+
+        var filterLines: Int { recordCount / IndexLine.keysOfFilter + 1 }
+        var buckets: Int { recordCount / IndexLine.keysOfBucket + 1 }
+
+        /// The offset of a line in the file. Buckets follow the lines of the filter.
+        func offset(ofFilterLine line: Int) -> Int {
+            let first = (records.upperBound + IndexLine.byteCount - 1) / IndexLine.byteCount
+            return (first + line) * IndexLine.byteCount
+        }
+
+        func offset(ofBucket bucket: Int) -> Int { offset(ofFilterLine: filterLines + bucket) }
+    }
+
+    /// The records that a scan reads at once. They are within one section.
+    struct Block: Sendable {
+        let firstKey: StoreKey
+        let records: Range<Int>
+    }
+
+    var sections: [Section] = []
+    var blocks: [Block] = []
+
+    /// The only section that may have the key.
+    func section(for key: StoreKey) -> Section? {
+        let count = sections.countOfFirst { $0.firstKey <= key }
+        return count == 0 ? nil : sections[count - 1]
+    }
+
+    /// The index of the block in which a scan from this key begins.
+    func firstBlock(from key: StoreKey) -> Int { max(0, blocks.countOfFirst { $0.firstKey <= key } - 1) }
+}
+
+extension Array {
+    /// A binary search. The elements that pass the test must come first.
+    @inline(__always)
+    fileprivate func countOfFirst(where passes: (Element) -> Bool) -> Int {
+        var low = 0
+        var high = count
+        while low < high {
+            let middle = (low + high) / 2
+            if passes(self[middle]) { low = middle + 1 } else { high = middle }
+        }
+        return low
+    }
+}
+
+/// Two arrays. A block is its first key, the offset of its records (8 bytes) and their length (8 bytes). A section also
+/// has the number of its records (4 bytes).
+extension TableDirectory {
+    func encode(into writer: inout ByteWriter) {
+        func write(_ key: StoreKey, _ records: Range<Int>) {
+            writer.put(key.prefix, key.high, key.low, UInt64(records.lowerBound), UInt64(records.count))
+        }
+        writer.write(UInt32(sections.count))
+        for section in sections {
+            write(section.firstKey, section.records)
+            writer.write(UInt32(section.recordCount))
+        }
+        writer.write(UInt32(blocks.count))
+        for block in blocks { write(block.firstKey, block.records) }
+    }
+
+    /// - Parameter end: the directory's offset. All parts must lie before it.
+    init(from reader: inout ByteReader, end: Int) throws(MalformedBytes) {
+        for _ in 0..<(try reader.readCount(elementsOfAtLeast: 38)) {
+            let part = try Self.readBlock(from: &reader, end: end)
+            let section = Section(
+                firstKey: part.firstKey, records: part.records, recordCount: Int(try reader.read(UInt32.self)))
+            guard section.offset(ofBucket: section.buckets) <= end else {
+                throw MalformedBytes(offset: reader.offset, reason: "an index beyond the end")
+            }
+            sections.append(section)
+        }
+        for _ in 0..<(try reader.readCount(elementsOfAtLeast: 34)) {
+            blocks.append(try Self.readBlock(from: &reader, end: end))
+        }
+        try reader.expectEnd()
+    }
+
+    private static func readBlock(from reader: inout ByteReader, end: Int) throws(MalformedBytes) -> Block {
+        let key = try StoreKey(prefix: reader.read(), high: reader.read(), low: reader.read())
+        let start = try reader.read(UInt64.self)
+        let count = try reader.read(UInt64.self)
+        guard start <= end, count <= UInt64(end) - start else {
+            throw MalformedBytes(offset: reader.offset, reason: "records beyond the end")
+        }
+        return Block(firstKey: key, records: Int(start)..<Int(start + count))
+    }
+}

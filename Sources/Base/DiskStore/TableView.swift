@@ -1,0 +1,53 @@
+import Basics
+import CMappedFile
+import Synchronization
+
+/// The content of a `TableStore` after one write.
+///
+/// A merge changes no content. So it replaces the tables of the store's newest view, which a quiet node keeps for long.
+final class TableView: KeyValueView {
+    /// By partition, oldest first.
+    typealias Tables = [[Table]]
+
+    /// No disk answers sooner.
+    private static let diskNanoseconds: Int64 = 20_000
+
+    /// To request the pages of so many keys costs as much as to wait for one page alone.
+    private static let keysOfColdPage = 25
+
+    let tables: Mutex<Tables>
+    private let disk: DiskReads
+
+    init(_ tables: Tables, disk: DiskReads) {
+        self.tables = Mutex(tables)
+        self.disk = disk
+    }
+
+    func read(_ keys: ArraySlice<StoreKey>, found: (Int, UnsafeRawBufferPointer) throws -> Void) throws {
+        let start = monotonicNanoseconds()
+        let isCold = keys.count > 1 && disk.isCold.load(ordering: .relaxed)
+        var lookUp = LookUp(in: tables.withLock { $0 }, isCold: isCold)
+        try lookUp.read(keys, found: found)
+
+        let nanoseconds = monotonicNanoseconds() - start
+        let pages = nanoseconds > Self.diskNanoseconds ? thread_pages_read() : 0
+        if pages > 0 { disk.waitNanoseconds.add(nanoseconds, ordering: .relaxed) }
+        if keys.count > 1 { disk.isCold.store(pages * Self.keysOfColdPage > keys.count, ordering: .relaxed) }
+    }
+
+    func scan(_ keys: ClosedRange<StoreKey>, next: (StoreKey, UnsafeRawBufferPointer) throws -> Bool) throws {
+        for partition in keys.lowerBound.partition...keys.upperBound.partition {
+            let goesOn = try tables.withLock { $0[partition] }.scan(from: keys.lowerBound) { key, value in
+                try key <= keys.upperBound && (value.isEmpty || next(key, value))
+            }
+            guard goesOn else { return }
+        }
+    }
+}
+
+/// What the look-ups of one store have needed of the disk.
+final class DiskReads: Sendable {
+    /// Whether the last look-up of several keys has read much from the disk. The next one probably will too.
+    let isCold = Atomic(false)
+    let waitNanoseconds = Atomic<Int64>(0)
+}

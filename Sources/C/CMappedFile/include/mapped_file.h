@@ -1,0 +1,25 @@
+// What DiskStore needs of Linux, and Swift can't do or does not import.
+#pragma once
+
+#include <stdbool.h>
+#include <stddef.h>
+
+/// Installs the handler that `mapped_copy` needs, once. Any other SIGBUS goes to the handler that was there before.
+void mapped_prepare(void);
+
+/// Copies from a mapped file. False if a page can't be read, which the kernel reports as SIGBUS.
+bool mapped_copy(void *target, const void *source, size_t count);
+
+/// Has the processor fetch these bytes. It reads no page from the disk, and never faults.
+static inline void mapped_prefetch(const void *start, size_t count) {
+    for (size_t offset = 0; offset < count; offset += 64) __builtin_prefetch((const char *)start + offset);
+}
+
+/// About how many pages this thread has read from a disk since it last asked.
+long thread_pages_read(void);
+
+/// Waits for the pages of the file that are being written, and starts to write the others. False sets `errno`.
+bool file_write_back(int descriptor);
+
+/// Swaps two names in one step, if both exist and the file system can.
+bool file_exchange(const char *one, const char *other);
