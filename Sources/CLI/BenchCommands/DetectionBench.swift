@@ -114,10 +114,13 @@ struct DetectionBench {
                 alerts += rulings.count(where: \.isAlert)
             }
             let start = (BenchClock.processor(), BenchClock.wall())
+            var planned: ArraySlice<PlannedEvent> = []
             for (position, event) in events.enumerated() {
-                profiles.prefetch(events, from: position)
+                if planned.isEmpty {
+                    planned = profiles.prepare(events[position...].prefix(Profiles.preparedTogether))[...]
+                }
                 if position.isMultiple(of: Self.batchSize) || lessons.areDue(before: event) { decide() }
-                let token = profiles.stage(event) { detector.stage(event, $0, history: $1) }
+                let token = profiles.stage(planned.removeFirst()) { detector.stage(event, $0, history: $1) }
                 profiles.foldAttempt(event, token, &lessons)
             }
             decide()

@@ -1,5 +1,5 @@
 /// At most `limit` elements, stored inline without heap memory.
-struct BoundedList<let limit: Int, Element: BitwiseCopyable & Sendable>: Sendable {
+struct BoundedList<let limit: Int, Element: BitwiseCopyable & Sendable>: BitwiseCopyable, Sendable {
     private var elements: InlineArray<limit, Element>
     private(set) var count = 0
 
@@ -85,7 +85,7 @@ struct BoundedList<let limit: Int, Element: BitwiseCopyable & Sendable>: Sendabl
 
 /// A large value behind one reference, with copy on write.
 ///
-/// Maps of boxes move only references when they grow, and an undo that keeps a box costs nothing until the next write.
+/// A profile that has left the `Records` is passed on that way.
 /// The value is accessed by its address, because reading a class's property would copy all of it.
 struct Box<Value: Sendable>: @unchecked Sendable {
     private final class Storage: ManagedBuffer<Void, Value> {

@@ -68,25 +68,25 @@ extension Profiles {
         foldAccounts(from: nil, to: facts)
         records.addCustomer(of: facts, to: waits.details)
         guard event.kind == .payment else { return }
-        if waits.user { changeUser(event.userKey) { $0.state.conclude(facts) } }
-        changeMerchant(event.merchantKey) { $0.state.move(event, from: event.courseBeforeDecision, to: facts.course) }
+        if waits.user { changeUser(event.userKey) { $0.conclude(facts) } }
+        changeMerchant(event.merchantKey) { $0.move(event, from: event.courseBeforeDecision, to: facts.course) }
     }
 
     @inline(__always)
-    mutating func changeUser(_ key: UInt64, _ change: (inout UserProfile) -> Void) {
-        records.update(RecordKey(.user, key)) { record in
-            var user = record.user.take() ?? UserProfile()
-            change(&user)
+    mutating func changeUser(_ key: UInt64, _ change: (inout UserState) -> Void) {
+        records.update(RecordKey(.user, key)) { record, arena in
+            let user = record.user ?? Arena.Box(UserState(), in: &arena)
             record.user = user
+            change(&user.value)
         }
     }
 
     @inline(__always)
-    mutating func changeMerchant(_ key: UInt64, _ change: (inout MerchantProfile) -> Void) {
-        records.update(RecordKey(.merchant, key)) { record in
-            var merchant = record.merchant.take() ?? MerchantProfile()
-            change(&merchant)
+    mutating func changeMerchant(_ key: UInt64, _ change: (inout MerchantState) -> Void) {
+        records.update(RecordKey(.merchant, key)) { record, arena in
+            let merchant = record.merchant ?? Arena.Box(MerchantState(), in: &arena)
             record.merchant = merchant
+            change(&merchant.value)
         }
     }
 
@@ -98,10 +98,10 @@ extension Profiles {
         let isCrowd = foldOrigins(event, token)
         var isNewPayee = false
         changeMerchant(event.merchantKey) { merchant in
-            merchant.state.foldAttempt(event, isHigh: isHigh, isCrowd: isCrowd)
-            isNewPayee = merchant.state.additions?.attempts == 1
+            merchant.foldAttempt(event, isHigh: isHigh, isCrowd: isCrowd)
+            isNewPayee = merchant.additions?.attempts == 1
             let day = Moment(event.occurredAtMicroseconds).day
-            waits.merchant = !merchant.state.isEstablished || !merchant.state.days.holds(day)
+            waits.merchant = !merchant.isEstablished || !merchant.days.holds(day)
         }
         if event.amountMinor > 0, !isCrowd {
             amounts.add(euros: event.amountEuros)
@@ -116,9 +116,9 @@ extension Profiles {
         var leaving: Contribution?
         if event.userKey != 0 {
             changeUser(event.userKey) { user in
-                isHigh = user.count >= UserProfile.highMinimumHistory && token.isAtLeast(UserProfile.highRatio)
-                leaving = user.state.overflow(by: event, euros: event.amountEuros)
-                user.state.foldAttempt(event, token)
+                isHigh = user.sequence.count >= UserProfile.highMinimumHistory && token.isAtLeast(UserProfile.highRatio)
+                leaving = user.overflow(by: event, euros: event.amountEuros)
+                user.foldAttempt(event, token)
             }
         }
         foldOverflow(leaving, at: event.occurredAtMicroseconds)
@@ -161,12 +161,12 @@ extension Profiles {
         guard changesCourse || before.verdict != after.verdict else { return }
         foldAccounts(from: before, to: after)
         if payment.kind == .payment {
-            let explains = self[user: payment.userKey]?.state.explainsFraud(before)
+            let explains = records.read(RecordKey(.user, payment.userKey)) { $0.user?.value.explainsFraud(before) }
             changeMerchant(payment.merchantKey) {
-                $0.state.revise(from: before, to: after, isExplained: explains ?? false)
+                $0.revise(from: before, to: after, isExplained: explains ?? false)
             }
             if changesCourse || changesFrauds || before.isHabit != after.isHabit, explains != nil {
-                changeUser(payment.userKey) { $0.state.revise(from: before, to: after) }
+                changeUser(payment.userKey) { $0.revise(from: before, to: after) }
             }
         }
         guard payment.kind.isScored else { return }

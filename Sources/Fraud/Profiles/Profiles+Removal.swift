@@ -19,10 +19,11 @@ public struct RecordExpiry: Sendable {
     }
 
     public func examine(_ encoded: UnsafeRawBufferPointer) throws -> Finding {
-        let record = try StateRecord(decoding: encoded)
-        return Finding(
-            hasExpiredCells: record.cells.contains(where: hasExpired), hasErasedUser: hasErasedUser(record),
-            hasExpiredProfile: hasExpiredProfile(record), bytes: record.bytes)
+        try StateRecord.read(encoded) { record in
+            Finding(
+                hasExpiredCells: record.cells.contains(where: hasExpired), hasErasedUser: hasErasedUser(record),
+                hasExpiredProfile: hasExpiredProfile(record), bytes: Array(record.bytes))
+        }
     }
 
     fileprivate func hasExpired(_ stored: StoredCell) -> Bool { stored.cell.tick < horizons[stored.counter] ?? .max }
@@ -35,10 +36,10 @@ public struct RecordExpiry: Sendable {
 
     fileprivate func hasExpiredProfile(_ record: StateRecord) -> Bool {
         let lastUse =
-            record.user?.lastOccurredAtMicroseconds ?? record.merchant?.state.lastUseMicroseconds
+            record.user?.value.lastAt ?? record.merchant?.value.lastUseMicroseconds
             ?? record.origin?.value.lastUseMicroseconds
         guard let account = record.account else { return lastUse ?? .max < cutoffMicroseconds }
-        return max(lastUse ?? 0, account.value.lastMicroseconds) < cutoffMicroseconds
+        return max(lastUse ?? 0, account.lastMicroseconds) < cutoffMicroseconds
     }
 }
 
@@ -52,7 +53,7 @@ extension Profiles {
     private mutating func erase(user: UInt64) {
         let own = RecordKey(.user, user)
         for key in [own] + keys(like: RecordKey(.cells, user)) { removeCells(of: key) { _ in true } }
-        records.update(own) { $0 = StateRecord() }
+        records.update(own) { record, _ in record = StateRecord() }
         records.noteErasure(of: own)
         forEachCellStore { $0.eraseInherited(ofUser: user, &$1) }
         // A counter that has ended leaves its inherited cells until the daily sweep.
@@ -96,14 +97,20 @@ extension Profiles {
     public mutating func trim(_ key: RecordKey, _ expiry: RecordExpiry) {
         removeCells(of: key, where: expiry.hasExpired)
         guard records.read(key, { expiry.hasErasedUser($0) }) else { return }
-        records.update(key) { if $0.origin?.value.remove(users: expiry.erasedMarks) == false { $0.origin = nil } }
+        records.update(key) { record, _ in
+            if record.origin?.value.remove(users: expiry.erasedMarks) == false { record.origin = nil }
+        }
         records.noteErasure(of: key)
     }
 
     /// Removes a record's profile, unless it was used again meanwhile.
     public mutating func expire(_ key: RecordKey, _ expiry: RecordExpiry) {
         guard records.read(key, { expiry.hasExpiredProfile($0) }) else { return }
-        records.update(key) { $0 = StateRecord(cells: $0.cells) }
+        records.update(key) { record, _ in
+            let cells = record.cells
+            record = StateRecord()
+            record.cells = cells
+        }
         let mark = OriginProfile.mark(ofUser: key.high)
         if key.kind == .user, records[fraudsOf: mark] > 0 { records[fraudsOf: mark] = 0 }
     }
@@ -111,8 +118,8 @@ extension Profiles {
     private mutating func removeCells(of key: RecordKey, where isMeant: (StoredCell) -> Bool) {
         let removed = records.read(key) { $0.cells.filter(isMeant) }
         guard !removed.isEmpty else { return }
-        records.update(key) { $0.cells.removeAll(where: isMeant) }
-        forEachCellStore { store, _ in store.count -= Int64(removed.positions(of: store.number).count) }
+        records.update(key) { record, _ in record.cells.removeAll(where: isMeant) }
+        forEachCellStore { store, _ in store.count -= Int64(removed.count { $0.counter == store.number }) }
     }
 
     mutating func forEachCellStore(_ change: (inout CellStore, inout Records) -> Void) {

@@ -5,9 +5,9 @@ public import RecordStore
 /// The profiles of users, merchants and origins, and the counters.
 ///
 /// What belongs to one key is in `records`, and none of it is forgotten. In memory a user takes at most
-/// `UserProfile.byteCount` + `overheadBytes` bytes (2.8 KB), a merchant `MerchantProfile.byteCount` + `overheadBytes` (2 KB).
+/// `UserProfile.byteCount` + `overheadBytes` bytes (3.3 KB), a merchant `MerchantProfile.byteCount` + `overheadBytes` (2 KB).
 public struct Profiles: Sendable {
-    /// The maximum of additional bytes per user or merchant: the header, the map's entry, and the allocator's rounding.
+    /// The maximum of additional bytes per user or merchant: its record's entry, and its slots in the index.
     public static let overheadBytes = 400
 
     package internal(set) var amounts = AmountDistribution()
@@ -26,36 +26,38 @@ public struct Profiles: Sendable {
     public var cellCount: Int { counters.entries.reduce(overflow.cellCount) { $0 + $1.counter.cellCount } }
 
     public subscript(user key: UInt64) -> UserProfile? {
-        records.read(RecordKey(.user, key)) { $0.user }
+        records.read(RecordKey(.user, key)) { $0.user.map { UserProfile($0.value) } }
     }
 
     public subscript(merchant key: UInt64) -> MerchantProfile? {
-        records.read(RecordKey(.merchant, key)) { $0.merchant }
+        records.read(RecordKey(.merchant, key)) { $0.merchant.map { MerchantProfile($0.value) } }
     }
 
-    /// To be called before each payment. Fetches the records of many payments at once.
-    public mutating func prefetch(_ events: [PaymentEvent], from position: Int) {
-        let count = 64
-        guard position.isMultiple(of: count) else { return }
-        records.prefetch(keys(of: events[position...].prefix(count)))
-    }
+    /// So many payments are best prepared together.
+    public static let preparedTogether = 64
 
-    /// Fetches the records of one payment together.
-    public mutating func prefetch(_ event: PaymentEvent) {
-        if records.hasStorage { prefetch([event], from: 0) }
-    }
-
-    private func keys(of events: ArraySlice<PaymentEvent>) -> [RecordKey] {
+    /// Plans the events, and fetches their records together. The counters' definitions must stay until they are counted.
+    public mutating func prepare(_ events: some Sequence<PaymentEvent>) -> [PlannedEvent] {
+        let planned = events.map { counters.plan($0) }
         var keys: [RecordKey] = []
-        for event in events {
-            keys.append(RecordKey(.user, event.userKey))
-            keys.append(RecordKey(.merchant, event.merchantKey))
-            Origins.forEach(of: event) { keys.append(RecordKey($0.kind, $1)) }
-            if event.counterpartyKey != 0 { keys.append(RecordKey(.user, event.counterpartyKey)) }
-            if event.hasDetails { keys += SharedDetail.allCases.lazy.compactMap(event.key(of:)) }
-            counters.addKeys(of: event, to: &keys)
-        }
-        return keys
+        keys.reserveCapacity(12 * planned.count)
+        for position in planned.indices { addKeys(of: planned[position], to: &keys) }
+        records.prefetch(keys)
+        return planned
+    }
+
+    public mutating func prepare(_ event: PaymentEvent) -> PlannedEvent {
+        records.hasStorage ? prepare([event])[0] : counters.plan(event)
+    }
+
+    private func addKeys(of planned: borrowing PlannedEvent, to keys: inout [RecordKey]) {
+        let event = planned.event
+        keys.append(RecordKey(.user, event.userKey))
+        keys.append(RecordKey(.merchant, event.merchantKey))
+        Origins.forEach(of: event) { keys.append(RecordKey($0.kind, $1)) }
+        if event.counterpartyKey != 0 { keys.append(RecordKey(.user, event.counterpartyKey)) }
+        if event.hasDetails { keys += SharedDetail.allCases.lazy.compactMap(event.key(of:)) }
+        counters.addKeys(of: planned.terms, to: &keys)
     }
 
     /// What the profiles know about a payment before it is folded.
@@ -64,10 +66,11 @@ public struct Profiles: Sendable {
     }
 
     /// Adds the event to the counters, and shows what was known before it, with the user's tokens. Returns its token.
-    public mutating func stage(_ event: PaymentEvent, _ show: (Observation, TokenSequence) -> Void) -> Token {
+    public mutating func stage(_ planned: PlannedEvent, _ show: (Observation, TokenSequence) -> Void) -> Token {
+        let event = planned.event
         let user = self[user: event.userKey]
         var observation = observe(event, user: user, merchant: self[merchant: event.merchantKey])
-        observation.counts = count(undecided: event)
+        observation.counts = count(undecided: planned)
         show(observation, user?.sequence ?? TokenSequence())
         return observation.token
     }

@@ -19,6 +19,8 @@ public struct CacheSize: Sendable {
         return sum
     }
 
+    package var count: Int { counts.indices.reduce(0) { $0 + counts[$1] } }
+
     package func exceeds(_ limit: CacheSize) -> Bool {
         bytes > limit.bytes || counts.indices.contains { counts[$0] > limit.counts[$0] }
     }

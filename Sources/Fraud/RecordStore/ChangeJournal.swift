@@ -45,11 +45,35 @@ struct ChangeJournal: Sendable {
         var page = ByteWriter()
         ProfileWriter.append(to: &page, atMost: changes.count * (RecordKey.maximumByteCount + 10)) { writer in
             for change in changes {
-                change.key.encode(into: &writer)
+                let key = change.isErased ? ErasedReferences(around: change.key).marker : change.key
+                key.encode(into: &writer)
                 writer.writeVarint(UInt64(clamping: (clock - change.changedAt) / 1_000))
             }
         }
         return page.bytes
+    }
+
+    /// Rewrites the stored pages that name these references, with their markers instead.
+    func replace(_ erased: Set<RecordKey>, inShard shard: Int, _ stored: StoredRecords, _ put: KeyValueStore.Put) throws
+    {
+        let pages = Self.key(ofPage: first, inShard: shard)...Self.key(ofPage: .max, inShard: shard)
+        try stored.scan(pages) { page, bytes in
+            var reader = ByteReader(bytes)
+            var isChanged = false
+            var writer = ByteWriter()
+            while !reader.isAtEnd {
+                var key = try RecordKey(from: &reader)
+                if erased.contains(key) {
+                    key = ErasedReferences(around: key).marker
+                    isChanged = true
+                }
+                let milliseconds = try reader.readVarint()
+                key.encode(into: &writer)
+                ProfileWriter.append(to: &writer, atMost: 10) { $0.writeVarint(milliseconds) }
+            }
+            if isChanged { try writer.bytes.withUnsafeBytes { try put(page, $0) } }
+            return true
+        }
     }
 
     /// Nil if some may be missing.

@@ -20,11 +20,11 @@ public struct Generation<Key: MapKey, Value: Sendable>: Sendable {
     /// Linear probing, at most half full. Zero is free. Else the bits of `mask` are the entry's position plus one, and
     /// the others are those of its hash.
     @usableFromInline var slots: [UInt32]
-    @usableFromInline let seed: UInt128
 
     @inlinable
     package init(reserving count: Int = 0) {
-        (keys, values, seed) = ([], [], hashSeed)
+        keys = []
+        values = []
         keys.reserveCapacity(count)
         values.reserveCapacity(count)
         slots = [UInt32](repeating: 0, count: 2 << (Int.bitWidth - max(count, 1).leadingZeroBitCount))
@@ -34,15 +34,7 @@ public struct Generation<Key: MapKey, Value: Sendable>: Sendable {
     @inlinable var mask: UInt32 { UInt32(truncatingIfNeeded: slots.count &- 1) }
 
     @inlinable
-    package func hash(_ key: Key) -> UInt32 {
-        func mixed(_ one: UInt64, _ other: UInt64) -> UInt64 {
-            let product = one.multipliedFullWidth(by: other)
-            return product.high ^ product.low
-        }
-        let bits = key.bits ^ seed
-        let word = mixed(UInt64(truncatingIfNeeded: bits), UInt64(truncatingIfNeeded: bits >> 64))
-        return UInt32(truncatingIfNeeded: mixed(word, 0x9E37_79B9_7F4A_7C15))
-    }
+    package func hash(_ key: Key) -> UInt32 { UInt32(truncatingIfNeeded: seededHash(of: key.bits)) }
 
     /// The key's slot and position, or the free slot where it belongs.
     @inlinable
@@ -63,20 +55,6 @@ public struct Generation<Key: MapKey, Value: Sendable>: Sendable {
     @inlinable
     package func prefetch(_ key: Key) {
         slots.withUnsafeBufferPointer { prefetchMemory(at: $0.baseAddress! + Int(hash(key) & mask)) }
-    }
-
-    /// Fetches the entry that is probably the key's. Reads only slots.
-    @inlinable @inline(__always)
-    package func prefetchEntry(_ key: Key) {
-        let hash = hash(key)
-        var slot = Int(hash & mask)
-        while slots[slot] != 0, (slots[slot] ^ hash) & ~mask != 0 { slot = (slot &+ 1) & Int(mask) }
-        // A new entry would go to the end.
-        let position = slots[slot] == 0 ? count : Int(slots[slot] & mask) - 1
-        keys.withUnsafeBufferPointer { prefetchMemory(at: $0.baseAddress! + position, bytes: MemoryLayout<Key>.size) }
-        values.withUnsafeBufferPointer {
-            prefetchMemory(at: $0.baseAddress! + position, bytes: MemoryLayout<Value>.size)
-        }
     }
 
     /// The key must be new.
@@ -110,6 +88,16 @@ public struct Generation<Key: MapKey, Value: Sendable>: Sendable {
 
 /// Clients choose ids, so they must not know which collide. Content and order don't depend on the seed.
 @usableFromInline let hashSeed = UInt128.random(in: 0...(.max))
+
+@inlinable
+func seededHash(of key: UInt128) -> UInt64 {
+    func mixed(_ one: UInt64, _ other: UInt64) -> UInt64 {
+        let product = one.multipliedFullWidth(by: other)
+        return product.high ^ product.low
+    }
+    let bits = key ^ hashSeed
+    return mixed(mixed(UInt64(truncatingIfNeeded: bits), UInt64(truncatingIfNeeded: bits >> 64)), 0x9E37_79B9_7F4A_7C15)
+}
 
 @usableFromInline
 package func prefetchMemory(at start: UnsafeRawPointer, bytes: Int = 1) { redoubt_prefetch(start, bytes) }

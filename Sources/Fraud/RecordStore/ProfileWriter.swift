@@ -5,7 +5,7 @@ public import Basics
 @usableFromInline
 package struct ProfileWriter {
     @usableFromInline let room: UnsafeMutableRawBufferPointer
-    @usableFromInline var count = 0
+    @usableFromInline package internal(set) var count = 0
 
     @usableFromInline
     init(_ room: UnsafeMutableRawBufferPointer) { self.room = room }
@@ -20,10 +20,26 @@ package struct ProfileWriter {
     }
 
     @inlinable
+    package static func bytes(atMost count: Int, _ body: (inout ProfileWriter) -> Void) -> [UInt8] {
+        [UInt8](unsafeUninitializedCapacity: count) { room, filled in
+            var own = ProfileWriter(UnsafeMutableRawBufferPointer(room))
+            body(&own)
+            filled = own.count
+        }
+    }
+
+    @inlinable @inline(__always)
     package mutating func write<Number: FixedWidthInteger & BitwiseCopyable>(_ number: Number) {
         precondition(count + MemoryLayout<Number>.size <= room.count, "a profile is no larger than in memory")
         room.storeBytes(of: number.littleEndian, toByteOffset: count, as: Number.self)
         count += MemoryLayout<Number>.size
+    }
+
+    @inlinable
+    package mutating func append(_ bytes: UnsafeRawBufferPointer) {
+        precondition(count + bytes.count <= room.count, "a profile is no larger than in memory")
+        UnsafeMutableRawBufferPointer(rebasing: room[count...]).copyMemory(from: bytes)
+        count += bytes.count
     }
 
     @inlinable
@@ -45,6 +61,7 @@ package struct ProfileWriter {
 
 extension ByteReader {
     /// See `ProfileWriter.writeVarint`.
+    @inlinable
     package mutating func readVarint() throws(MalformedBytes) -> UInt64 {
         var number: UInt64 = 0
         for shift in stride(from: 0, to: 64, by: 7) {

@@ -2,7 +2,7 @@ import CXXHash
 import Events
 
 /// What a record adds to the summary of its shard.
-package struct RecordChecksum: Sendable, Equatable {
+package struct RecordChecksum: BitwiseCopyable, Sendable, Equatable {
     package private(set) var hash: UInt64 = 0
     /// Zero if there is no record.
     private(set) var byteCount: UInt32 = 0

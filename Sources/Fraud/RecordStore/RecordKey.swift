@@ -1,8 +1,8 @@
 public import Basics
 
 /// Names a record of the state. It holds keyed hashes or a transaction id, never a text.
-public struct RecordKey: MapKey, Hashable, Comparable {
-    public enum Kind: UInt8, Sendable, CaseIterable, ByteCodable {
+public struct RecordKey: BitwiseCopyable, Hashable, Comparable, Sendable {
+    public enum Kind: UInt8, BitwiseCopyable, Sendable, CaseIterable, ByteCodable {
         case user, merchant, device, ip, network
         /// Any other key of counters, such as a card.
         case value
@@ -41,6 +41,14 @@ public struct RecordKey: MapKey, Hashable, Comparable {
 
     /// Depends only on `high`, so a customer's records are in one shard.
     @inlinable public var shard: Int { Int((high &* 0x9E37_79B9_7F4A_7C15) >> 56) }
+
+    /// For hash tables in memory. Keys that differ only in their kind have the same.
+    @inlinable package var tableHash: Int { Int(truncatingIfNeeded: seededHash(of: bits)) }
+
+    @inlinable
+    public static func == (one: RecordKey, other: RecordKey) -> Bool {
+        one.high == other.high && one.low == other.low && one.kind == other.kind
+    }
 
     package var storeKey: StoreKey {
         StoreKey(prefix: UInt16(shard) << 8 | UInt16(kind.rawValue), high: high, low: low)

@@ -44,17 +44,11 @@ public final class StoredRecords: Sendable {
         self.init(storage, store, summaries, journal, highestID: highestID)
     }
 
-    /// Removes all that these records have replaced from the store's files. False while older ones are still being read.
-    public func compact() throws -> Bool {
-        guard let store, let view else { return true }
-        return try reportingDamage { try store.compact(through: view) }
-    }
-
     /// Reads a whole shard, and treats a difference from its summary as damage.
     package func scrub(shard index: Int, pace: Pace = .unlimited) throws {
         var found = ShardSummary()
         var unpaid = 0
-        try RecordShard(index: index, unwritten: [], erasures: 0, stored: self).scan { key, bytes in
+        try RecordShard(index: index, erasures: 0, stored: self).scan { key, bytes in
             found.add(key, bytes)
             unpaid += bytes.count
             if unpaid >= 256 << 10 { pace.spend(exchange(&unpaid, with: 0)) }
@@ -69,7 +63,6 @@ public final class StoredRecords: Sendable {
     /// False if a read would certainly find nothing.
     package func mayHave(_ key: RecordKey) -> Bool { view != nil && (key.kind != .id || key.high <= highestID) }
 
-    /// The keys must ascend.
     package func read(_ keys: [RecordKey], found: (Int, UnsafeRawBufferPointer) throws -> Void) {
         guard !keys.isEmpty else { return }
         do { try view?.read(keys.map(\.storeKey)[...], found: found) } catch { storage?.fail(error) }
@@ -88,7 +81,7 @@ public final class StoredRecords: Sendable {
     }
 
     /// Other errors, such as a full disk, may pass.
-    func reportingDamage<Value>(_ work: () throws -> Value) throws -> Value {
+    package func reportingDamage<Value>(_ work: () throws -> Value) throws -> Value {
         do {
             return try work()
         } catch {

@@ -11,11 +11,12 @@ package struct HistoryReplay: Sendable {
     /// A payment that is counted, and waits for its ruling.
     package struct Encounter {
         /// As it was when it was decided.
-        package let sent: PaymentEvent
+        package var sent: PaymentEvent { planned.event }
         package let observation: Observation
         /// The user's payments before this one.
         package let history: TokenSequence
         fileprivate let event: PaymentEvent
+        fileprivate let planned: PlannedEvent
     }
 
     package var profiles: Profiles
@@ -28,18 +29,19 @@ package struct HistoryReplay: Sendable {
     /// - Parameter outcomeFollows: the event's own outcome counts as reported right after the decision.
     package mutating func meet(_ event: PaymentEvent, outcomeFollows: Bool = false) -> Encounter {
         let sent = outcomeFollows && event.outcome != nil ? event.withoutOutcome : event
-        profiles.prefetch(event)
+        var planned = profiles.prepare(event)
+        if sent.outcome != event.outcome { planned = profiles.counters.plan(sent) }
         var observation = profiles.observe(event)
-        observation.counts = profiles.count(undecided: sent)
+        observation.counts = profiles.count(undecided: planned)
         let history = profiles[user: event.userKey]?.sequence ?? TokenSequence()
-        return Encounter(sent: sent, observation: observation, history: history, event: event)
+        return Encounter(observation: observation, history: history, event: event, planned: planned)
     }
 
     package mutating func settle(_ encounter: Encounter, as ruling: Ruling) {
         let event = encounter.event
         let sent = encounter.sent
         profiles.fold(event, encounter.observation.token, ruling)
-        if profiles.counters.readDecisions { profiles.count(ruling, of: sent) }
+        if profiles.counters.readDecisions { profiles.count(ruling, of: encounter.planned) }
         if sent.outcome != event.outcome {
             profiles.count(OutcomeEvent(PaymentFacts(sent, ruling), becomes: event))
         }

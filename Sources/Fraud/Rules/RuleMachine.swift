@@ -11,7 +11,7 @@ struct RuleMachine {
     /// The value of the expression from `start` to `end`; NaN if unknown.
     @inline(__always)
     func value(
-        from start: Int, to end: Int, _ code: borrowing RuleCode, _ context: borrowing RuleContext
+        from start: Int, to end: Int, _ code: RunnableCode, _ context: borrowing RuleContext
     ) -> Double {
         var top = stack - 1
         var place = start
@@ -60,7 +60,7 @@ struct RuleMachine {
                 value.pointee = context.lists.rates.convert(value.pointee, from: source, to: target)
             case .localHour, .localWeekday:
                 top += 1
-                top.pointee = code.zones[Int(step.index)].zone.value(
+                top.pointee = code.zones[Int(step.index)].value(
                     isWeekday: step.operation == .localWeekday, of: context.event)
             case .distance:
                 top -= 3
@@ -187,43 +187,6 @@ extension PaymentEvent {
     @inline(__always)
     package func key(_ kind: ListKind) -> UInt64 {
         kind == .user ? userKey : kind == .merchant ? merchantKey : deviceKey
-    }
-}
-
-extension RuleCode {
-    /// For an expression that reads no feature.
-    @inline(never)
-    package func value(of expression: Range<Int>, _ context: borrowing RuleContext) -> Double {
-        withMachine(UnsafeBufferPointer(start: nil, count: 0)) {
-            $0.value(from: expression.lowerBound, to: expression.upperBound, self, context)
-        }
-    }
-
-    /// The machine uses the thread's stack.
-    func withMachine<Result>(_ features: UnsafeBufferPointer<Float>, _ body: (RuleMachine) -> Result) -> Result {
-        instructions.withUnsafeBufferPointer { instructions in
-            constants.withUnsafeBufferPointer { constants in
-                withUnsafeTemporaryAllocation(of: Double.self, capacity: stackDepth + 1) { stack in
-                    body(
-                        RuleMachine(
-                            instructions: instructions, constants: constants, features: features,
-                            stack: stack.baseAddress!))
-                }
-            }
-        }
-    }
-
-    /// In major units; NaN if the table has no amount for the currency.
-    fileprivate func amount(inTable table: Int, for currency: CurrencyTag) -> Double {
-        let table = tables[table]
-        var low = table.start
-        var high = table.start + table.count
-        while low < high {
-            let middle = (low + high) / 2
-            if amounts[middle].currency < currency.rawValue { low = middle + 1 } else { high = middle }
-        }
-        guard low < table.start + table.count, amounts[low].currency == currency.rawValue else { return table.other }
-        return amounts[low].majorUnits
     }
 }
 

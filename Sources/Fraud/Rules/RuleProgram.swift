@@ -76,6 +76,7 @@ public final class RuleProgram: Sendable {
     public let blockPoints: Double
 
     package let code: RuleCode
+    private let runnable: RunnableCode
     /// What models can read beside the features.
     let sources: [OwnSource]
     let countedFeatures: [(feature: Feature, counter: Int)]
@@ -125,6 +126,7 @@ public final class RuleProgram: Sendable {
         reviewPoints = document.reviewPoints
         blockPoints = document.blockPoints
         code = compiler.code
+        runnable = RunnableCode(code)
         templates = compiler.templates
         let rules = compiler.descriptions
         let inOrder = compiler.compiled.sorted {
@@ -152,6 +154,7 @@ public final class RuleProgram: Sendable {
         reviewPoints = original.reviewPoints
         blockPoints = original.blockPoints
         code = original.code
+        runnable = original.runnable
         countedFeatures = original.countedFeatures
         convertedFeatures = original.convertedFeatures
         cappedFeatures = original.cappedFeatures
@@ -266,10 +269,10 @@ extension RuleProgram {
         if range.isEmpty { return .none }
         var outcome = RuleOutcome.none
         context.features.withUnsafeValues { features in
-            code.withMachine(features) { machine in
+            runnable.withMachine(features) { machine in
                 compiled.withUnsafeBufferPointer { rules in
                     for position in range
-                    where machine.value(from: rules[position].start, to: rules[position].end, code, context) == 1 {
+                    where machine.value(from: rules[position].start, to: rules[position].end, runnable, context) == 1 {
                         note(rules[position], machine, context, &outcome)
                     }
                 }
@@ -312,7 +315,7 @@ extension RuleProgram {
             switch part {
             case .text(let literal): text += literal
             case .value(let start, let end, let format):
-                let value = machine.value(from: start, to: end, code, context)
+                let value = machine.value(from: start, to: end, runnable, context)
                 text += ReasonTemplate.text(value, format, context.event, context.lists.rates)
             }
         }

@@ -44,7 +44,10 @@ struct ArchivedRecords {
     func check() throws {
         for group in catalog.groups {
             var tally = RecordTally()
-            try read(group.changes.reversed()) { try tally.add($0, isBase: false) }
+            for run in group.changes.reversed() {
+                try read([run]) { try tally.add($0, isBase: false) }
+                tally.endRun()
+            }
             try read([group.base]) { try tally.add($0, isBase: true) }
             try check(group) { tally.summaries[$0].hasSameRecords(as: catalog.summaries[$0]) }
         }

@@ -28,22 +28,42 @@ extension Coordinator {
     }
 
     /// Replaces all checkpoints by one that covers the segments from before `beginPurge`.
-    package func purgeCheckpoints() async throws {
-        try await compactRecords()
+    ///
+    /// - Parameter givesWay: whether rewriting the state's files is background work.
+    package func purgeCheckpoints(givesWay: Bool = false) async throws {
+        try await compactRecords(givesWay: givesWay)
+        try await replaceCheckpoints()
+    }
+
+    private func replaceCheckpoints() async throws {
         let covered = LogIndex(try await change(PurgeChange.begin).index)
         while foldedIndex < covered { try await Task.sleep(for: .milliseconds(20)) }
         try await writeCheckpoint()
         try await checkpoints.removeOlder()
     }
 
-    /// Leaves nothing in the store's files that the entries so far have removed. Waits for a backup that still reads it.
-    private func compactRecords() async throws {
+    /// Leaves nothing in the store's files that the entries so far have removed. Waits for a backup that still reads it, and
+    /// for room on the disk.
+    private func compactRecords(givesWay: Bool) async throws {
         try await writeCheckpoint()
-        var records = try await sequencer.committedFold().state.records
-        records.settle()
-        let stored = exchange(&records, with: Records()).stored
-        while try await !onOwnThread("purge", { try stored.compact() }) {
-            try await Task.sleep(for: .milliseconds(100))
+        while let store = try await settledStore() {
+            let compaction = store.beginCompaction(givesWay: givesWay)
+            // A snapshot brings another store, which may have begun as a copy of this one.
+            while sequencer.recordStore === store {
+                switch try await onOwnThread("purge", compaction) {
+                case .finished where sequencer.recordStore === store: return
+                case .finished, .waiting: try await Task.sleep(for: .milliseconds(100))
+                case .needsSave: try await replaceCheckpoints()
+                }
+            }
+        }
+    }
+
+    /// The store, once the state has gone on from the last write to it.
+    private func settledStore() async throws -> (any KeyValueStore)? {
+        try await sequencer.call { sequencer in
+            sequencer.saveIfDue()
+            return sequencer.recordStore
         }
     }
 

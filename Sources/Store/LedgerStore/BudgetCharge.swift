@@ -5,7 +5,7 @@ package import Ledger
 package enum BudgetCharge {
     /// What the budget would choose in this replay.
     case asJudgedAgain
-    /// What became of the payment. The day's figures then show what has happened, although another version has decided.
+    /// What became of the payment. The day's figures then show what has happened, although this replay would decide otherwise.
     case asStored
 }
 

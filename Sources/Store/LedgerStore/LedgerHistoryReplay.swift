@@ -91,11 +91,10 @@ public struct LedgerHistoryReplay {
 
     /// Takes an item with its stored ruling, and moves the budgets by it.
     package mutating func take(
-        _ item: LedgerHistoryItem, of history: LedgerHistory, charging budgets: inout AlertBudgets, by judge: Judge,
-        _ charge: BudgetCharge
+        _ item: LedgerHistoryItem, of history: LedgerHistory, charging budgets: inout AlertBudgets, by judge: Judge
     ) throws {
         try take(item, of: history) { moment, replay in
-            judge.charge(&budgets, for: moment, replay.registry, charge)
+            judge.charge(&budgets, for: moment, replay.registry, .asStored)
             return moment.transaction.ruling
         }
         if case .change = item, registry.alertLimit == nil { budgets = AlertBudgets() }
@@ -183,7 +182,7 @@ public struct LedgerHistoryReplay {
     /// Leaves the counters as they are.
     private mutating func countsBeforeOutcome(of event: PaymentEvent, _ transaction: HistoryTransaction) -> Counts? {
         guard countsImportsWithoutOutcome, event.outcome != nil, transaction.isImport(of: event) else { return nil }
-        profiles.prefetch(event)
+        _ = profiles.prepare(event)
         let savepoint = profiles.makeSavepoint()
         let counts = profiles.count(undecided: event.withoutOutcome)
         profiles.rollBack(to: savepoint)

@@ -43,7 +43,6 @@ struct LedgerShape {
         limits.proposalsWaiting = random.pick([6, 4_096, 4_096])
         limits.gatherMilliseconds = random.pick([2, 2, 40])
         limits.recentBytes = random.pick([0, 4 << 10, 1 << 20])
-        limits.bytesSealedBeforeCopy = random.pick([0, 16 << 20])
         limits.bytesPerCheckpoint = random.pick([2, 8, 32]) << 10
         if random.chance(percent: 15) { limits.encodedBytesPerEntry = 3 << 10 }
         firstVersion = random.pick([.previous, .latest])

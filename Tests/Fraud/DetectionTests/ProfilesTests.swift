@@ -167,7 +167,7 @@ import Testing
     }
 
     @Test func aProfileTakesTheMemoryThatIsStated() {
-        #expect(UserProfile.byteCount <= 2400)
+        #expect(UserProfile.byteCount <= 2900)
         #expect(MerchantProfile.byteCount <= 1650)
         #expect(MemoryLayout<UserProfile>.size == 8 && MemoryLayout<MerchantProfile>.size == 8)
     }

@@ -76,14 +76,15 @@ private struct MirroredRecords {
 }
 
 @Suite struct RecordsTests {
-    private let storage = RecordStorage(cacheSize: CacheSize(bytes: 20_000)) { MemoryKeyValueStore() }
+    private let storage = RecordStorage(cacheSize: CacheSize(bytes: 20_000)) { _ in MemoryKeyValueStore() }
 
     @Test(arguments: seeds(3) as [UInt64], [1, 4_000, 1 << 20])
     func `equal a dictionary, wherever they are`(seed: UInt64, cacheBytes: Int) throws {
         var random = SeededRandom(seed)
         let failures = Mutex(SeededRandom(seed))
         let isFull: @Sendable () -> Bool = { failures.withLock { $0.below(3) == 0 } }
-        let storage = RecordStorage(cacheSize: CacheSize(bytes: cacheBytes)) { MemoryKeyValueStore(isFull: isFull) }
+        let storage = RecordStorage(cacheSize: CacheSize(bytes: cacheBytes)) { _ in MemoryKeyValueStore(isFull: isFull)
+        }
         var mirror = MirroredRecords(records: Records(in: storage))
         mirror.records.clock = newYear
         var copies = [mirror]
@@ -149,9 +150,83 @@ private struct MirroredRecords {
         }
     }
 
+    @Test func `name a range in the place of an erased reference, also on earlier pages`() throws {
+        let erased = RecordKey(.key, 0x1122_3344_5566_7788, 0x0102_0304_0506_0708)
+        var records = Records(in: storage)
+        records.clock = newYear
+        let summary = records[shard: erased.shard].summary
+        records[bytes: erased] = [1]
+        try records.flush()
+        records.clock += 5_000
+        records.eraseReference(erased)
+        try records.flush()
+
+        let marker = ErasedReferences(around: erased).marker
+        #expect(marker < erased && marker.shard == erased.shard)
+        #expect(try records[shard: erased.shard].changedKeys(since: summary, at: newYear) == [marker])
+        try #require(records.stored.store).view().scan(StoreKey(prefix: 0)...StoreKey(prefix: .max, high: .max)) {
+            key, bytes in
+            #expect(
+                key.low != erased.low && !bytes.contains(erased.low.encoded) && !bytes.contains(erased.high.encoded))
+            return true
+        }
+    }
+
+    @Test func `change in place between savepoints, and give back the room of an undo`() {
+        let key = RecordKey(.id, 1)
+        var records = Records(in: storage)
+        records[bytes: key] = [1]
+        let size = records.cachedBytes
+        for value: UInt8 in 2...9 {
+            let savepoint = records.makeSavepoint()
+            records[bytes: key] = [0]
+            #expect(records.cachedBytes > size)
+            records.rollBack(to: savepoint)
+            records.releaseSavepoints()
+            #expect(records[bytes: key] == [value - 1])
+            records[bytes: key] = [value]
+        }
+        #expect(records.cachedBytes == size)
+    }
+
+    /// The committed state of a leader is such a copy.
+    @Test(arguments: [false, true]) func `a copy and its original undo independently`(isCopyFirst: Bool) {
+        let keys = (0..<UInt64(200)).map { RecordKey(.id, 7, $0) }
+        var original = Records()
+        for key in keys.prefix(100) { original[bytes: key] = [1] }
+        let savepoint = original.makeSavepoint()
+        for key in keys.suffix(150) { original[bytes: key] = [2] }
+        var both = [original, exchange(&original, with: Records())]
+        if isCopyFirst { both.reverse() }
+
+        both[0].rollBack(to: savepoint)
+        for key in keys.suffix(50) { both[0][bytes: key] = [3] }
+        #expect(keys.map { both[1][bytes: $0] } == keys.map { $0.low < 50 ? [1] : [2] })
+        both[1].rollBack(to: savepoint)
+        for key in keys.prefix(50) { both[1][bytes: key] = [4] }
+        #expect(keys.map { both[0][bytes: $0] } == keys.map { $0.low < 100 ? [1] : $0.low < 150 ? [] : [3] })
+        #expect(keys.map { both[1][bytes: $0] } == keys.map { $0.low < 50 ? [4] : $0.low < 100 ? [1] : [] })
+    }
+
+    @Test(arguments: [ClusterVersion.previous, .latest])
+    func `get a store that the cluster's version can open`(version: ClusterVersion) throws {
+        let asked = Mutex<[ClusterVersion]>([])
+        let store = MemoryKeyValueStore()
+        var records = Records(
+            in: RecordStorage(cacheSize: CacheSize(bytes: 1)) { version in
+                asked.withLock { $0.append(version) }
+                return store
+            })
+        records.version = version
+        records[bytes: RecordKey(.id, 0)] = [1]
+        try records.flush()
+        #expect(asked.withLock { $0 } == [version])
+        #expect(store.isUpgraded.withLock { $0 } == (version == .latest))
+    }
+
     @Test func `are never written after a failed read`() throws {
         let store = MemoryKeyValueStore()
-        var records = Records(in: RecordStorage(cacheSize: CacheSize(bytes: 1)) { store })
+        var records = Records(in: RecordStorage(cacheSize: CacheSize(bytes: 1)) { _ in store })
         let key = RecordKey(.id, 0)
         records[bytes: key] = [1]
         try records.flush()

@@ -23,7 +23,7 @@ struct RulingTests {
         var profiles = profiles
         var budget = AlertBudget()
         var result = Ruling.approve
-        _ = profiles.stage(payment) { detector.stage(payment, $0, history: $1) }
+        _ = profiles.stage(profiles.counters.plan(payment)) { detector.stage(payment, $0, history: $1) }
         detector.assessStaged(&budget, terms, mode: mode) { assessment in
             result = assessment.ruling
             #expect(result == Ruling(result.decision) { assessment.reasons.contains($0.reason) })

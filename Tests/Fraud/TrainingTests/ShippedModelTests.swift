@@ -30,7 +30,8 @@ private struct NewCluster {
     /// - Parameter isBlocked: the business stops the payment by means of its own.
     mutating func decide(_ event: PaymentEvent, isBlocked: Bool = false) -> Decision {
         var ruling = Ruling.approve
-        let token = profiles.stage(event) { [detector] in detector.stage(event, $0, history: $1) }
+        let token = profiles.stage(profiles.counters.plan(event)) { [detector] in detector.stage(event, $0, history: $1)
+        }
         detector.assessStaged(&budget, AlertTerms(.standard, at: event.occurredAtMicroseconds)) { ruling = $0.ruling }
         rulings.append(isBlocked ? .block : ruling)
         profiles.fold(event, token, rulings.last!)

@@ -14,7 +14,7 @@ import Testing
 
 /// Replaces the leader for the audit records of a `MemoryBackend`.
 final class MemoryAudit: Sendable {
-    /// That of a `SoloNode`.
+    /// The blind index that a `SoloNode` has.
     static let blindIndex = BlindIndex(key: SealingKey(bytes: [UInt8](repeating: 7, count: 32)))
 
     let committed = Mutex<[AuditRecord]>([])

@@ -45,6 +45,16 @@ import Testing
         #expect(try await shop.coordinator.dryRun(theft) == twin.coordinator.dryRun(theft), sourceLocation: location)
     }
 
+    @Test func `keeps what became of the day's payments in the budget's figures`() async throws {
+        try await shop.importing((100..<210).map { try shop.payment($0, amount: 4_999, daysAgo: 5) }, as: "wrong")
+        // The wrong import sends this one to review.
+        try await pay(0..<1, in: shop)
+        try await shop.undo("wrong")
+        #expect(try await shop.coordinator.control().budgets.active.volume.total(.approved) == 0)
+        try await pay(1..<2, in: shop)
+        #expect(try await shop.coordinator.control().budgets.active.volume.total(.approved) == 1)
+    }
+
     @Test func `leaves nothing in a new cluster, and the corrected file goes in whole`() async throws {
         try await importWrongly()
         let summary = try await shop.coordinator.imports.summary(ofImport: "wrong")

@@ -36,15 +36,14 @@ import Testing
         #expect(follower.state.encode() == node.state.encode())
     }
 
-    @Test func `a verification leaves the next payments no large layer to copy`() {
-        var limits = Sequencer.Limits()
-        limits.bytesSealedBeforeCopy = 1_000
-        let node = SteppedNode(desk, limits: limits)
-        node.lead(term: 1)
-        node.pay(1)
-        #expect(node.state.records.unsealedBytes > 1_000 && node.writer.isIdle)
-        node.submit(.verification(id: 1))
-        #expect(node.state.records.unsealedBytes == 0 && !node.writer.isIdle)
+    @Test func `the wait for a write is counted`() {
+        let node = leader(cacheBytes: 1)
+        for number in 1...3 { node.pay(number) }
+        #expect(node.state.transactionCount == 2)
+        #expect(node.sequencer.removeWriteWait() > .zero)
+        for _ in 0..<3 { node.finishWrite() }
+        _ = node.sequencer.removeWriteWait()
+        #expect(node.sequencer.removeWriteWait() == .zero)
     }
 
     @Test func `compactions give way without a write, as after a restart`() throws {

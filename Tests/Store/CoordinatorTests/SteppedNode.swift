@@ -40,7 +40,7 @@ struct SteppedNode {
 
     init(_ desk: Desk, cacheBytes: Int = 1 << 24, limits: Sequencer.Limits = Sequencer.Limits()) {
         self.desk = desk
-        let storage = RecordStorage(cacheSize: CacheSize(bytes: cacheBytes)) { [writer] in
+        let storage = RecordStorage(cacheSize: CacheSize(bytes: cacheBytes)) { [writer] _ in
             MemoryKeyValueStore { writer.isDiskFull.withLock { $0 } }
         }
         sequencer = Sequencer(

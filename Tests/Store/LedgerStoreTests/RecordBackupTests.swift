@@ -71,6 +71,31 @@ extension BackedUpCluster {
         try await cluster.expectRestorable()
     }
 
+    /// The keys are so small that each erasure names all references of its shard.
+    @Test func `erased references in many shards cost no new base`() async throws {
+        let cluster = try BackedUpCluster()
+        let keys = (1...UInt64(1_000)).map { RecordKey(.key, 1 << 40 + $0, 1) }
+        let storage = StateStorage(
+            directory: cluster.folder.path, configuration: LedgerConfiguration(), cacheBytes: 1 << 24)
+        cluster.history.changeRecords { $0 = Records(in: storage.makeRecordStorage()) }
+        try cluster.pay()
+        cluster.history.changeRecords { records in
+            for key in keys { records[bytes: key] = Array(repeating: 1, count: 1_000) }
+        }
+        try cluster.pay()
+        #expect(try await cluster.cost() == 10)
+        for round in 0..<10 {
+            try cluster.pay()
+            try cluster.history.changeRecords { records in
+                for key in keys[(round * 2)...].prefix(2) { records.eraseReference(key) }
+                try records.flush()
+            }
+            try cluster.pay()
+            #expect(try await cluster.cost() == 0)
+            if round % 3 == 0 { try await cluster.expectRestorable() }
+        }
+    }
+
     enum Cause: CaseIterable { case erasure, age, lostPiece, recovery }
 
     @Test(arguments: Cause.allCases) func `a new base replaces what must not be built on`(cause: Cause) async throws {

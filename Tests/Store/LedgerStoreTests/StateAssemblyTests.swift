@@ -76,6 +76,19 @@ import class Security.Sealer
         #expect(try copy(state, onto: own.state.records).sent == 0)
     }
 
+    @Test func `an erased reference costs the references of its range`() throws {
+        var state = try stateWith800Records()
+        let references = (1...UInt64(3_000)).map { RecordKey(.key, ($0 % 3 + 1) << 48 | $0 << 20, 1) }
+        for key in references { state.records[bytes: key] = [1] }
+        try set([], to: [], in: &state)
+        let own = try copy(state).state.records
+        state.records.eraseReference(references[0])
+        try set([], to: [], in: &state)
+        let neighbours = references.count { ErasedReferences(around: $0) == ErasedReferences(around: references[0]) }
+        #expect(neighbours > 1)
+        #expect(try copy(state, onto: own).sent == neighbours)
+    }
+
     @Test func `a shard that differs after its changes is fetched whole`() throws {
         var state = try stateWith800Records()
         var own = try copy(state).state.records

@@ -82,7 +82,7 @@ final class TestHistory {
     }
 
     /// Without an entry, so only a full backup has the change.
-    func changeRecords(_ change: (inout Records) -> Void) { change(&state.records) }
+    func changeRecords(_ change: (inout Records) throws -> Void) rethrows { try change(&state.records) }
 
     func recover(as timeline: UInt64) {
         state.beginRecovery(after: state.applied, timeline: TimelineID(rawValue: timeline))

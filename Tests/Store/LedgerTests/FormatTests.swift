@@ -87,7 +87,7 @@ import Testing
     func replicatedState(version: ClusterVersion) throws {
         let known: [ClusterVersion: String] = [
             .v0_4: "8dded7728a94b7b7",
-            .v0_5: "fa118946f6cddbc5",
+            .v0_5: "34387333c7d3eb12",
         ]
         let bytes = try state(version).encode()
         #expect(Int(bytes[0]) == version.version(of: .state))
@@ -187,7 +187,7 @@ import Testing
     func governed(version: ClusterVersion) throws {
         let known: [ClusterVersion: String] = [
             .v0_4: "20d805793f44a39c",
-            .v0_5: "5c79d874ca59c250",
+            .v0_5: "425e50be16a68e3b",
         ]
         let (entries, state) = try governance(version)
         #expect(text(entries) == "15f65dbc3fcbc147")
@@ -229,7 +229,7 @@ import Testing
     @Test(
         "Own data, counters and origins, in a body, in entries and in the state",
         arguments: [
-            (ClusterVersion.v0_4, "5dd97a3f9a031e9e"), (.v0_5, "5dd97a3f9a031e9e"),
+            (ClusterVersion.v0_4, "5dd97a3f9a031e9e"), (.v0_5, "0ad3174aa0ba9979"),
         ])
     func ownData(version: ClusterVersion, knownProfiles: String) throws {
         let business = try Business(

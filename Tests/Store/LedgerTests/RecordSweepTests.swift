@@ -86,6 +86,17 @@ import Testing
         #expect(business.agrees)
     }
 
+    @Test(arguments: [ClusterVersion.previous, .latest])
+    func `restarts few shards for an erased customer with many payments`(version: ClusterVersion) throws {
+        let business = try Business("rules: []", version: version)
+        try business.tell("60x user_id=ada reference=r#")
+        try business.erase("ada")
+        try business.sweep()
+        let restarted = business.follower.records.summaries.count { $0.erasures > 0 }
+        #expect(version == .latest ? restarted < 5 : restarted > 50)
+        #expect(try business.recordCounts(.key) == [0] && business.agrees)
+    }
+
     @Test func `keeps an erased id and an Idempotency-Key for a day`() throws {
         let record = business.record(try business.transaction("user_id=ada"))
         _ = try business.commit(business.ledger.take([business.ledger.group([record], key: 7)], &business.leader))

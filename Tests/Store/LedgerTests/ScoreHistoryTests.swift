@@ -98,7 +98,9 @@ private struct ScoredDays {
         var findings: [ScoreHistory.Finding] = []
         let business = GeneratedBusiness(GeneratedBusiness.Kind.allCases[seed % 4], seed: UInt64(700 + seed))
         for (number, payment) in business.payments(days: 45).enumerated() where !payment.isFraud {
-            let token = profiles.stage(payment.event) { detector.stage(payment.event, $0, history: $1) }
+            let token = profiles.stage(profiles.counters.plan(payment.event)) {
+                detector.stage(payment.event, $0, history: $1)
+            }
             detector.assessStaged { history.add($0.score, of: payment.event, lacking: $0.missingInputs, at: .max) }
             profiles.fold(payment.event, token, .approve)
             if number.isMultiple(of: 200) { findings += (0..<4).map(history.presence) + [history.drift.finding] }

@@ -71,7 +71,7 @@ extension Token {
 }
 
 /// The user's last tokens in log order: 544 bytes without heap memory.
-public struct TokenSequence: Sendable, Equatable {
+public struct TokenSequence: BitwiseCopyable, Sendable, Equatable {
     public static let maximumLength = 32
 
     /// Tokens appended so far.
@@ -115,7 +115,17 @@ public struct TokenSequence: Sendable, Equatable {
     public func encode(into writer: inout ByteWriter) {
         writer.write(count)
         writer.write(digest)
-        for position in 0..<length { withUnsafeBytes(of: self[position]) { writer.append($0) } }
+        withStoredTokens { writer.append($0) }
+    }
+
+    /// Shows their bytes in two parts, oldest first.
+    package func withStoredTokens(_ body: (UnsafeRawBufferPointer) -> Void) {
+        let size = MemoryLayout<Token>.stride
+        let next = Int(truncatingIfNeeded: count) & 31
+        withUnsafeBytes(of: ring) { bytes in
+            if count >= 32 { body(UnsafeRawBufferPointer(rebasing: bytes[(next * size)...])) }
+            body(UnsafeRawBufferPointer(rebasing: bytes[..<(next * size)]))
+        }
     }
 
     package static let minimumByteCount = 16

@@ -54,11 +54,6 @@ public struct AccountProfile: Sendable, Equatable {
     /// Whether other customers' events have named it as their payee.
     public var hasTransfers: Bool { !transfers.weeks.isEmpty }
 
-    var memoryBytes: Int {
-        320 + 32 * (devices.count + payouts.count + transfers.weeks.count + incoming.weeks.count)
-            + 16 * (failedLogins.count + changes.count)
-    }
-
     func received(at time: Int64) -> Receipts.Total {
         let one = transfers.total(at: time)
         let other = incoming.total(at: time)

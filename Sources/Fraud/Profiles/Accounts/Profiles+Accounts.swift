@@ -5,7 +5,7 @@ import RecordStore
 /// How events reach the accounts of both their parties, from version 0.4 on.
 extension Profiles {
     public subscript(account key: UInt64) -> AccountProfile? {
-        key == 0 ? nil : records.read(RecordKey(.user, key)) { $0.account?.value }
+        key == 0 ? nil : records.read(RecordKey(.user, key)) { $0.account }
     }
 
     func observeAccounts(_ event: PaymentEvent, _ user: UserProfile?, into features: inout FeatureVector) {
@@ -51,10 +51,9 @@ extension Profiles {
         let event = facts.event
         let channel = PaymentChannel(rawValue: event.channel)
         let leavesAccount = event.kind == .payout || event.kind == .payment && (channel == .transfer || channel == .atm)
-        guard leavesAccount, self[account: event.userKey] != nil else { return }
-        records.update(RecordKey(.user, event.userKey)) {
-            $0.account?.value.fold(alertAt: event.occurredAtMicroseconds, verdict: facts.verdict, isNew: isNew)
-        }
+        guard leavesAccount, var account = self[account: event.userKey] else { return }
+        account.fold(alertAt: event.occurredAtMicroseconds, verdict: facts.verdict, isNew: isNew)
+        records.update(RecordKey(.user, event.userKey)) { $0.setAccount(account, in: &$1) }
     }
 
     private mutating func changeAccount(
@@ -62,12 +61,14 @@ extension Profiles {
         tally: (inout AccountProfile, PaymentFacts, Int) -> Void
     ) {
         // The label of a transfer must not bring back a payee who was erased.
-        guard key != 0, before == nil || self[account: key] != nil || self[user: key] != nil else { return }
-        records.update(RecordKey(.user, key)) { record in
-            var account = record.account.take() ?? Box(AccountProfile(at: after.event.occurredAtMicroseconds))
-            if let before { tally(&account.value, before, -1) }
-            tally(&account.value, after, 1)
-            record.account = account
+        guard key != 0, before == nil || records.read(RecordKey(.user, key), { $0.hasAccount || $0.user != nil }) else {
+            return
+        }
+        records.update(RecordKey(.user, key)) { record, arena in
+            var account = record.account ?? AccountProfile(at: after.event.occurredAtMicroseconds)
+            if let before { tally(&account, before, -1) }
+            tally(&account, after, 1)
+            record.setAccount(account, in: &arena)
         }
     }
 }

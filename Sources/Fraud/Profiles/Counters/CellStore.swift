@@ -16,6 +16,8 @@ import Rules
 /// A cell stops counting when the `horizon` passes its tick. A later change of its record, or a sweep, then removes it.
 /// So no value depends on when that happens.
 struct CellStore: Sendable {
+    private typealias Cells = Arena.List<StoredCell>
+
     private static let maximumCellsInOwner = 96
     /// Only a busy key's inherited events make a longer record. Searching it for each of them would take quadratic time.
     private static let maximumCellsSearched = 1_024
@@ -53,7 +55,7 @@ struct CellStore: Sendable {
     private func key(ofInherited group: UInt64) -> RecordKey { Self.key(ofInherited: group, counter: number) }
 
     @inline(__always)
-    private func marker(in cells: [StoredCell]) -> Int? {
+    private func marker(in cells: Cells) -> Int? {
         let first = cells.position(of: number)
         return cells.has(number, Self.markerGroup, at: first) && cells[first].cell.tick >= horizon ? first : nil
     }
@@ -67,19 +69,29 @@ struct CellStore: Sendable {
         _ body: (Cell) -> Void
     ) {
         guard count > 0 else { return }
-        let cells = cells(around: group, owner, records)
+        var key = RecordKey(ownerKind, owner)
+        while let elsewhere = records.read(key, { forEach(of: group, in: slots, among: $0.cells, of: key, body) }) {
+            key = elsewhere
+        }
+    }
+
+    /// Shows the cells if this record is the group's place. Otherwise it returns the next record to look into.
+    @inline(__always)
+    private func forEach(
+        of group: UInt64, in slots: ClosedRange<Int64>, among cells: Cells, of key: RecordKey, _ body: (Cell) -> Void
+    ) -> RecordKey? {
+        if key.kind == ownerKind, marker(in: cells) != nil { return self.key(ofGroup: group, key.high) }
+        if inheritedTick >= horizon, key.kind != .inheritedCells,
+            !cells.has(number, group, at: cells.position(of: number, group))
+        {
+            return self.key(ofInherited: group)
+        }
         var position = cells.position(of: number, group, slots.lowerBound)
         while cells.has(number, group, at: position), cells[position].cell.slot <= slots.upperBound {
             if cells[position].cell.tick >= horizon { body(cells[position].cell) }
             position += 1
         }
-    }
-
-    private func cells(around group: UInt64, _ owner: UInt64, _ records: borrowing Records) -> [StoredCell] {
-        var cells = records.read(RecordKey(ownerKind, owner)) { $0.cells }
-        if marker(in: cells) != nil { cells = records.read(key(ofGroup: group, owner)) { $0.cells } }
-        if inheritedTick < horizon || cells.has(number, group, at: cells.position(of: number, group)) { return cells }
-        return records.read(key(ofInherited: group)) { $0.cells }
+        return nil
     }
 
     // MARK: Changing
@@ -98,23 +110,25 @@ struct CellStore: Sendable {
     {
         noteBounds(of: blank)
         var isSpread = false
-        let leaving = records.update(RecordKey(ownerKind, owner)) { record -> [StoredCell]? in
+        let leaving = records.update(RecordKey(ownerKind, owner)) { record, arena -> [StoredCell]? in
             if let marker = marker(in: record.cells) {
                 record.cells[marker].cell.tick = max(record.cells[marker].cell.tick, blank.tick)
                 isSpread = true
                 return nil
             }
-            put(blank, into: &record.cells, change)
+            put(blank, into: &record.cells, &arena, change)
             return record.cells.count > Self.maximumCellsInOwner ? replaceByMarkerIfMany(&record.cells) : nil
         }
-        if isSpread { records.update(key(ofGroup: blank.group, owner)) { put(blank, into: &$0.cells, change) } }
+        if isSpread { records.update(key(ofGroup: blank.group, owner)) { put(blank, into: &$0.cells, &$1, change) } }
         guard let leaving else { return }
         for cell in leaving.lazy.map(\.cell) {
-            records.update(key(ofGroup: cell.group, owner)) { put(cell, into: &$0.cells) { $0 = cell } }
+            records.update(key(ofGroup: cell.group, owner)) { put(cell, into: &$0.cells, &$1) { $0 = cell } }
         }
     }
 
-    private mutating func put(_ blank: Cell, into cells: inout [StoredCell], _ change: (inout Cell) -> Void) {
+    private mutating func put(
+        _ blank: Cell, into cells: inout Cells, _ arena: inout Arena, _ change: (inout Cell) -> Void
+    ) {
         let position = cells.position(of: number, blank.group, blank.slot)
         let exists = cells.has(number, blank.group, at: position) && cells[position].cell.slot == blank.slot
         var cell = exists && cells[position].cell.tick >= horizon ? cells[position].cell : blank
@@ -123,10 +137,10 @@ struct CellStore: Sendable {
         let before = cells.count
         switch (exists, cell.isEmpty) {
         case (true, false): cells[position].cell = cell
-        case (true, true): cells.remove(at: position)
+        case (true, true): cells.removeSubrange(position..<position + 1)
         case (false, true): break
         case (false, false):
-            cells.insert(StoredCell(cell: cell, counter: number), at: position)
+            cells.insert(StoredCell(cell: cell, counter: number), at: position, in: &arena)
             let own = cells.positions(of: number)
             if own.count <= Self.maximumCellsSearched, cells[own].contains(where: hasExpired) {
                 cells.removeAll(where: hasExpired)
@@ -138,12 +152,13 @@ struct CellStore: Sendable {
     private func hasExpired(_ stored: StoredCell) -> Bool { stored.counter == number && stored.cell.tick < horizon }
 
     /// Returns the cells that must go to the records of their groups.
-    private mutating func replaceByMarkerIfMany(_ cells: inout [StoredCell]) -> [StoredCell]? {
+    private mutating func replaceByMarkerIfMany(_ cells: inout Cells) -> [StoredCell]? {
         let own = cells.positions(of: number)
         guard own.count > Self.maximumCellsInOwner else { return nil }
         let leaving = Array(cells[own])
         let marker = Cell(group: Self.markerGroup, slot: 0, count: 1, tick: leaving.reduce(0) { max($0, $1.cell.tick) })
-        cells.replaceSubrange(own, with: [StoredCell(cell: marker, counter: number)])
+        cells[own.lowerBound] = StoredCell(cell: marker, counter: number)
+        cells.removeSubrange(own.dropFirst())
         count -= Int64(leaving.count - 1)
         return leaving
     }
@@ -165,7 +180,9 @@ struct CellStore: Sendable {
     private mutating func removeInherited(like group: UInt64, mask: UInt64, _ records: inout Records) -> [Cell] {
         func isMeant(_ stored: StoredCell) -> Bool { (stored.cell.group ^ group) & mask == 0 }
         let found = records.read(key(ofInherited: group)) { $0.cells.filter(isMeant) }
-        if !found.isEmpty { records.update(key(ofInherited: group)) { $0.cells.removeAll(where: isMeant) } }
+        if !found.isEmpty {
+            records.update(key(ofInherited: group)) { record, _ in record.cells.removeAll(where: isMeant) }
+        }
         count -= Int64(found.count)
         return found.filter { !hasExpired($0) }.map(\.cell)
     }

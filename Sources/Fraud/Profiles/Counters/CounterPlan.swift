@@ -1,11 +1,11 @@
-import Events
+public import Events
 import RecordStore
 import Rules
 
 /// Finds what an event adds to each of many counters.
 ///
-/// Forty counters typically have ten keys and twenty filters between them. The plan lists each of these terms once, and a
-/// `Reader` evaluates a term when the first counter needs it. So an event costs one hash for each key.
+/// Forty counters typically have ten keys and twenty filters between them. The plan lists each of these terms once, and an
+/// event evaluates each once, to `EventTerms`. So it costs one hash for each key.
 struct CounterPlan: Sendable {
     /// One counter, with the indexes of its terms. It holds no reference, so a loop over steps counts none.
     struct Step: Sendable {
@@ -21,6 +21,11 @@ struct CounterPlan: Sendable {
     /// One for each definition.
     private(set) var steps: [Step] = []
     private var terms: [CounterTerm] = []
+    /// The terms whose results may change with the decision.
+    private(set) var decisionTerms: [Int] = []
+    /// The terms of the counters that read the label, and of those that read the outcome.
+    private(set) var labelTerms: [Int] = []
+    private(set) var outcomeTerms: [Int] = []
 
     init(_ definitions: [CounterDefinition]) {
         for definition in definitions {
@@ -36,6 +41,19 @@ struct CounterPlan: Sendable {
                 includesPresent: definition.includesPresent, scale: definition.scale)
             steps.append(step)
         }
+        let plainKeys = zip(definitions, steps).flatMap { definition, step in
+            zip(definition.parts.keys, [step.firstKey, step.secondKey]).filter { !$0.0.isComputed }.compactMap(\.1)
+        }
+        let independent = Set(termIndexes { !$0.reads.contains(.decision) } + plainKeys)
+        decisionTerms = terms.indices.filter { !independent.contains($0) }
+        labelTerms = termIndexes { $0.reads.contains(.label) }
+        outcomeTerms = termIndexes { $0.reads.contains(.outcome) }
+    }
+
+    /// The indexes of the terms of the steps that pass the test.
+    private func termIndexes(where isIncluded: (Step) -> Bool) -> [Int] {
+        let all = steps.filter(isIncluded).flatMap { [$0.firstKey, $0.secondKey, $0.filter, $0.reset, $0.value] }
+        return Set(all.compactMap { $0 }).sorted()
     }
 
     private mutating func index(of term: CounterTerm) -> Int {
@@ -50,53 +68,61 @@ struct CounterPlan: Sendable {
         return steps.filter { isIncluded($0) && seen.insert([$0.firstKey, $0.secondKey]).inserted }
     }
 
-    /// The terms of one event.
-    struct Reader: ~Copyable {
-        private let terms: [CounterTerm]
-        private let context: RuleContext
-        /// Nil for a term that is not evaluated yet.
-        private var results: [UInt64??]
+    func evaluate(_ context: borrowing RuleContext) -> EventTerms {
+        var results: [UInt64?] = []
+        results.reserveCapacity(terms.count)
+        for term in terms { results.append(term.result(context)) }
+        return EventTerms(timeMicroseconds: context.event.occurredAtMicroseconds, results: results)
+    }
 
-        init(_ plan: borrowing CounterPlan, _ context: consuming RuleContext) {
-            terms = plan.terms
-            results = Array(repeating: .none, count: plan.terms.count)
-            self.context = context
-        }
+    /// Evaluates only some terms.
+    ///
+    /// - Parameter others: has the results of the other terms. Without it, only steps with these terms may be read.
+    func evaluate(_ some: [Int], _ context: borrowing RuleContext, others: EventTerms? = nil) -> EventTerms {
+        var results = others?.results ?? Array(repeating: nil, count: terms.count)
+        for term in some { results[term] = terms[term].result(context) }
+        return EventTerms(timeMicroseconds: context.event.occurredAtMicroseconds, results: results)
+    }
+}
 
-        @inline(__always)
-        private mutating func result(_ term: Int) -> UInt64? {
-            if let known = results[term] { return known }
-            let result = terms[term].result(context)
-            results[term] = .some(result)
-            return result
-        }
+/// An event with all that the counters read of it before its decision.
+public struct PlannedEvent: Sendable {
+    public let event: PaymentEvent
+    let terms: EventTerms
+}
 
-        /// Nil if the event lacks it.
-        @inline(__always)
-        mutating func key(_ step: Step) -> CellKey? {
-            guard let first = result(step.firstKey) else { return nil }
-            guard let secondKey = step.secondKey else { return CellKey(owner: first, key: first) }
-            guard let second = result(secondKey) else { return nil }
-            let pair = step.shape.key(first, with: second)
-            return CellKey(owner: step.shape.isByUser ? first : pair, key: pair)
-        }
+/// The results of a `CounterPlan`'s terms for one event.
+struct EventTerms: Sendable {
+    fileprivate let timeMicroseconds: Int64
+    fileprivate let results: [UInt64?]
 
-        /// Nil if the event adds nothing.
-        @inline(__always)
-        mutating func contribution(_ step: Step) -> Contribution? {
-            var effect = Contribution.Effect.counts
-            var value: UInt64? = 0
-            if let reset = step.reset, result(reset) != nil {
-                effect = .resets
-            } else if let filter = step.filter, result(filter) == nil {
-                return nil
-            } else if let term = step.value {
-                value = result(term)
-            }
-            guard let value, let key = key(step) else { return nil }
-            return Contribution(
-                key: key.key, timeMicroseconds: context.event.occurredAtMicroseconds, value: value, effect: effect,
-                owner: key.owner)
+    /// For an event that no counter reads.
+    static let none = EventTerms(timeMicroseconds: 0, results: [])
+
+    /// Nil if the event lacks it.
+    @inline(__always)
+    func key(_ step: CounterPlan.Step) -> CellKey? {
+        guard let first = results[step.firstKey] else { return nil }
+        guard let secondKey = step.secondKey else { return CellKey(owner: first, key: first) }
+        guard let second = results[secondKey] else { return nil }
+        let pair = step.shape.key(first, with: second)
+        return CellKey(owner: step.shape.isByUser ? first : pair, key: pair)
+    }
+
+    /// Nil if the event adds nothing.
+    @inline(__always)
+    func contribution(_ step: CounterPlan.Step) -> Contribution? {
+        var effect = Contribution.Effect.counts
+        var value: UInt64? = 0
+        if let reset = step.reset, results[reset] != nil {
+            effect = .resets
+        } else if let filter = step.filter, results[filter] == nil {
+            return nil
+        } else if let term = step.value {
+            value = results[term]
         }
+        guard let value, let key = key(step) else { return nil }
+        return Contribution(
+            key: key.key, timeMicroseconds: timeMicroseconds, value: value, effect: effect, owner: key.owner)
     }
 }

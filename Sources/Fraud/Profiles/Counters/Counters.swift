@@ -1,5 +1,5 @@
 public import Basics
-import Events
+public import Events
 import RecordStore
 public import Rules
 
@@ -96,12 +96,20 @@ public struct Counters: Sendable {
         decisionKeys = hasComputedKey ? nil : plan.distinctKeys { $0.reads.contains(.decision) }
     }
 
-    /// Adds the records that the event needs beside those of its profiles.
-    func addKeys(of event: PaymentEvent, to keys: inout [RecordKey]) {
-        guard !otherKeys.isEmpty else { return }
-        var reader = CounterPlan.Reader(plan, RuleContext(event))
+    public func plan(_ event: PaymentEvent) -> PlannedEvent {
+        PlannedEvent(event: event, terms: entries.isEmpty ? .none : plan.evaluate(RuleContext(event)))
+    }
+
+    private func terms(of planned: borrowing PlannedEvent, after ruling: Ruling) -> EventTerms {
+        guard !plan.decisionTerms.isEmpty else { return planned.terms }
+        return plan.evaluate(
+            plan.decisionTerms, RuleContext(PaymentFacts(planned.event, ruling)), others: planned.terms)
+    }
+
+    /// Adds the records that an event needs beside those of its profiles.
+    func addKeys(of terms: EventTerms, to keys: inout [RecordKey]) {
         for step in otherKeys {
-            if let key = reader.key(step) { keys.append(RecordKey(.value, key.owner)) }
+            if let key = terms.key(step) { keys.append(RecordKey(.value, key.owner)) }
         }
     }
 
@@ -110,25 +118,25 @@ public struct Counters: Sendable {
         entries[place].counter.value(of: CellKey(owner: key, key: key), at: time, in: records)
     }
 
-    mutating func count(undecided event: PaymentEvent, in records: inout Records) -> Counts {
+    mutating func count(undecided planned: PlannedEvent, in records: inout Records) -> Counts {
         var counts = Counts()
         guard !entries.isEmpty else { return counts }
         counts.values = Array(repeating: .nan, count: entries.count)
-        let counterparty = CellKey(owner: event.counterpartyKey, key: event.counterpartyKey)
+        let counterparty = CellKey(owner: planned.event.counterpartyKey, key: planned.event.counterpartyKey)
         if counterparty.key != 0 { counts.ofCounterparty = counts.values }
-        let time = event.occurredAtMicroseconds
-        var reader = CounterPlan.Reader(plan, RuleContext(event))
+        let time = planned.event.occurredAtMicroseconds
+        let terms = planned.terms
         forEachCounter { place, entry, step in
             entry.counter.advance(to: time)
             let hasCounterparty = counterparty.key != 0 && step.shape.isByUser
             if hasCounterparty {
                 counts.ofCounterparty[place] = entry.counter.value(of: counterparty, at: time, in: records) / step.scale
             }
-            guard let key = reader.key(step) else {
+            guard let key = terms.key(step) else {
                 if hasCounterparty, !entry.isExact(at: time) { counts.inexact.append(place) }
                 return
             }
-            let own = step.reads.contains(.decision) ? nil : reader.contribution(step)
+            let own = step.reads.contains(.decision) ? nil : terms.contribution(step)
             if let own, step.includesPresent { entry.counter.add(own, to: &records) }
             counts.values[place] = entry.counter.value(of: key, at: time, in: records) / step.scale
             if !entry.isExact(at: time) { counts.inexact.append(place) }
@@ -137,20 +145,19 @@ public struct Counters: Sendable {
         return counts
     }
 
-    mutating func count(_ ruling: Ruling, of event: PaymentEvent, in records: inout Records) {
-        var reader = CounterPlan.Reader(plan, RuleContext(PaymentFacts(event, ruling)))
+    mutating func count(_ ruling: Ruling, of planned: PlannedEvent, in records: inout Records) {
+        let terms = terms(of: planned, after: ruling)
         forEachCounter { _, entry, step in
-            guard step.reads.contains(.decision), let own = reader.contribution(step) else { return }
+            guard step.reads.contains(.decision), let own = terms.contribution(step) else { return }
             entry.counter.add(own, to: &records)
         }
     }
 
-    mutating func count(_ event: PaymentEvent, _ ruling: Ruling, in records: inout Records) {
-        guard !entries.isEmpty else { return }
-        var reader = CounterPlan.Reader(plan, RuleContext(PaymentFacts(event, ruling)))
+    mutating func count(_ planned: PlannedEvent, _ ruling: Ruling, in records: inout Records) {
+        let terms = terms(of: planned, after: ruling)
         forEachCounter { _, entry, step in
-            entry.counter.advance(to: event.occurredAtMicroseconds)
-            if let own = reader.contribution(step) { entry.counter.add(own, to: &records) }
+            entry.counter.advance(to: planned.event.occurredAtMicroseconds)
+            if let own = terms.contribution(step) { entry.counter.add(own, to: &records) }
         }
     }
 
@@ -173,12 +180,13 @@ public struct Counters: Sendable {
     private mutating func replace(
         _ old: RuleContext, by new: RuleContext, after fact: CounterDefinition.LaterFacts, _ records: inout Records
     ) {
-        var oldReader = CounterPlan.Reader(plan, old)
-        var newReader = CounterPlan.Reader(plan, new)
+        let needed = fact == .label ? plan.labelTerms : plan.outcomeTerms
+        let oldTerms = fact.isEmpty ? plan.evaluate(old) : plan.evaluate(needed, old)
+        let newTerms = fact.isEmpty ? plan.evaluate(new) : plan.evaluate(needed, new)
         forEachCounter { _, entry, step in
             guard step.reads.contains(fact) else { return }
-            let before = oldReader.contribution(step)
-            let after = newReader.contribution(step)
+            let before = oldTerms.contribution(step)
+            let after = newTerms.contribution(step)
             guard before != after else { return }
             if let before, step.shape.measure != .last { entry.counter.add(before, sign: -1, to: &records) }
             if let after { entry.counter.add(after, to: &records) }

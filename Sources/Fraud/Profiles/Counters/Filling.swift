@@ -63,9 +63,9 @@ public struct FillOrder: Sendable {
         let plan = CounterPlan(definitions)
         var contributions = [[Contribution]](repeating: [], count: definitions.count)
         for event in events {
-            var reader = CounterPlan.Reader(plan, event.context)
+            let terms = plan.evaluate(event.context)
             for (index, step) in plan.steps.enumerated() {
-                guard let own = reader.contribution(step) else { continue }
+                guard let own = terms.contribution(step) else { continue }
                 contributions[index].append(own)
             }
         }

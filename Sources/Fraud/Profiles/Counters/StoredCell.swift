@@ -2,7 +2,7 @@ import Basics
 import RecordStore
 
 /// What a counter knows of one key in one slot of time.
-struct Cell: Sendable, Equatable {
+struct Cell: BitwiseCopyable, Sendable, Equatable {
     /// A hash of the key and of a period of many slots.
     let group: UInt64
     let slot: Int64
@@ -16,7 +16,7 @@ struct Cell: Sendable, Equatable {
 }
 
 /// A cell in a `StateRecord`, which has those of several counters.
-struct StoredCell: Sendable {
+struct StoredCell: BitwiseCopyable, Sendable {
     var cell: Cell
     /// `CellStore.number` of its counter.
     let counter: UInt32
@@ -27,19 +27,17 @@ struct StoredCell: Sendable {
     }
 }
 
-extension [StoredCell] {
+extension Arena.List<StoredCell> {
     /// The position of the first cell that is not before this one.
     @inline(__always)
     func position(of counter: UInt32, _ group: UInt64 = 0, _ slot: Int64 = 0) -> Int {
-        withUnsafeBufferPointer { cells in
-            var low = 0
-            var high = cells.count
-            while low < high {
-                let middle = (low &+ high) >> 1
-                if cells[middle].isBefore(counter, group, slot) { low = middle &+ 1 } else { high = middle }
-            }
-            return low
+        var low = 0
+        var high = count
+        while low < high {
+            let middle = (low &+ high) >> 1
+            if self[middle].isBefore(counter, group, slot) { low = middle &+ 1 } else { high = middle }
         }
+        return low
     }
 
     @inline(__always)
@@ -56,29 +54,32 @@ extension StoredCell {
     private static let beginsGroup: UInt8 = 1
     private static let hasContent: UInt8 = 2
 
-    static func encode(_ cells: [StoredCell], into writer: inout ByteWriter) {
-        ProfileWriter.append(to: &writer, atMost: 4 + 42 * cells.count) { writer in
-            writer.write(UInt32(cells.count))
-            for (position, stored) in cells.enumerated() {
-                let cell = stored.cell
-                let isFirst = position == 0 || !cells.has(stored.counter, cell.group, at: position - 1)
-                writer.write((isFirst ? beginsGroup : 0) | (cell.content == 0 ? 0 : hasContent))
-                if isFirst {
-                    writer.writeVarint(UInt64(stored.counter))
-                    writer.write(cell.group)
-                }
-                writer.writeVarint(UInt64(cell.slot))
-                writer.writeVarint(UInt64(UInt32(bitPattern: cell.count)))
-                writer.write(cell.tick)
-                if cell.content != 0 { writer.write(cell.content) }
+    static let maximumByteCount = 42
+
+    static func encode(_ cells: Arena.List<StoredCell>, into writer: inout ProfileWriter) {
+        writer.write(UInt32(cells.count))
+        for position in cells.indices {
+            let stored = cells[position]
+            let cell = stored.cell
+            let isFirst = position == 0 || !cells.has(stored.counter, cell.group, at: position - 1)
+            writer.write((isFirst ? beginsGroup : 0) | (cell.content == 0 ? 0 : hasContent))
+            if isFirst {
+                writer.writeVarint(UInt64(stored.counter))
+                writer.write(cell.group)
             }
+            writer.writeVarint(UInt64(cell.slot))
+            writer.writeVarint(UInt64(UInt32(bitPattern: cell.count)))
+            writer.write(cell.tick)
+            if cell.content != 0 { writer.write(cell.content) }
         }
     }
 
-    static func decode(from reader: inout ByteReader) throws(MalformedBytes) -> [StoredCell] {
+    /// - Parameter spare: the list gets room for so many more.
+    static func decode(
+        from reader: inout ByteReader, spare: Int, in arena: inout Arena
+    ) throws(MalformedBytes) -> Arena.List<StoredCell> {
         let count = try reader.readCount(elementsOfAtLeast: 7)
-        var cells: [StoredCell] = []
-        cells.reserveCapacity(count)
+        var cells = Arena.List<StoredCell>(capacity: count + spare, in: &arena)
         var counter: UInt32 = 0
         var group: UInt64 = 0
         for _ in 0..<count {
@@ -94,7 +95,7 @@ extension StoredCell {
             guard cells.last?.isBefore(counter, group, cell.slot) != false else {
                 throw MalformedBytes(offset: reader.offset, reason: "a cell out of order")
             }
-            cells.append(StoredCell(cell: cell, counter: counter))
+            cells.insert(StoredCell(cell: cell, counter: counter), at: cells.count, in: &arena)
         }
         return cells
     }

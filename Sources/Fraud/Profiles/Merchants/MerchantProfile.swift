@@ -20,7 +20,7 @@ public struct MerchantProfile: Sendable {
     public static let maximumLabelled = 64
     static let runPauseDays: Float = 21
 
-    /// Bytes of one profile in memory, without its header (16 bytes) and the map's entry.
+    /// Bytes of one profile in memory, without its record's entry.
     public static var byteCount: Int { MemoryLayout<MerchantState>.stride }
 
     private var box = Box(MerchantState())

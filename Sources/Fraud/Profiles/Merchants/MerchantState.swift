@@ -1,9 +1,9 @@
 import Events
 
 /// The content of a `MerchantProfile`. It has a fixed size.
-struct MerchantState: Sendable {
+struct MerchantState: BitwiseCopyable, Sendable {
     /// What version 0.4 keeps beside the days.
-    struct Additions: Sendable {
+    struct Additions: BitwiseCopyable, Sendable {
         /// The attempts that the usual amount comes from.
         var attempts: Int64
         /// Earlier versions counted every label, whatever became of its payment. This is the latest such payment.
@@ -45,7 +45,7 @@ struct MerchantLabel: BitwiseCopyable, Sendable {
 }
 
 /// Payments and labels by day of payment, for the 64 days up to the latest payment.
-struct MerchantDays: DayRing, Sendable {
+struct MerchantDays: DayRing, BitwiseCopyable, Sendable {
     static let length: Int32 = 64
     var latest: Int32 = 0
     var counts = InlineArray<64, UInt32>(repeating: 0)

@@ -166,16 +166,27 @@ extension OriginProfile: ByteCodable {
     private static let hasDeclines: Int64 = -1
 
     package func encode(into writer: inout ByteWriter) {
-        ProfileWriter.append(to: &writer, atMost: Self.minimumByteCount + 8 + OriginDeclines.byteCount) { writer in
-            if declines != OriginDeclines() {
-                writer.write(Self.hasDeclines)
-                declines.encode(into: &writer)
-            }
-            for time in [firstAt, lastAt, lastFraudAt] { writer.write(time) }
-            for count in [payments, arrivals, frauds] { writer.write(count) }
-            for sum in [pace.all, pace.strangers, pace.strangersOfDay, pace.strangersOfWeek] { writer.write(sum) }
-            for place in 0..<Self.maximumUsers { writer.write(users[place]) }
+        ProfileWriter.append(to: &writer, atMost: Self.minimumByteCount + 8 + OriginDeclines.byteCount) {
+            encode(into: &$0)
         }
+    }
+
+    func encode(into writer: inout ProfileWriter) {
+        if declines != OriginDeclines() {
+            writer.write(Self.hasDeclines)
+            declines.encode(into: &writer)
+        }
+        writer.write(firstAt)
+        writer.write(lastAt)
+        writer.write(lastFraudAt)
+        writer.write(payments)
+        writer.write(arrivals)
+        writer.write(frauds)
+        writer.write(pace.all)
+        writer.write(pace.strangers)
+        writer.write(pace.strangersOfDay)
+        writer.write(pace.strangersOfWeek)
+        for place in 0..<Self.maximumUsers { writer.write(users[place]) }
     }
 
     package init(from reader: inout ByteReader) throws(MalformedBytes) {

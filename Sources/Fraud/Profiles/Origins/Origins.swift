@@ -144,10 +144,10 @@ extension Origins: ByteCodable {
 
 extension Records {
     mutating func changeOrigin(_ key: RecordKey, _ change: (inout OriginProfile) -> Void) {
-        update(key) { record in
-            var profile = record.origin.take() ?? Box(OriginProfile())
-            change(&profile.value)
+        update(key) { record, arena in
+            let profile = record.origin ?? Arena.Box(OriginProfile(), in: &arena)
             record.origin = profile
+            change(&profile.value)
         }
     }
 }

@@ -9,20 +9,21 @@ extension Records {
     static func key(ofDefrauded mark: UInt32) -> RecordKey { RecordKey(.defrauded, UInt64(mark & 0x3FF)) }
 
     subscript(fraudsOf mark: UInt32) -> UInt32 {
-        get { Self.find(mark, in: self[bytes: Self.key(ofDefrauded: mark)]).frauds }
+        get { read(Self.key(ofDefrauded: mark)) { Self.find(mark, in: $0.bytes).frauds } }
         set {
-            update(Self.key(ofDefrauded: mark)) { record in
+            update(Self.key(ofDefrauded: mark)) { record, arena in
                 let (offset, frauds) = Self.find(mark, in: record.bytes)
+                if frauds > 0 { record.bytes.removeSubrange(offset..<offset + 8) }
+                guard newValue > 0 else { return }
                 withUnsafeBytes(of: (UInt64(mark) << 32 | UInt64(newValue)).littleEndian) { entry in
-                    let old = offset..<offset + (frauds == 0 ? 0 : entry.count)
-                    record.bytes.replaceSubrange(old, with: entry.prefix(newValue == 0 ? 0 : entry.count))
+                    for byte in entry.reversed() { record.bytes.insert(byte, at: offset, in: &arena) }
                 }
             }
         }
     }
 
     /// Where the mark is or belongs.
-    private static func find(_ mark: UInt32, in bytes: [UInt8]) -> (offset: Int, frauds: UInt32) {
+    private static func find(_ mark: UInt32, in bytes: Arena.List<UInt8>) -> (offset: Int, frauds: UInt32) {
         bytes.withUnsafeBytes { bytes in
             var low = 0
             var high = bytes.count / 8

@@ -42,11 +42,10 @@ package struct ProfileComparison: Sendable {
             for key in some { wanted.trim(key, expiry) }
             for (key, old) in zip(some, try shard.read(some)) {
                 if old.isEmpty { wanted.removeBareAccount(key) }
-                var new = ByteWriter()
-                wanted.records.read(key) { $0.encode(into: &new) }
-                guard new.bytes != old else { continue }
+                let new = wanted.records.read(key) { $0.encoded }
+                guard new != old else { continue }
                 let hash = old.withUnsafeBytes { RecordChecksum(key, $0).hash }
-                found.append(RecordReplacement(key: key, replacedHash: hash, bytes: new.bytes))
+                found.append(RecordReplacement(key: key, replacedHash: hash, bytes: new))
             }
             try wanted.records.flushIfFull()
         }
@@ -83,9 +82,9 @@ package struct ProfileComparison: Sendable {
 extension Profiles {
     /// Transfers to an erased customer stay stored, so a replay makes that account again. It must not come back.
     fileprivate mutating func removeBareAccount(_ key: RecordKey) {
-        guard key.kind == .user, records.read(key, { $0.account != nil && $0.user == nil && $0.cells.isEmpty }) else {
+        guard key.kind == .user, records.read(key, { $0.hasAccount && $0.user == nil && $0.cells.isEmpty }) else {
             return
         }
-        records.update(key) { $0 = StateRecord() }
+        records.update(key) { record, _ in record = StateRecord() }
     }
 }

@@ -37,20 +37,27 @@ package struct SharedProfiles: Sendable, Equatable {
 /// Takes over other profiles, record by record and then the rest.
 extension Profiles {
     package func isUnchanged(since replacement: RecordReplacement) -> Bool {
-        var writer = ByteWriter()
-        records.read(replacement.key) { $0.encode(into: &writer) }
-        return writer.bytes.withUnsafeBytes { RecordChecksum(replacement.key, $0).hash } == replacement.replacedHash
+        let bytes = records.read(replacement.key) { $0.encoded }
+        return bytes.withUnsafeBytes { RecordChecksum(replacement.key, $0).hash } == replacement.replacedHash
     }
 
     package mutating func replace(_ replacements: [RecordReplacement]) {
         records.prefetch(replacements.map(\.key))
         for replacement in replacements {
-            guard let new = try? replacement.record() else { preconditionFailure("it was checked when it was read") }
-            let old = records.update(replacement.key) { exchange(&$0, with: new).cells }
-            forEachCellStore { store, _ in
-                store.count += Int64(
-                    new.cells.positions(of: store.number).count - old.positions(of: store.number).count)
+            countCells(of: replacement.key, by: -1)
+            do {
+                try replacement.bytes.withUnsafeBytes { try records.replace(replacement.key, by: $0) }
+            } catch {
+                preconditionFailure("it was checked when it was read")
             }
+            countCells(of: replacement.key, by: 1)
+        }
+    }
+
+    private mutating func countCells(of key: RecordKey, by sign: Int64) {
+        forEachCellStore { store, records in
+            let number = store.number
+            store.count += sign * Int64(records.read(key) { $0.cells.positions(of: number).count })
         }
     }
 
@@ -67,8 +74,6 @@ extension Profiles {
 extension RecordReplacement: ByteCodable {
     package static var minimumByteCount: Int { RecordKey.minimumByteCount + 12 }
 
-    fileprivate func record() throws -> StateRecord { try bytes.withUnsafeBytes { try StateRecord(decoding: $0) } }
-
     package func encode(into writer: inout ByteWriter) {
         writer.put(key, replacedHash)
         writer.writeBlock(bytes)
@@ -78,7 +83,7 @@ extension RecordReplacement: ByteCodable {
         key = try reader.next()
         replacedHash = try reader.next()
         let block = try reader.readBlock()
-        _ = try StateRecord(decoding: block)
+        try StateRecord.read(block) { _ in }
         bytes = Array(block)
     }
 }

@@ -1,53 +1,162 @@
-import Basics
-import Dispatch
 import RecordStore
+import Synchronization
 
-/// The records that were changed or fetched between two writes to the store.
+/// A record in memory.
+struct CachedRecord: BitwiseCopyable, Sendable {
+    let key: RecordKey
+    var record = StateRecord()
+    /// `RecordLayer.generation` when this copy was made.
+    fileprivate var generation: UInt64 = 0
+    /// `Records.clock` at its last change.
+    var changedAt: Int64 = 0
+    /// The checksum of the stored record. Nil if that was still being written when this one replaced it.
+    var stored: RecordChecksum? = RecordChecksum()
+    /// False if it was only fetched into its layer. The layer's write then leaves it out.
+    var isChanged = false
+    /// See `Records.eraseReference`.
+    var isErased = false
+
+    init(key: RecordKey) { self.key = key }
+}
+
+/// The records that were changed or fetched between two writes to the store. They change in place, in an `Arena`.
 ///
-/// Each shard has a table of its own. So neither growth nor the first change after a copy touches all of them at once.
-struct RecordLayer: Sendable {
-    private static let noTables = [RecordTable](repeating: RecordTable(), count: RecordKey.shardCount)
+/// Two things need a record as it was: a savepoint, and a copy of the state that another thread reads. Both begin a new
+/// *generation*. The first change of an older record copies it to the arena's end, and points the index there.
+///
+/// - An undo points the index back, and restores the arena's length.
+/// - A layer that several states share never changes again. Each state that wants to change it goes on in a `fork`, which
+///   shares the records until it changes them.
+final class RecordLayer: @unchecked Sendable {
+    struct Savepoint: Sendable {
+        fileprivate let changeCount: Int
+        fileprivate let generation: UInt64
+        fileprivate let mark: Arena.Mark
+        fileprivate let counts: CacheSize
+    }
 
-    var tables = noTables
-    var size = CacheSize()
-    /// `CachedRecord.stored` by shard and position. Nil until the layer is in the store.
-    var checksums: [[RecordChecksum?]]?
+    /// It is shared from the start.
+    static let empty = RecordLayer()
 
-    var isEmpty: Bool { size.bytes == 0 }
+    @exclusivity(unchecked) var arena = Arena()
+    /// An undo must not take back the growth of an index, so the indexes have their own.
+    @exclusivity(unchecked) private var indexArena = Arena()
+    /// One for each shard. So neither growth nor the first change after a fork copies all of them at once.
+    private let indexes: Arena.List<RecordIndex>
+    /// It keeps `indexes`, which no fork needs.
+    private let ownArena: Arena
+    @exclusivity(unchecked) private var counts = CacheSize()
 
-    /// A record of a sealed layer, as the young layer begins with it.
+    @exclusivity(unchecked) private var generation: UInt64
+    /// What is older belongs to other layers too.
+    private let firstGeneration: UInt64
+    /// Records from this generation on change in place.
+    @exclusivity(unchecked) private var firstWritable: UInt64
+    /// What the index had before each change. Nil without a savepoint.
+    @exclusivity(unchecked) private var undoLog: [(key: RecordKey, before: Arena.Box<CachedRecord>?)]?
+    private let hasForks = Atomic(false)
+
+    init() {
+        var own = Arena()
+        indexes = Arena.List(repeating: RecordIndex(), count: RecordKey.shardCount, in: &own)
+        ownArena = own
+        generation = 1
+        firstGeneration = 1
+        firstWritable = 1
+    }
+
+    /// A fork. It keeps the savepoints.
+    init(forking other: RecordLayer) {
+        other.hasForks.store(true, ordering: .releasing)
+        var own = Arena()
+        indexes = Arena.List(copying: other.indexes, in: &own)
+        ownArena = own
+        arena = other.arena.fork()
+        indexArena = other.indexArena.fork()
+        counts = other.counts
+        undoLog = other.undoLog
+        generation = other.generation + 1
+        firstGeneration = generation
+        firstWritable = generation
+    }
+
+    /// It must not change then, even if only one state has it.
+    var isForked: Bool { hasForks.load(ordering: .acquiring) }
+
+    var size: CacheSize {
+        var size = counts
+        size.bytes = arena.byteCount + indexArena.byteCount
+        return size
+    }
+
+    var isEmpty: Bool { arena.byteCount == 0 }
+
+    /// The records are valid while the layer exists.
     @inline(__always)
-    func unchanged(inShard shard: Int, at position: Int) -> CachedRecord {
-        CachedRecord(record: tables[shard].values[position].record, stored: checksums?[shard][position])
+    func index(of shard: Int) -> RecordIndex { indexes[shard] }
+
+    @inline(__always)
+    subscript(key: RecordKey) -> Arena.Box<CachedRecord>? { indexes[key.shard][key] }
+
+    // MARK: Changing
+
+    /// Adds a key that the layer lacks. The record's parts must be in `arena`.
+    func add(_ record: CachedRecord) -> Arena.Box<CachedRecord> {
+        counts.counts[Int(record.key.kind.rawValue)] += 1
+        return put(record, replacing: nil)
     }
 
-    /// Has the processor fetch the records that this layer has, and removes their keys.
-    ///
-    /// A record is three steps away: slot, entry, parts. Each step is taken for all keys before the next, so that they
-    /// wait for memory together.
-    func prefetch(removingFrom keys: inout [RecordKey], found: (RecordKey, _ position: Int) -> Void) {
-        tables.withUnsafeBufferPointer { tables in
-            for key in keys { tables[key.shard].prefetch(key) }
-            for key in keys { tables[key.shard].prefetchEntry(key) }
-            keys.removeAll { key in
-                guard let position = tables[key.shard].find(key).position else { return false }
-                tables[key.shard].prefetchRecord(at: position)
-                found(key, position)
-                return true
-            }
-        }
+    /// The record, or a copy that has taken its place, which may change in place until the next savepoint or fork.
+    @inline(__always)
+    func writable(_ record: Arena.Box<CachedRecord>) -> Arena.Box<CachedRecord> {
+        record.value.generation >= firstWritable ? record : replaceByCopy(record)
     }
 
-    /// Freeing a large layer takes a third of a second, for which no payment should wait.
-    consuming func freeInBackground(_ share: BackgroundShare) {
-        guard size.bytes > 4 << 20 else { return }
-        let rest = Monitor(tables)
-        DispatchQueue.global(qos: .utility).asyncAfter(deadline: .now() + .milliseconds(10)) {
-            // The memory is needed again soon.
-            let deadline = ContinuousClock.now + .seconds(5)
-            while rest.withLock({ $0.popLast() != nil }) {
-                if .now < deadline { share.giveWay() }
-            }
+    @inline(never)
+    private func replaceByCopy(_ record: Arena.Box<CachedRecord>) -> Arena.Box<CachedRecord> {
+        var copy = record.value
+        copy.record = StateRecord(copying: copy.record, in: &arena)
+        return put(copy, replacing: record)
+    }
+
+    private func put(_ record: CachedRecord, replacing before: Arena.Box<CachedRecord>?) -> Arena.Box<CachedRecord> {
+        let added = Arena.Box(record, in: &arena)
+        added.value.generation = generation
+        undoLog?.append((record.key, before))
+        makeIndexWritable(of: record.key.shard)
+        indexes[record.key.shard].set(added)
+        return added
+    }
+
+    private func makeIndexWritable(of shard: Int) {
+        guard indexes[shard].isFull || indexes[shard].generation < firstGeneration else { return }
+        indexes[shard] = RecordIndex(copying: indexes[shard], generation: generation, in: &indexArena)
+    }
+
+    // MARK: Undo
+
+    var hasSavepoints: Bool { undoLog != nil }
+
+    func makeSavepoint() -> Savepoint {
+        if undoLog == nil { undoLog = [] }
+        generation += 1
+        firstWritable = generation
+        return Savepoint(changeCount: undoLog?.count ?? 0, generation: generation, mark: arena.mark, counts: counts)
+    }
+
+    func rollBack(to point: Savepoint) {
+        precondition(hasSavepoints, "the savepoint was released")
+        while undoLog?.count ?? 0 > point.changeCount, let (key, before) = undoLog?.popLast() {
+            makeIndexWritable(of: key.shard)
+            if let before { indexes[key.shard].set(before) } else { indexes[key.shard].remove(key) }
         }
+        counts = point.counts
+        // After a fork the other layer may still need those records.
+        if point.generation > firstGeneration { arena.rollBack(to: point.mark) }
+    }
+
+    func releaseSavepoints() {
+        undoLog = nil
+        firstWritable = firstGeneration
     }
 }

@@ -1,39 +1,31 @@
 public import Basics
 public import RecordStore
 
-/// The part of the state that grows with the business: a map from keys to records, on disk, with memory as a cache.
+/// The part of the state that grows with the business: a map from keys to records, on disk, with the latest changes in memory.
 ///
 /// It is a value. What a key holds depends only on the changes that were made, never on where the record is. A read
 /// looks into these places, and takes the first that has the key:
 ///
 /// 1. The young layer, which takes all changes, and what was fetched for them.
-/// 2. Sealed layers. The newest may be on its way to the store. The others stay while the cache has room.
+/// 2. The sealed layer, which is on its way to the store.
 /// 3. A view of the store, as it was after the last write.
 ///
-/// Sealed layers and views never change, so a copy is cheap, and another thread can read or change it. Only one of the
-/// copies may go on writing to the store. Without a `RecordStorage` all records stay in the young layer.
+/// A copy is cheap, and another thread can read or change it: see `RecordLayer`. Only one of the copies may go on writing to
+/// the store. Without a `RecordStorage` all records stay in the young layer.
 public struct Records: Sendable {
-    /// A key that is not in memory is searched in each layer.
-    private static let maximumSealedLayers = 3
-
-    private var young = RecordLayer()
-    /// Newest first.
-    private var sealed: [RecordLayer] = []
+    private var young = RecordLayer.empty
+    private var sealed: RecordLayer?
     private var fromStore: DecodedRecords
     public var stored: StoredRecords { fromStore.stored }
-    /// The write of the newest sealed layer, until `settle` has seen it succeed.
+    /// The write of the sealed layer, until `settle` has seen it succeed.
     public private(set) var pendingWrite: RecordWrite?
     /// `ShardSummary.erasures` of each shard.
     private var erasures: [UInt32]
     /// The log's time, which dates changes for `RecordShard.changedKeys`. With zero, no such journal is kept.
     public var clock: Int64 = 0
 
-    /// What the young layer had before each change.
-    private typealias UndoLog = [(key: RecordKey, before: CachedRecord?)]
-
-    /// Nil without a savepoint.
-    private var undoLog: UndoLog?
-    private var savepoint: UInt64 = 0
+    /// The cluster's version. Its programs must be able to open the store's files.
+    public var version = ClusterVersion.latest
 
     /// No records. The store is made when it is first needed.
     public init(in storage: RecordStorage? = nil) { self.init(StoredRecords(emptyIn: storage)) }
@@ -52,43 +44,66 @@ public struct Records: Sendable {
 
     /// Waits for the disk unless the record is in memory or was prefetched.
     @inline(__always)
-    func read<Part>(_ key: RecordKey, _ part: (borrowing StateRecord) -> Part) -> Part {
-        let shard = key.shard
-        guard let position = young.tables[shard].find(key).position else { return part(unchanged(key).record) }
-        return part(young.tables[shard].values[position].record)
+    func read<Part>(_ key: RecordKey, _ part: (StateRecord) -> Part) -> Part {
+        defer { withExtendedLifetime(young) {} }
+        guard let cached = young[key] else { return readUnchanged(key, part) }
+        return part(cached.value.record)
     }
 
     @inline(never)
-    private func unchanged(_ key: RecordKey) -> CachedRecord {
-        let shard = key.shard
-        for layer in sealed.indices {
-            guard let position = sealed[layer].tables[shard].find(key).position else { continue }
-            return sealed[layer].unchanged(inShard: shard, at: position)
-        }
-        return fromStore[key]
+    private func readUnchanged<Part>(_ key: RecordKey, _ part: (StateRecord) -> Part) -> Part {
+        guard let sealed, let cached = sealed[key] else { return fromStore.read(key, part) }
+        return withExtendedLifetime(sealed) { part(cached.value.record) }
     }
 
     /// Brings records that are about to change into the young layer, where each further use finds them at once. Those
     /// that are not in memory are read from the store together.
+    ///
+    /// A record in memory is three steps away: slot, entry, parts. Each step is taken for all keys before the next, so
+    /// that they wait for the processor's cache together.
     public mutating func prefetch(_ keys: [RecordKey]) {
-        var missing = keys
-        young.prefetch(removingFrom: &missing) { _, _ in }
-        guard hasStorage else { return }
-        var cached: [(key: RecordKey, layer: Int, position: Int)] = []
-        for layer in sealed.indices {
-            sealed[layer].prefetch(removingFrom: &missing) { cached.append(($0, layer, $1)) }
+        ownYoungLayer()
+        for key in keys {
+            young.index(of: key.shard).prefetchSlot(of: key)
+            sealed?.index(of: key.shard).prefetchSlot(of: key)
         }
-        for (key, layer, position) in cached where young.tables[key.shard].find(key).position == nil {
-            addToYoung(key, sealed[layer].unchanged(inShard: key.shard, at: position))
+        for key in keys { young.index(of: key.shard).prefetchRecord(of: key) }
+        var unread: [Arena.Box<CachedRecord>] = []
+        for key in keys {
+            if let cached = young[key] {
+                cached.value.record.prefetch()
+            } else if hasStorage {
+                _ = addToYoung(key, unread: &unread)
+            }
         }
-        fromStore.fetch(missing) { addToYoung($0, $1) }
+        readFromStore(unread)
     }
 
-    /// One shard as it is now. It keeps none of the others in memory.
+    /// Adds the key with what the sealed layer has. If the store may have it instead, the record is left empty and is added
+    /// to `unread`.
+    private func addToYoung(_ key: RecordKey, unread: inout [Arena.Box<CachedRecord>]) -> Arena.Box<CachedRecord> {
+        let added = young.add(CachedRecord(key: key))
+        if let earlier = sealed?[key] {
+            added.value.record = StateRecord(copying: earlier.value.record, in: &young.arena)
+            added.value.stored = earlier.value.isChanged ? nil : earlier.value.stored
+        } else if stored.mayHave(key) {
+            unread.append(added)
+        }
+        return added
+    }
+
+    private func readFromStore(_ records: [Arena.Box<CachedRecord>]) {
+        stored.read(records.map { $0.value.key }) { index, bytes in
+            let cached = records[index]
+            cached.value.record = try StateRecord(decoding: bytes, in: &young.arena)
+            cached.value.stored = RecordChecksum(cached.value.key, bytes)
+        }
+    }
+
+    /// One shard as it is now. It keeps the layers in memory until it is first read.
     public subscript(shard index: Int) -> RecordShard {
-        let unwritten = [young.tables[index]] + (pendingWrite == nil ? [] : [sealed[0].tables[index]])
-        return RecordShard(
-            index: index, unwritten: unwritten.map(\.unwritten), erasures: erasures[index], stored: stored)
+        let layers = [young, sealed].compactMap { $0 }
+        return RecordShard(index: index, erasures: erasures[index], stored: stored) { layers.changes(inShard: index) }
     }
 
     /// Equal for equal records. Costs as much as has changed since the last write.
@@ -96,49 +111,38 @@ public struct Records: Sendable {
 
     // MARK: Changing
 
+    /// - Parameter change: gets the arena for new parts.
     @inline(__always)
-    mutating func update<Result>(_ key: RecordKey, _ change: (inout StateRecord) -> Result) -> Result {
-        func measure(_ record: inout StateRecord) -> (result: Result, growth: Int) {
-            let before = record.memoryBytes
-            let result = change(&record)
-            return (result, record.memoryBytes - before)
-        }
-        let position = positionForChange(of: key)
-        let (result, growth) = measure(&young.tables[key.shard].values[position].record)
-        young.size.bytes += growth
-        return result
+    mutating func update<Result>(_ key: RecordKey, _ change: (inout StateRecord, inout Arena) -> Result) -> Result {
+        change(&changed(key).value.record, &young.arena)
     }
 
-    /// Brings the record into the young layer, and keeps what undoes the change.
-    private mutating func positionForChange(of key: RecordKey) -> Int {
-        let position = young.tables[key.shard].find(key).position ?? addToYoung(key, unchanged(key))
-        let savepoint = savepoint
-        let clock = clock
-        func markAsChanged(_ cached: inout CachedRecord, _ undoLog: inout UndoLog?) {
-            if cached.savepoint != savepoint { undoLog?.append((key, cached)) }
-            cached.savepoint = savepoint
-            cached.changedAt = clock
-            cached.isChanged = true
-        }
-        markAsChanged(&young.tables[key.shard].values[position], &undoLog)
-        return position
+    /// The record in the young layer, marked as changed.
+    private mutating func changed(_ key: RecordKey) -> Arena.Box<CachedRecord> {
+        ownYoungLayer()
+        let cached = young.writable(young[key] ?? fetch(key))
+        cached.value.changedAt = clock
+        cached.value.isChanged = true
+        return cached
     }
 
-    /// Returns its position.
-    @discardableResult
-    private mutating func addToYoung(_ key: RecordKey, _ cached: consuming CachedRecord) -> Int {
-        cached.savepoint = savepoint
-        undoLog?.append((key, nil))
-        young.size.bytes += cached.record.memoryBytes
-        young.size.counts[Int(key.kind.rawValue)] += 1
-        young.tables[key.shard].append(key, cached)
-        return young.tables[key.shard].count - 1
+    @inline(never)
+    private func fetch(_ key: RecordKey) -> Arena.Box<CachedRecord> {
+        var unread: [Arena.Box<CachedRecord>] = []
+        let added = addToYoung(key, unread: &unread)
+        if !unread.isEmpty { readFromStore(unread) }
+        return added
+    }
+
+    @inline(__always)
+    private mutating func ownYoungLayer() {
+        if !isKnownUniquelyReferenced(&young) || young.isForked { young = RecordLayer(forking: young) }
     }
 
     /// The content of a record whose kind has a format of its own. No bytes are no record.
     public subscript(bytes key: RecordKey) -> [UInt8] {
-        get { read(key) { $0.bytes } }
-        set { update(key) { $0.bytes = newValue } }
+        get { read(key) { $0.bytes.withUnsafeBytes { Array($0) } } }
+        set { update(key) { record, arena in newValue.withUnsafeBytes { record.bytes.replace(by: $0, in: &arena) } } }
     }
 
     /// Nil without a record. Malformed bytes are a failed read.
@@ -154,8 +158,17 @@ public struct Records: Sendable {
 
     /// Replaces a whole record by bytes from `RecordShard.scan`. No bytes remove it.
     public mutating func replace(_ key: RecordKey, by encoded: UnsafeRawBufferPointer) throws(MalformedBytes) {
-        let record = try StateRecord(decoding: encoded)
-        update(key) { $0 = record }
+        ownYoungLayer()
+        let record = try StateRecord(decoding: encoded, in: &young.arena)
+        changed(key).value.record = record
+    }
+
+    /// Removes an erased payment's reference. Copies of its shard's past may stay, but the journal loses the key: see
+    /// `ErasedReferences`.
+    public mutating func eraseReference(_ key: RecordKey) {
+        let cached = changed(key)
+        cached.value.record = StateRecord()
+        cached.value.isErased = true
     }
 
     /// An erasure has changed this record, so no copy of its shard's past may stay.
@@ -171,37 +184,32 @@ public struct Records: Sendable {
     // MARK: Undo
 
     public struct Savepoint: Sendable {
-        fileprivate let changes: Int
-        fileprivate let size: CacheSize
+        fileprivate let layer: RecordLayer.Savepoint
         fileprivate let erasures: [UInt32]
     }
 
     /// Later changes can be undone until `releaseSavepoints`. Savepoints may be nested.
     public mutating func makeSavepoint() -> Savepoint {
-        if undoLog == nil { undoLog = [] }
-        savepoint += 1
-        return Savepoint(changes: undoLog?.count ?? 0, size: young.size, erasures: erasures)
+        ownYoungLayer()
+        return Savepoint(layer: young.makeSavepoint(), erasures: erasures)
     }
 
     public mutating func rollBack(to point: Savepoint) {
-        precondition(undoLog != nil, "the savepoint was released")
-        while undoLog?.count ?? 0 > point.changes, let (key, before) = undoLog?.popLast() {
-            if let before, let position = young.tables[key.shard].find(key).position {
-                young.tables[key.shard].values[position] = before
-            } else {
-                young.tables[key.shard].removeLast()
-            }
-        }
-        young.size = point.size
+        ownYoungLayer()
+        young.rollBack(to: point.layer)
         erasures = point.erasures
     }
 
-    public mutating func releaseSavepoints() { undoLog = nil }
+    public mutating func releaseSavepoints() {
+        guard young.hasSavepoints else { return }
+        ownYoungLayer()
+        young.releaseSavepoints()
+    }
 
     // MARK: Writing
 
     public var hasStorage: Bool { stored.storage != nil }
-    public var cachedBytes: Int { sealed.reduce(young.size.bytes) { $0 + $1.size.bytes } }
+    public var cachedBytes: Int { young.size.bytes + (sealed?.size.bytes ?? 0) }
 
     /// Whether the young layer must be sealed. It has half of the cache, and the one that is being written has the rest.
     public var isFull: Bool { stored.storage.map { (young.size + young.size).exceeds($0.cacheSize) } ?? false }
@@ -211,30 +219,25 @@ public struct Records: Sendable {
         return stored.storage.map { (twice + twice).exceeds($0.cacheSize) } ?? false
     }
 
-    /// What the first changes after a copy must copy.
-    package var unsealedBytes: Int { young.size.bytes }
-
     /// Makes the changes so far the `pendingWrite`, which any thread may run. None may be pending yet.
     package mutating func seal(share: BackgroundShare = .unlimited) {
-        precondition(pendingWrite == nil && undoLog == nil, "only one layer is written at a time, and none is undone")
+        precondition(
+            pendingWrite == nil && !young.hasSavepoints, "only one layer is written at a time, and none is undone")
         guard hasStorage, !young.isEmpty || erasures != stored.summaries.map(\.erasures) else { return }
+        let layer = exchange(&young, with: .empty)
+        sealed = layer
         pendingWrite = RecordWrite(
-            young.tables.map(\.unwritten), erasures: erasures, clock: clock, onto: stored, share: share)
-        sealed.insert(exchange(&young, with: RecordLayer()), at: 0)
+            erasures: erasures, clock: clock, version: version, onto: stored, share: share,
+            changeCount: layer.size.count
+        ) { [layer].changes(inShard: $0) }
     }
 
-    /// Goes on from a write that has succeeded, and drops the layers that have no room. To be called regularly.
-    package mutating func settle(share: BackgroundShare = .unlimited) {
-        if let written = pendingWrite?.result {
-            fromStore = DecodedRecords(written.stored)
-            sealed[0].checksums = written.checksums
-            pendingWrite = nil
-        }
-        while sealed.last?.checksums != nil, let limit = stored.storage?.cacheSize,
-            sealed.count > Self.maximumSealedLayers || sealed.reduce(young.size, { $0 + $1.size }).exceeds(limit)
-        {
-            sealed.removeLast().freeInBackground(share)
-        }
+    /// Goes on from a write that has succeeded. To be called regularly.
+    package mutating func settle() {
+        guard let written = pendingWrite?.result else { return }
+        fromStore = DecodedRecords(written)
+        sealed = nil
+        pendingWrite = nil
     }
 
     /// Writes all changes to the store on this thread.

@@ -4,25 +4,69 @@ import RecordStore
 
 /// All that the state knows of one key: its profile, and its cells in every counter. So a payment costs one read and
 /// one write for each of its keys, however many counters there are. An empty record is the same as none.
-struct StateRecord: Sendable {
-    var user: UserProfile?
-    var merchant: MerchantProfile?
-    var origin: Box<OriginProfile>?
-    /// Sorted by counter, group and slot.
-    var cells: [StoredCell] = []
-    /// For the kinds that have a format of their own.
-    var bytes: [UInt8] = []
-    var account: Box<AccountProfile>?
+///
+/// The parts are in an `Arena`, so a record must not leave the closure to which `Records` shows it.
+struct StateRecord: BitwiseCopyable, Sendable {
+    /// A payment adds a few cells to most records that it changes.
+    private static let spareCells = 6
 
-    /// About what it takes in a cache, with the table's spare room and the allocator's rounding.
+    var user: Arena.Box<UserState>?
+    var merchant: Arena.Box<MerchantState>?
+    var origin: Arena.Box<OriginProfile>?
+    /// Sorted by counter, group and slot.
+    var cells = Arena.List<StoredCell>()
+    /// For the kinds that have a format of their own.
+    var bytes = Arena.List<UInt8>()
+    /// An account has lists of any length, and few businesses send any. So it stays encoded.
+    private var accountBytes = Arena.List<UInt8>()
+
+    init() {}
+
+    /// A record that shares nothing with the other.
+    init(copying other: StateRecord, in arena: inout Arena) {
+        if let own = other.user { user = Arena.Box(copying: own, in: &arena) }
+        if let own = other.merchant { merchant = Arena.Box(copying: own, in: &arena) }
+        if let own = other.origin { origin = Arena.Box(copying: own, in: &arena) }
+        if !other.cells.isEmpty { cells = Arena.List(copying: other.cells, spare: Self.spareCells, in: &arena) }
+        bytes = Arena.List(copying: other.bytes, in: &arena)
+        accountBytes = Arena.List(copying: other.accountBytes, in: &arena)
+    }
+
+    var hasAccount: Bool { !accountBytes.isEmpty }
+
+    var account: AccountProfile? {
+        guard hasAccount else { return nil }
+        return accountBytes.withUnsafeBytes { bytes in
+            var reader = ByteReader(bytes)
+            guard let account = try? AccountProfile(from: &reader) else { preconditionFailure("it was read before") }
+            return account
+        }
+    }
+
+    mutating func setAccount(_ account: AccountProfile, in arena: inout Arena) {
+        var writer = ByteWriter(reservingCapacity: 256)
+        account.encode(into: &writer)
+        writer.bytes.withUnsafeBytes { accountBytes.replace(by: $0, in: &arena) }
+    }
+
+    /// Has the processor fetch its parts.
     @inline(__always)
-    var memoryBytes: Int {
-        var total = 160 + 64 * cells.count + 2 * bytes.count
-        if case .some = user { total += UserProfile.byteCount + Profiles.overheadBytes }
-        if case .some = merchant { total += MerchantProfile.byteCount + Profiles.overheadBytes }
-        if case .some = origin { total += MemoryLayout<OriginProfile>.stride + 32 }
-        if let account { total += account.value.memoryBytes }
-        return total
+    func prefetch() {
+        user?.prefetch()
+        merchant?.prefetch()
+        origin?.prefetch()
+        cells.prefetch(0..<min(cells.count, 48))
+        bytes.prefetch(0..<min(bytes.count, 64))
+    }
+}
+
+extension Arena.List<UInt8> {
+    mutating func replace(by bytes: UnsafeRawBufferPointer, in arena: inout Arena) {
+        guard bytes.count == count else {
+            self = Self(copying: bytes.assumingMemoryBound(to: UInt8.self), in: &arena)
+            return
+        }
+        for index in indices { self[index] = bytes[index] }
     }
 }
 
@@ -39,34 +83,58 @@ extension StateRecord {
         static let account = Parts(rawValue: 32)
     }
 
-    func encode(into writer: inout ByteWriter) {
+    /// No profile is larger encoded than in memory, but for a few counts and flags.
+    var maximumByteCount: Int {
+        var count = 256 + StoredCell.maximumByteCount * cells.count + bytes.count + accountBytes.count
+        if user != nil { count += MemoryLayout<UserState>.size }
+        if merchant != nil { count += MemoryLayout<MerchantState>.size }
+        return count
+    }
+
+    func encode(into writer: inout ProfileWriter) {
         var parts: Parts = []
-        if case .some = user { parts.insert(.user) }
-        if case .some = merchant { parts.insert(.merchant) }
-        if case .some = origin { parts.insert(.origin) }
-        if case .some = account { parts.insert(.account) }
+        if user != nil { parts.insert(.user) }
+        if merchant != nil { parts.insert(.merchant) }
+        if origin != nil { parts.insert(.origin) }
+        if hasAccount { parts.insert(.account) }
         if !cells.isEmpty { parts.insert(.cells) }
         if !bytes.isEmpty { parts.insert(.bytes) }
         guard !parts.isEmpty else { return }
+
         writer.write(parts.rawValue)
-        user?.encode(into: &writer)
-        merchant?.encode(into: &writer)
+        user?.value.encode(into: &writer)
+        merchant?.value.encode(into: &writer)
         origin?.value.encode(into: &writer)
-        account?.value.encode(into: &writer)
+        accountBytes.withUnsafeBytes { writer.append($0) }
         if !cells.isEmpty { StoredCell.encode(cells, into: &writer) }
-        if !bytes.isEmpty { writer.append(bytes) }
+        bytes.withUnsafeBytes { writer.append($0) }
     }
 
-    init(decoding encoded: UnsafeRawBufferPointer) throws(MalformedBytes) {
+    var encoded: [UInt8] {
+        var writer = ByteWriter()
+        ProfileWriter.append(to: &writer, atMost: maximumByteCount) { encode(into: &$0) }
+        return writer.bytes
+    }
+
+    init(decoding encoded: UnsafeRawBufferPointer, in arena: inout Arena) throws(MalformedBytes) {
         guard !encoded.isEmpty else { return }
         var reader = ByteReader(encoded)
         let parts = Parts(rawValue: try reader.read())
-        if parts.contains(.user) { user = try UserProfile(from: &reader) }
-        if parts.contains(.merchant) { merchant = try MerchantProfile(from: &reader) }
-        if parts.contains(.origin) { origin = Box(try OriginProfile(from: &reader)) }
-        if parts.contains(.account) { account = Box(try AccountProfile(from: &reader)) }
-        if parts.contains(.cells) { cells = try StoredCell.decode(from: &reader) }
-        if parts.contains(.bytes) { bytes = Array(try reader.take(reader.remaining)) }
+        if parts.contains(.user) { user = Arena.Box(try UserState(from: &reader), in: &arena) }
+        if parts.contains(.merchant) { merchant = Arena.Box(try MerchantState(from: &reader), in: &arena) }
+        if parts.contains(.origin) { origin = Arena.Box(try OriginProfile(from: &reader), in: &arena) }
+        if parts.contains(.account) { setAccount(try AccountProfile(from: &reader), in: &arena) }
+        if parts.contains(.cells) { cells = try StoredCell.decode(from: &reader, spare: Self.spareCells, in: &arena) }
+        if parts.contains(.bytes) { bytes.replace(by: try reader.take(reader.remaining), in: &arena) }
         try reader.expectEnd()
+    }
+
+    /// Shows a record that is in no `Records`.
+    static func read<Result>(_ encoded: UnsafeRawBufferPointer, _ body: (StateRecord) -> Result) throws(MalformedBytes)
+        -> Result
+    {
+        var arena = Arena()
+        defer { withExtendedLifetime(arena) {} }
+        return body(try StateRecord(decoding: encoded, in: &arena))
     }
 }

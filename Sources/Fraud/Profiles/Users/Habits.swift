@@ -1,7 +1,7 @@
 import Events
 
 /// What is usual for a customer: amounts, times of day, merchants, currencies, countries and devices.
-struct Habits: Sendable {
+struct Habits: BitwiseCopyable, Sendable {
     struct Country: BitwiseCopyable, Sendable {
         var tag: UInt16
         /// The latest payment there.

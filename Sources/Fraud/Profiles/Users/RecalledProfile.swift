@@ -26,7 +26,7 @@ extension Profiles {
     public mutating func restore(_ recalled: [RecalledProfile]) {
         records.prefetch(recalled.map { RecordKey(.user, $0.userKey) })
         for customer in recalled {
-            changeUser(customer.userKey) { $0 = customer.profile }
+            changeUser(customer.userKey) { $0 = customer.profile.state }
             // This number had a memory of its own, so it may have outlived the profile.
             let mark = OriginProfile.mark(ofUser: customer.userKey)
             if customer.frauds > records[fraudsOf: mark] { records[fraudsOf: mark] = customer.frauds }

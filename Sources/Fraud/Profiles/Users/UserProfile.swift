@@ -7,7 +7,7 @@ import RecordStore
 /// Equal events in equal order give identical profiles on every node, because the code uses only additions,
 /// multiplications and divisions of IEEE 754 numbers in a fixed order. Payments may arrive out of order.
 ///
-/// A profile takes `byteCount` bytes (2.4 KB), and 0.5 KB more from its 33rd payment on.
+/// A profile takes `byteCount` bytes (2.9 KB).
 /// It holds the last 32 payments by their own time, 32 days of
 /// counts and sums, 32 merchants, 8 devices, 6 countries, 4 currencies, 8 times of known frauds and the last 32 tokens.
 /// `HourOverflow` has what the last 32 leave out of an hour. Longer windows use the daily counts.
@@ -24,7 +24,7 @@ public struct UserProfile: Sendable {
     /// A fraud of at least this many times the robust mean is explained by the user's own behaviour.
     static let explainingRatio = 2.2
 
-    /// Bytes of one profile in memory, without its header (16 bytes) and the map's entry.
+    /// Bytes of one profile in memory, without its record's entry.
     public static var byteCount: Int { MemoryLayout<UserState>.stride }
 
     private var box = Box(UserState())
@@ -76,10 +76,7 @@ extension UserProfile: Equatable {
 extension UserProfile: ByteCodable {
     /// Fixed numbers first, then the lists with their counts. Equal profiles give equal bytes.
     public func encode(into writer: inout ByteWriter) {
-        ProfileWriter.append(to: &writer, atMost: Self.byteCount + MemoryLayout<Habits>.size) {
-            state.encode(into: &$0)
-        }
-        state.sequence.encode(into: &writer)
+        ProfileWriter.append(to: &writer, atMost: Self.byteCount) { state.encode(into: &$0) }
     }
 
     public init(from reader: inout ByteReader) throws(MalformedBytes) { self.init(try UserState(from: &reader)) }

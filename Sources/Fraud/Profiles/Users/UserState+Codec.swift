@@ -28,6 +28,9 @@ extension UserState {
         for position in 0..<frauds.count { writer.write(frauds[position]) }
         days.encode(into: &writer)
         if knowsCourses { encodeCourses(into: &writer) }
+        writer.write(sequence.count)
+        writer.write(sequence.digest)
+        sequence.withStoredTokens { writer.append($0) }
     }
 
     init(from reader: inout ByteReader) throws(MalformedBytes) {
@@ -73,10 +76,10 @@ extension UserState {
         }
         writer.write(UInt8(settled == nil ? 0 : 1))
         guard let settled else { return }
-        writer.write(settled.value.count)
-        settled.value.encodeAmounts(into: &writer)
-        settled.value.encodeChannelsAndHours(into: &writer)
-        settled.value.encodeLists(into: &writer)
+        writer.write(settled.count)
+        settled.encodeAmounts(into: &writer)
+        settled.encodeChannelsAndHours(into: &writer)
+        settled.encodeLists(into: &writer)
     }
 
     private mutating func decodeCourses(from reader: inout ByteReader) throws(MalformedBytes) {
@@ -96,7 +99,7 @@ extension UserState {
         try earlier.decodeAmounts(from: &reader)
         try earlier.decodeChannelsAndHours(from: &reader)
         try earlier.decodeLists(from: &reader)
-        settled = Box(earlier)
+        settled = earlier
     }
 }
 

@@ -44,10 +44,10 @@ extension UserState {
             update(position, to: after)
             if before.isHabit != after.isHabit { relearn() }
         } else if before.isHabit != after.isHabit, let earlier = settled {
-            habits = earlier.value
+            habits = earlier
             if !after.isHabit { unlearn(after.event) }
             if after.isHabit, place(of: after.event, isMereAttempt: true) != nil { learn(after.event) }
-            settled = Box(habits)
+            settled = habits
             relearn()
         }
     }
@@ -76,16 +76,16 @@ extension UserState {
     private mutating func beginCourses() {
         guard !knowsCourses else { return }
         knowsCourses = true
-        if sequence.count > 0 { settled = Box(habits) }
+        if sequence.count > 0 { settled = habits }
     }
 
     private mutating func settle(_ attempt: Attempt) {
-        if settled == nil { settled = Box(Habits()) }
-        settled?.value.learn(attempt)
+        if settled == nil { settled = Habits() }
+        settled?.learn(attempt)
     }
 
     private mutating func relearn() {
-        habits = settled?.value ?? Habits()
+        habits = settled ?? Habits()
         for position in 0..<recent.count {
             var attempt = recent[position]
             guard attempt.course != nil else { continue }

@@ -4,7 +4,7 @@ import Events
 /// The content of a `UserProfile`. It has a fixed size.
 ///
 /// Small readers are inlined, because a call from a method that changes the state copies all of it.
-struct UserState: Sendable {
+struct UserState: BitwiseCopyable, Sendable {
     var firstAt: Int64 = 0
     var lastAt: Int64 = 0
     /// Mean of log2(1 + seconds) between consecutive payments.
@@ -13,7 +13,7 @@ struct UserState: Sendable {
     /// Version 0.4 has changed the profile: see `UserState+Courses`.
     var knowsCourses = false
     /// The habits without the attempts in `recent` that have a course. Nil for most customers, who have no other ones.
-    var settled: Box<Habits>?
+    var settled: Habits?
     var habits = Habits()
     /// The latest payments by their own time, oldest first.
     var recent = BoundedList<32, Attempt>(filler: Attempt())
@@ -37,7 +37,7 @@ struct UserState: Sendable {
 }
 
 /// Counts, sums and high payments by day, for the 32 days up to the latest payment.
-struct UserDays: DayRing, Sendable {
+struct UserDays: DayRing, BitwiseCopyable, Sendable {
     static let length: Int32 = 32
     var latest: Int32 = 0
     var counts = InlineArray<32, UInt16>(repeating: 0)
@@ -129,7 +129,7 @@ extension UserState {
         days.end(with: Moment(last).day)
         recent.removeLast { $0.at > last }
         habits.countries.removeLast { $0.at > last }
-        settled?.value.countries.removeLast { $0.at > last }
+        settled?.countries.removeLast { $0.at > last }
         frauds.removeLast { $0 > last }
     }
 

@@ -21,6 +21,7 @@ package final class CounterTerm: Sendable {
     private let expression: CounterDefinition.Expression
     /// The first that has the term.
     private let definition: CounterDefinition
+    private let code: RunnableCode
 
     package init(_ role: Role, _ expression: CounterDefinition.Expression, of definition: CounterDefinition) {
         var identity = Identity(role: role, meaning: expression.meaning)
@@ -35,6 +36,7 @@ package final class CounterTerm: Sendable {
         self.identity = identity
         self.expression = expression
         self.definition = definition
+        code = RunnableCode(definition.code)
     }
 
     /// A keyed hash, or the bits of a number. Nil if that is unknown, and for a condition that does not hold.
@@ -54,10 +56,10 @@ package final class CounterTerm: Sendable {
     }
 
     private func runMachine(_ context: borrowing RuleContext) -> Double {
-        guard definition.binding.readsRegistry else { return definition.code.value(of: expression.code, context) }
+        guard definition.binding.readsRegistry else { return code.value(of: expression.code, context) }
         var bound = copy context
         bound.lists = definition.binding.lists
-        return definition.code.value(of: expression.code, bound)
+        return code.value(of: expression.code, bound)
     }
 
     private func storedNumber(_ context: borrowing RuleContext) -> Double? {

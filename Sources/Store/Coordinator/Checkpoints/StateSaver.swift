@@ -37,7 +37,7 @@ struct StateSaver {
     /// What is due while the writer is busy remains due.
     mutating func advance(_ state: inout LedgerState, isUrgent: Bool) -> Bool {
         let isIdle = writer.isIdle
-        state.records.settle(share: share)
+        state.records.settle()
         if state.records.pendingWrite == nil { paceCompactions(of: state) }
         if isUrgent || isCheckpointWanted || state.records.isHalfFull { state.records.pendingWrite?.hurry() }
         guard isIdle else {
@@ -71,11 +71,6 @@ struct StateSaver {
     /// Whether `advance` must be called again soon, even if nothing else happens.
     func isBusy(with state: LedgerState) -> Bool {
         isCheckpointWanted || state.records.pendingWrite != nil || state.records.isFull
-    }
-
-    /// For a copy of the state that another thread keeps. The next payments would otherwise copy the whole young layer.
-    func sealBeforeCopy(_ state: inout LedgerState) {
-        if state.records.unsealedBytes > limits.bytesSealedBeforeCopy { sealIfPossible(&state) }
     }
 
     /// `advance` hands the write over once the writer is idle.

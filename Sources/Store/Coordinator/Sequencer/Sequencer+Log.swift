@@ -67,7 +67,6 @@ extension Sequencer {
     }
 
     private func computeDigest(at index: LogIndex) {
-        saver.sealBeforeCopy(&state)
         digests.compute(committedFold.state, at: index)
     }
 
@@ -95,6 +94,18 @@ extension Sequencer {
 
     func saveIfDue(isUrgent: Bool = false) {
         if saver.advance(&state, isUrgent: isUrgent) { saver.write(committedFold) }
+        let replaced = publishedStore.withLock { exchange(&$0, with: state.records.stored.store) }
+        // A store that ends takes its time, for which no reader of the lock should wait.
+        withExtendedLifetime(replaced) {}
+        noteWriteWait(isWaiting: state.records.isFull)
+    }
+
+    private func noteWriteWait(isWaiting: Bool) {
+        writeWait.withLock { wait in
+            guard isWaiting != (wait.since != nil) else { return }
+            if let since = wait.since { wait.earlier += .now - since }
+            wait.since = isWaiting ? .now : nil
+        }
     }
 
     /// False if the records must be written first.
@@ -122,6 +133,7 @@ extension Sequencer {
         foldedTerm = fold.term
         membership = fold.membership
         committed = max(committed, folded)
+        publishedStore.withLock { $0 = state.records.stored.store }
         lag.forget(through: folded)
         saver.restart(after: folded)
         logger.info("fold replaced by a snapshot's", metadata: ["index": "\(folded)", "term": "\(foldedTerm)"])

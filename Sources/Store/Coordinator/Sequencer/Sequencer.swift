@@ -33,8 +33,6 @@ package final class Sequencer: @unchecked Sendable {
         package var passesInARow = 16
         /// While decisions come, batches are joined only up to this size.
         package var recordsBesideDecisions = 256
-        /// See `StateSaver.sealBeforeCopy`.
-        package var bytesSealedBeforeCopy = 16 << 20
         /// The memory for `RecentPayments`.
         package var recentBytes = 64 << 20
         /// After a fold, a follower lets further commits gather for so long, unless somebody waits for them.
@@ -141,6 +139,10 @@ package final class Sequencer: @unchecked Sendable {
     let published: Mutex<ControlState>
     /// The log's time, with what the leader has proposed.
     let publishedTime = Atomic<Int64>(0)
+    /// The store of the state's records.
+    let publishedStore = Mutex<(any KeyValueStore)?>(nil)
+    /// Since when the thread waits for a write of records, and for how long it has waited before.
+    let writeWait = Mutex<(since: ContinuousClock.Instant?, earlier: Duration)>((nil, .zero))
     /// Of the cluster, as committed; zero: not looked at yet.
     let version = Atomic<UInt8>(0)
 
@@ -205,6 +207,18 @@ package final class Sequencer: @unchecked Sendable {
         ClusterVersion(rawValue: version.load(ordering: .acquiring)) ?? .initial
     }
 
+    /// Nil before the first write of records.
+    package var recordStore: (any KeyValueStore)? { publishedStore.withLock { $0 } }
+
+    /// The time since the last call for which entries have waited, because the cache was full and its write had not ended.
+    package func removeWriteWait() -> Duration {
+        writeWait.withLock { wait in
+            let now = ContinuousClock.now
+            defer { wait = (wait.since == nil ? nil : now, .zero) }
+            return wait.earlier + (now - (wait.since ?? now))
+        }
+    }
+
     package func start() {
         thread.withLock { thread in
             precondition(thread == nil, "a sequencer starts once")
@@ -259,10 +273,7 @@ package final class Sequencer: @unchecked Sendable {
 
     /// The committed state of the fold.
     package func committedFold() async throws -> CommittedFold {
-        try await call { sequencer in
-            sequencer.saver.sealBeforeCopy(&sequencer.state)
-            return sequencer.committedFold
-        }
+        try await call { $0.committedFold }
     }
 
     /// How much of the log a restart would apply again.

@@ -51,6 +51,7 @@ extension LedgerState {
 
     mutating func apply(_ change: some Change, resulting changed: ControlState) {
         control = changed
+        records.version = control.clusterVersion
         change.apply(to: &profiles)
         adoptCounters()
     }

@@ -14,11 +14,16 @@ struct IndexEntry {
 
     /// Enough to find the entries whose payments an erasure or retention may have deleted.
     struct Payment {
+        /// The customer's key. From version 0.5 on it has only the lower 32 bits, so backups may keep it for a while.
         let userKey: UInt64
         /// The day on which it occurred, since 1970.
         let day: Int32
         /// `PrivacyState.deletions` when it was stored. Only a later deletion can have removed it.
         let deletions: UInt64
+
+        static func shortKey(ofUser key: UInt64) -> UInt64 { key & 0xFFFF_FFFF }
+
+        var hasShortKey: Bool { userKey == Self.shortKey(ofUser: userKey) }
 
         static func day(of microseconds: Int64) -> Int32 { Int32(clamping: microseconds / 86_400_000_000) }
     }

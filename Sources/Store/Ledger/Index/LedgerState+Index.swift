@@ -9,7 +9,8 @@ struct IndexedPayment {
     let occurredAtMicroseconds: Int64
     let references: ReferenceKeys
 
-    func entry(deletions: UInt64) -> IndexEntry {
+    func entry(deletions: UInt64, in version: ClusterVersion) -> IndexEntry {
+        let userKey = version >= .v0_5 ? IndexEntry.Payment.shortKey(ofUser: userKey) : userKey
         let day = IndexEntry.Payment.day(of: occurredAtMicroseconds)
         return IndexEntry(
             content: fingerprint, lifetime: .payment(.init(userKey: userKey, day: day, deletions: deletions)))
@@ -65,12 +66,13 @@ extension LedgerState {
 
     mutating func insertID(of payment: IndexedPayment) {
         control.transactionCount += 1
-        records[entry: RecordKey(payment.id)] = payment.entry(deletions: control.privacy.deletions)
+        records[entry: RecordKey(payment.id)] = payment.entry(
+            deletions: control.privacy.deletions, in: control.clusterVersion)
     }
 
     mutating func insertReferences(of payment: IndexedPayment) {
         for reference in payment.references {
-            var entry = payment.entry(deletions: control.privacy.deletions)
+            var entry = payment.entry(deletions: control.privacy.deletions, in: control.clusterVersion)
             entry.payments = (payment.id, 1)
             records[entry: RecordKey(reference)] = entry
         }

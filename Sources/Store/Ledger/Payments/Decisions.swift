@@ -8,7 +8,7 @@ protocol Decisions {
     var models: JudgingModels { get }
 
     /// Counts the entry's next payment in the profiles and counters.
-    mutating func add(paymentAt position: Int, of entry: OpenedPayments, to state: inout LedgerState)
+    mutating func add(_ planned: PlannedEvent, at position: Int, of entry: OpenedPayments, to state: inout LedgerState)
 
     /// Returns an import's label with the decision about its payment, which the profiles have by then.
     mutating func complete(_ label: OpenedLabel, in state: inout LedgerState) -> OpenedLabel
@@ -22,9 +22,9 @@ struct RecordedDecisions: Decisions {
     let records: [LedgerRecord]
     let models: JudgingModels
 
-    func add(paymentAt position: Int, of entry: OpenedPayments, to state: inout LedgerState) {
-        state.profiles.fold(entry.events[position], records[position].token, records[position].ruling)
-        state.profiles.count(entry.events[position], records[position].ruling)
+    func add(_ planned: PlannedEvent, at position: Int, of entry: OpenedPayments, to state: inout LedgerState) {
+        state.profiles.fold(planned.event, records[position].token, records[position].ruling)
+        state.profiles.count(planned, records[position].ruling)
     }
 
     func complete(_ label: OpenedLabel, in state: inout LedgerState) -> OpenedLabel { label }

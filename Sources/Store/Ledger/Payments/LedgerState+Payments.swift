@@ -39,6 +39,7 @@ extension LedgerState {
         for range in entry.ranges { control.streams.advance(range) }
         var keys = entry.keys[...]
         var labels = entry.labels[...]
+        var planned: ArraySlice<PlannedEvent> = []
         var completed: [ImportedLabel<LedgerLabel>] = []
         for position in 0...entry.payments.count {
             while keys.first?.after == position { insert(keys.removeFirst().key, at: time) }
@@ -50,8 +51,10 @@ extension LedgerState {
             guard position < entry.payments.count else { break }
             insertID(of: entry.payments[position])
             insertReferences(of: entry.payments[position])
-            profiles.prefetch(entry.events, from: position)
-            decisions.add(paymentAt: position, of: entry, to: &self)
+            if planned.isEmpty {
+                planned = profiles.prepare(entry.events[position...].prefix(Profiles.preparedTogether))[...]
+            }
+            decisions.add(planned.removeFirst(), at: position, of: entry, to: &self)
         }
         let records = decisions.finish(entry, in: &self)
         control.reports.note(records, decisions.models)
@@ -70,7 +73,7 @@ extension LedgerState {
         var (profiles, budgets) = (profiles, control.budgets)
         var bodies = bodyReader(sealer, at: time, merchantNames: judge.merchantNames)
         let event = try bodies.event(record.id, record.userKey, record.body, group: 0)
-        _ = profiles.stage(event) { judge.stage(event, $0, history: $1) }
+        _ = profiles.stage(profiles.counters.plan(event)) { judge.stage(event, $0, history: $1) }
         let terms = control.registry.alertTerms(at: time)
         return judge.withoutHits {
             judge.judgeStaged(&budgets, terms, mode: control.registry.observing.mode)[0].decision

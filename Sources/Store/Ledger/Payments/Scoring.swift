@@ -33,15 +33,16 @@ struct Scoring: Decisions {
 
     var models: JudgingModels { judge.models }
 
-    mutating func add(paymentAt position: Int, of entry: OpenedPayments, to state: inout LedgerState) {
-        let event = entry.events[position]
+    mutating func add(_ planned: PlannedEvent, at position: Int, of entry: OpenedPayments, to state: inout LedgerState)
+    {
+        let event = planned.event
         if let own = ownModes?[position], own != mode {
             judgeWaiting(&state)
             mode = own
         }
-        judgeWaiting(ifNeededBy: event, &state)
+        judgeWaiting(ifNeededBy: planned, &state)
         let isOutOfOrder = outOfOrder.contains { $0 ~= position }
-        let token = state.profiles.stage(event) { observation, history in
+        let token = state.profiles.stage(planned) { observation, history in
             guard isOutOfOrder else { return judge.stage(event, observation, history: history) }
             var marked = observation
             marked.counts.isOutOfOrder = true
@@ -50,12 +51,12 @@ struct Scoring: Decisions {
         state.profiles.foldAttempt(event, token, &lessons)
         tokens.append(token)
         if let ownTime = entry.ownTime(ofPaymentAt: position) { ownTimes.append(ownTime) }
-        undecided.append(event, in: state.profiles.counters)
+        undecided.append(planned, in: state.profiles.counters)
     }
 
     mutating func complete(_ opened: OpenedLabel, in state: inout LedgerState) -> OpenedLabel {
         guard let event = opened.event else { return opened }
-        judgeWaiting(ifNeededBy: event.payment, &state)
+        judgeWaiting(ifNeededBy: state.profiles.counters.plan(event.payment), &state)
         guard let position = opened.undecidedPayment else { return opened }
         if position >= judged.count { judgeWaiting(&state) }
         let label = state.label(opened.label, about: KnownPayment(record(at: position), models))
@@ -73,8 +74,8 @@ struct Scoring: Decisions {
     }
 
     /// Brings the profiles and counters of this event up to date.
-    private mutating func judgeWaiting(ifNeededBy event: PaymentEvent, _ state: inout LedgerState) {
-        if lessons.areDue(before: event) || undecided.areDue(before: event, in: state.profiles.counters) {
+    private mutating func judgeWaiting(ifNeededBy planned: PlannedEvent, _ state: inout LedgerState) {
+        if lessons.areDue(before: planned.event) || undecided.areDue(before: planned, in: state.profiles.counters) {
             judgeWaiting(&state)
         }
     }

@@ -18,7 +18,7 @@ public struct PrivacyState: Sendable, Equatable {
     /// The number of the newest erasures whose customers a `RecordSweep` has yet to remove. From version 0.4 on.
     var unsweptCount: UInt32 = 0
     /// Retention may have deleted payments that occurred before this time, whatever the policy is now. From version 0.4 on.
-    var expiredBeforeMicroseconds: Int64?
+    package internal(set) var expiredBeforeMicroseconds: Int64?
 
     public init() {}
 

@@ -80,10 +80,21 @@ public struct RecordSweep: Change {
         guard var entry = records[entry: key], case .payment(let payment) = entry.lifetime,
             payment.deletions < deletions
         else { return }
-        let isErased = erasedUsers.contains(payment.userKey)
+        let isErased = isOfErasedUser(payment)
         entry.lifetime = .since(timeMicroseconds)
         records[entry: key] = isErased && key.kind == .id ? entry : nil
-        if isErased { records.noteErasure(of: key) }
+        guard isErased else { return }
+        // A customer's ids and references are in many shards, which a backup would all have to write again.
+        if records.version < .v0_5 || !payment.hasShortKey {
+            records.noteErasure(of: key)
+        } else if key.kind == .key {
+            records.eraseReference(key)
+        }
+    }
+
+    /// With a short key, also true for the few other customers who have the same.
+    private func isOfErasedUser(_ payment: IndexEntry.Payment) -> Bool {
+        erasedUsers.contains { payment.userKey == $0 || payment.userKey == IndexEntry.Payment.shortKey(ofUser: $0) }
     }
 
     public func encode(into writer: inout ByteWriter) {

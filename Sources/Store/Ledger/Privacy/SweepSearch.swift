@@ -39,7 +39,7 @@ public struct SweepSearch: Sendable {
     package func step(from first: RecordKey?, limit: Int, share: BackgroundShare = .unlimited) throws -> Step {
         var seen = 0
         var step = Step(found: blank)
-        let erased = Set(blank.erasedUsers)
+        let erased = Set(blank.erasedUsers + blank.erasedUsers.map(IndexEntry.Payment.shortKey))
         let kinds: [RecordKey.Kind] =
             erased.isEmpty ? RecordKey.Kind.allCases : [.device, .ip, .network, .value, .id, .key]
         try shard.scan(from: first) { key, bytes in

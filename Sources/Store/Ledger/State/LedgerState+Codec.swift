@@ -68,7 +68,7 @@ extension LedgerState {
 
     /// A state that still lacks its records.
     public struct Head: Sendable {
-        /// Its records are empty.
+        /// The state without any record.
         package private(set) var state: LedgerState
         public let summaries: [ShardSummary]
         public var timeMicroseconds: Int64 { state.timeMicroseconds }
@@ -98,6 +98,7 @@ extension LedgerState {
             var whole = state
             whole.records = records
             whole.records.clock = timeMicroseconds
+            whole.records.version = state.clusterVersion
             guard whole.records.adopt(summaries) else {
                 throw InvalidLedgerState(reason: "its records are missing, or do not fit their digests")
             }
@@ -193,7 +194,7 @@ public struct LedgerConfiguration: Codable, Sendable, Equatable {
     public var transactionIDs: Int
     /// Idempotency keys and references.
     public var idempotencyKeys: Int
-    /// Users with a profile. About 2.8 KB each.
+    /// Users with a profile. About 3.3 KB each.
     public var users: Int
 
     /// Merchants with a profile.

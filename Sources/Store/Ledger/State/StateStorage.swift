@@ -25,6 +25,7 @@ public struct StateStorage: Sendable {
         StateStorage(directory: directory, configuration: configuration, cacheBytes: cacheBytes / 6)
     }
 
+    /// Only RocksDB has a cache. Otherwise this part is left to the page cache.
     private var storeCacheBytes: Int { cacheBytes / 4 }
 
     package func makeRecordStorage(share: BackgroundShare = .unlimited) -> RecordStorage {
@@ -34,8 +35,8 @@ public struct StateStorage: Sendable {
                 .user: configuration.users, .merchant: configuration.merchants, .id: configuration.transactionIDs,
                 .key: configuration.idempotencyKeys,
             ])
-        return RecordStorage(cacheSize: size, share: share, onFailure: onFailure) {
-            try DiskStore(in: directory, cacheBytes: storeCacheBytes)
+        return RecordStorage(cacheSize: size, share: share, onFailure: onFailure) { version in
+            try DiskStore.make(in: directory, version: version, cacheBytes: storeCacheBytes)
         }
     }
 
@@ -49,7 +50,7 @@ public struct StateStorage: Sendable {
     /// A working copy of the records that were saved in this folder. None if there is no such folder.
     public func records(savedIn folder: String) throws -> Records {
         guard FileSystem.exists(folder) else { return Records(in: makeRecordStorage()) }
-        let store = try DiskStore(in: directory, copying: folder, cacheBytes: storeCacheBytes)
+        let store = try DiskStore.open(folder, in: directory, cacheBytes: storeCacheBytes)
         return try Records(opening: store, in: makeRecordStorage())
     }
 }

@@ -66,14 +66,13 @@ extension TestCluster {
     /// A connection to one node, for use on the client's event loop.
     func lane(to node: Int) -> RequestLane { RequestLane(client: client, endpoints: [endpoint(node)], position: 0) }
 
-    /// The node's resident memory; nil if it does not run.
+    /// The node's resident memory without mapped files, which the kernel can drop; nil if it does not run.
     func residentBytes(_ node: Int) -> Int? {
         guard let process = processes.node(node),
             let text = try? String(contentsOfFile: "/proc/\(process.pid)/statm", encoding: .utf8)
         else { return nil }
-        return text.split(separator: " ").dropFirst().first.flatMap { Int($0) }.map {
-            $0 * Int(sysconf(Int32(_SC_PAGESIZE)))
-        }
+        let pages = text.split(separator: " ").compactMap { Int($0) }
+        return pages.count > 2 ? (pages[1] - pages[2]) * Int(sysconf(Int32(_SC_PAGESIZE))) : nil
     }
 
     /// The space that the files of the node's data directory take; nil if there is none.

@@ -4,7 +4,7 @@ package import Detection
 /// The form in which snapshots and backups carry the state's records, whichever store a node has.
 ///
 /// A piece is a run of ascending keys. Each is followed by the length of its record, 4 bytes, and the record. A length of
-/// zero removes the key.
+/// zero removes the key. A marker of `ErasedReferences` removes its range.
 package enum RecordPiece {
     /// A piece ends with the record that reaches this size.
     package static let usualBytes = 1 << 20
@@ -34,17 +34,24 @@ package enum RecordPiece {
 package struct RecordTally {
     package private(set) var summaries = [ShardSummary](repeating: ShardSummary(), count: RecordKey.shardCount)
     private var superseded = Set<RecordKey>()
+    /// The ranges that newer runs remove, and those that the present run does.
+    private var erased = Set<ErasedReferences>()
+    private var erasedByRun = Set<ErasedReferences>()
 
     package init() {}
 
-    /// The newest changes come first, and the base last.
+    /// The newest run of changes comes first, and the base last. `endRun` must follow the pieces of each.
     package mutating func add(_ piece: [UInt8], isBase: Bool) throws {
         try RecordPiece.withEntries(of: piece) { entries in
             for (key, bytes) in entries where isBase ? !superseded.contains(key) : superseded.insert(key).inserted {
+                if let range = ErasedReferences(marker: key) { erasedByRun.insert(range) }
+                if key.kind == .key, !erased.isEmpty, erased.contains(ErasedReferences(around: key)) { continue }
                 summaries[key.shard].add(key, bytes)
             }
         }
     }
+
+    package mutating func endRun() { erased.formUnion(exchange(&erasedByRun, with: [])) }
 }
 
 /// A shard as an earlier state of the same log had it.

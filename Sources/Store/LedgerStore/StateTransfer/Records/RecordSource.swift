@@ -6,7 +6,7 @@ import Synchronization
 
 /// Gives the records of one state in pieces. All calls block.
 ///
-/// It holds none of the state's caches: only a view of the store, and each shard's changes that the store lacks. A purge
+/// Once it has read each shard, it holds only a view of the store and the encoded changes that the store lacks. A purge
 /// waits for that view, so a reader releases the shards that it is done with.
 package final class RecordSource: Sendable {
     /// So many records are read from the store at once.
@@ -51,7 +51,7 @@ package final class RecordSource: Sendable {
             return RecordAnswer(piece: piece.bytes, next: next)
         }
         guard let keys = try changedKeys(inShard: request.shard, since: earlier) else { return RecordAnswer() }
-        var rest = keys.drop { $0 < request.first ?? $0 }
+        var rest = try completed(keys).drop { $0 < request.first ?? $0 }
         try fill(&piece, taking: &rest)
         return RecordAnswer(piece: piece.bytes, next: rest.first)
     }
@@ -76,12 +76,21 @@ package final class RecordSource: Sendable {
 
     /// The records or removals of these keys, which may repeat and come in any order.
     package func forEachPiece(ofKeys keys: [RecordKey], _ take: ([UInt8]) throws -> Void) throws {
-        var rest = Set(keys).sorted()[...]
+        var rest = try completed(keys)[...]
         while !rest.isEmpty {
             var piece = ByteWriter()
             try fill(&piece, taking: &rest)
             try take(piece.bytes)
         }
+    }
+
+    /// The keys in their order, and after each marker of `ErasedReferences` the references that are left in its range.
+    private func completed(_ keys: [RecordKey]) throws -> [RecordKey] {
+        var all = Set(keys)
+        for range in Set(keys.compactMap(ErasedReferences.init(marker:))) {
+            all.formUnion(try range.keys(in: shard(range.marker.shard)))
+        }
+        return all.sorted()
     }
 
     /// Returns the first key that had no room.

@@ -24,6 +24,7 @@ package struct StateAssembly {
         self.head = head
         wanted = head.summaries
         records = start
+        records.version = head.state.clusterVersion
         // Nothing says when the copied records have changed, so the journal must start again.
         startMicroseconds = exchange(&records.clock, with: 0)
     }
@@ -52,7 +53,13 @@ package struct StateAssembly {
         for start in stride(from: 0, to: entries.count, by: Self.keysOfPrefetch) {
             let batch = entries[start...].prefix(Self.keysOfPrefetch)
             records.prefetch(batch.map(\.key))
-            for (key, bytes) in batch { try records.replace(key, by: bytes) }
+            for (key, bytes) in batch {
+                if let range = ErasedReferences(marker: key) {
+                    for old in try range.keys(in: records[shard: key.shard]) { records[bytes: old] = [] }
+                } else {
+                    try records.replace(key, by: bytes)
+                }
+            }
             try records.flushIfFull()
         }
     }

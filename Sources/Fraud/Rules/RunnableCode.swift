@@ -1,0 +1,60 @@
+import Events
+
+/// What the `RuleMachine` needs of a `RuleCode` that is complete. It is an object, because a call would otherwise copy the
+/// code's dozen references for each expression.
+final class RunnableCode: Sendable {
+    let lists: [RuleCode.ListReference]
+    let tests: [TextTest]
+    let zones: [RuleTimeZone]
+    private let instructions: [RuleInstruction]
+    private let constants: [Double]
+    private let tables: [RuleCode.AmountTable]
+    private let amounts: [RuleCode.Amount]
+    private let stackDepth: Int
+
+    init(_ code: RuleCode) {
+        lists = code.lists
+        tests = code.tests
+        zones = code.zones.map(\.zone)
+        instructions = code.instructions
+        constants = code.constants
+        tables = code.tables
+        amounts = code.amounts
+        stackDepth = code.stackDepth
+    }
+
+    /// For an expression that reads no feature.
+    @inline(never)
+    func value(of expression: Range<Int>, _ context: borrowing RuleContext) -> Double {
+        withMachine(UnsafeBufferPointer(start: nil, count: 0)) {
+            $0.value(from: expression.lowerBound, to: expression.upperBound, self, context)
+        }
+    }
+
+    /// The machine uses the thread's stack.
+    func withMachine<Result>(_ features: UnsafeBufferPointer<Float>, _ body: (RuleMachine) -> Result) -> Result {
+        instructions.withUnsafeBufferPointer { instructions in
+            constants.withUnsafeBufferPointer { constants in
+                withUnsafeTemporaryAllocation(of: Double.self, capacity: stackDepth + 1) { stack in
+                    body(
+                        RuleMachine(
+                            instructions: instructions, constants: constants, features: features,
+                            stack: stack.baseAddress!))
+                }
+            }
+        }
+    }
+
+    /// In major units; NaN if the table has no amount for the currency.
+    func amount(inTable table: Int, for currency: CurrencyTag) -> Double {
+        let table = tables[table]
+        var low = table.start
+        var high = table.start + table.count
+        while low < high {
+            let middle = (low + high) / 2
+            if amounts[middle].currency < currency.rawValue { low = middle + 1 } else { high = middle }
+        }
+        guard low < table.start + table.count, amounts[low].currency == currency.rawValue else { return table.other }
+        return amounts[low].majorUnits
+    }
+}
