@@ -504,6 +504,20 @@ tests:
               summary: Node 2 can't write (database).
               description: "`redoubt cluster status` says why. The node goes on by itself when there is space."
 
+  - name: a state without room to merge
+    interval: 10s
+    input_series:
+      - { series: 'redoubt_problem{node="2",kind="state_room"}', values: "0x12 1x60" }
+    alert_rule_test:
+      - { eval_time: 5m, alertname: RedoubtStateNeedsRoom, exp_alerts: [] }
+      - eval_time: 9m
+        alertname: RedoubtStateNeedsRoom
+        exp_alerts:
+          - exp_labels: { severity: warning, node: "2", kind: "state_room" }
+            exp_annotations:
+              summary: Node 2 is short of room to merge the files of its state.
+              description: "`redoubt cluster status` says how much is missing, or why a merge has failed."
+
   - name: a disk that fills up
     interval: 10s
     input_series:

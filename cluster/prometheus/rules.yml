@@ -99,6 +99,13 @@ groups:
         annotations:
           summary: Node {{ $labels.node }} can't write ({{ $labels.kind }}).
           description: "`redoubt cluster status` says why. The node goes on by itself when there is space."
+      - alert: RedoubtStateNeedsRoom
+        expr: redoubt_problem{kind="state_room"} == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Node {{ $labels.node }} is short of room to merge the files of its state.
+          description: "`redoubt cluster status` says how much is missing, or why a merge has failed."
       - alert: RedoubtDiskFillsUp
         expr: redoubt_disk_free_bytes / redoubt_disk_size_bytes < 0.1
         for: 5m

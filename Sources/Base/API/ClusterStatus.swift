@@ -65,7 +65,7 @@ public struct ClusterStatus: Codable, Equatable, Sendable {
         /// Later versions may add some.
         public static let kinds = [
             "log_disk", "state", "database", "clock", "content", "unchecked", "lock", "log_time", "one_device",
-            "one_ip", "shard", "kafka",
+            "one_ip", "shard", "kafka", "state_room",
         ]
 
         public var kind, detail: String

@@ -4844,7 +4844,7 @@ components:
             type: object
             required: [kind, detail, takes_out_of_service]
             properties:
-              kind: { type: string, examples: [log_disk, state, database, clock, content, unchecked, lock, log_time, one_device, one_ip, shard, kafka] }
+              kind: { type: string, examples: [log_disk, state, database, clock, content, unchecked, lock, log_time, one_device, one_ip, shard, kafka, state_room] }
               detail: { type: string }
               takes_out_of_service: { type: boolean, description: The node is not ready and does not lead. }
         repair: { $ref: "#/components/schemas/Repair" }

@@ -30,6 +30,7 @@ struct NodeBackend: GatewayBackend, NodePart {
     /// Nil without a target.
     let scheduler: BackupScheduler?
     let space: DiskSpace
+    let stateWatch: StateWatch
     let shardWatch: ShardWatch
     let leaderJobs: LeaderJobs
 
@@ -95,7 +96,7 @@ struct NodeBackend: GatewayBackend, NodePart {
                 "the cluster's clock was ahead: entries are dated \(RFC3339.text(time)), and nothing expires until then"
             found.append(.init(kind: "log_time", detail: detail, takesOutOfService: false))
         }
-        return found + scrubber.problems
+        return found + stateWatch.problems + scrubber.problems
     }
 
     /// A node has started when it is ready, or when only an operator's choice keeps it from being ready: maintenance, or

@@ -31,6 +31,7 @@ final class NodeCore: Sendable {
     /// If it is set, the sequencer must be stopped before the replica starts.
     let lostState: LostState?
     let log: RaftLog
+    private let end: ProcessEnd
 
     init(
         _ configuration: NodeConfiguration, identity: NodeIdentity, directory: DataDirectory, history: History,
@@ -40,6 +41,7 @@ final class NodeCore: Sendable {
         self.configuration = configuration
         self.directory = directory
         self.history = history
+        self.end = end
         if let path = installation.unfinished {
             logger.warning("an installation was cut short, and is done again", metadata: ["snapshot": "\(path)"])
         }
@@ -107,6 +109,14 @@ final class NodeCore: Sendable {
 
     /// Why the state takes no changes; nil if it does.
     var stateProblem: String? { lostState?.problem ?? coordinator.checkpoints.stateProblem }
+
+    /// Begins a new life, which gets the state from the leader. Does nothing unless the state is lost.
+    func giveUpLostState() {
+        guard lostState != nil else { return }
+        // The damaged records would take the room that the new ones need.
+        try? LedgerCheckpoint.removeUnusedFolders(in: directory.checkpoints)
+        end.beginNewLife(because: "its state is lost, and the other members are well")
+    }
 
     static func check(_ recovered: RecoveredLog, against checkpoint: LogIndex, _ logger: Logger) throws {
         guard recovered.baseIndex <= checkpoint else {

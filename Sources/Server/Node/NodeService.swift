@@ -120,11 +120,13 @@ public enum NodeService {
         if core.lostState != nil { core.coordinator.sequencer.stop() }
         try await bootClaimDriver.handOver(to: core, cluster: events)
         await administrator.start()
-        await StateWatch(core: core).tick()
+        let stateWatch = StateWatch(core)
+        await stateWatch.tick()
         await core.transfer.scrubber.damageReport.tick()
 
         let backups = try BackupScheduler(core, configurationPath: configurationPath, members: membershipManager)
-        let backend = try makeBackend(core, identity: outcome, membershipManager, administrator, backups, metrics)
+        let backend = try makeBackend(
+            core, identity: outcome, membershipManager, administrator, backups, stateWatch, metrics)
         let tokenKeys = try TokenKeyWatch(
             configuration.tokens, clock: core.coordinator.clock, sealer: sealer, logger: logger)
         tokenKeys.registerMetrics(in: metrics)
@@ -162,7 +164,8 @@ public enum NodeService {
 
     private static func makeBackend(
         _ core: NodeCore, identity: BootClaimDriver.Outcome, _ membershipManager: MembershipManager,
-        _ administrator: ClusterAdministrator, _ backups: BackupScheduler?, _ metrics: PrometheusRegistry
+        _ administrator: ClusterAdministrator, _ backups: BackupScheduler?, _ stateWatch: StateWatch,
+        _ metrics: PrometheusRegistry
     ) throws -> NodeBackend {
         let configuration = core.configuration
         let directory = core.directory
@@ -184,7 +187,7 @@ public enum NodeService {
         let backend = NodeBackend(
             core: core, recorder: audit, identity: identity, administrator: administrator, departure: departure,
             readinessWatch: ReadinessWatch(core, membershipManager: membershipManager), streams: kafka,
-            sending: deliveries, scheduler: backups, space: space, shardWatch: ShardWatch(core),
+            sending: deliveries, scheduler: backups, space: space, stateWatch: stateWatch, shardWatch: ShardWatch(core),
             leaderJobs: LeaderJobs(JobContext(coordinator, rowsPerSecond: configuration.limits.sweepRowsPerSecond)))
         // Before the first request.
         _ = backend.health

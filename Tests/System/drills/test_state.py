@@ -101,19 +101,18 @@ class State(ClusterTest):
         self.assertEqual(self.known_payments("ada", node), 3)
 
     @only_full
-    def test_a_node_whose_state_is_lost_votes_until_it_is_replaced(self):
+    def test_a_node_whose_state_is_lost_votes_until_the_others_are_well_and_then_gets_a_copy(self):
         # The purge removes the log and all checkpoints but one.
         self.nodes.redoubt("users", "erase", "grace")
+        self.nodes.shell("stop_node 2")
         self.damage(3)
         self.wait_for_event("state is lost", 3)
-        self.nodes.shell("stop_node 2")
         eventually("a leader with its vote", lambda: self.nodes.request("GET", "/health/leader")[0] == 200)
         self.pay("ada", 3)
         self.assertEqual([one["kind"] for one in self.nodes.ask("GET", "/cluster", node=3)["problems"]], ["state"])
         self.assertEqual(self.nodes.request("GET", "/users/ada/profile?consistency=local", node=3)[0], 503)
         self.nodes.shell("start_node 2")
         eventually("the second node", lambda: is_ready(self.nodes, 2))
-        self.nodes.script("replace", 3)
         eventually("the new node", lambda: is_ready(self.nodes, 3))
         self.assertEqual(self.known_payments("ada", 3), 4)
 

@@ -22,6 +22,10 @@ package enum ClusterMessage: Codable, Equatable, Sendable {
     /// Sent regularly by each member to the leader: whether the member could take over the leadership, and the addresses
     /// of members, by their ids, that it reaches elsewhere than the membership says.
     case readiness(Bool, version: UInt8?, relocated: [String: String]? = nil, hasBackupTarget: Bool? = nil)
+    /// Sent regularly to the leader by a node whose state is lost. See `StateRecovery`.
+    case stateIsLost
+    /// The leader's answer: the other voters are a majority that is up to date.
+    case mayBeginNewLife
     /// Sent to the leader by a node that got an operator's request.
     case request(id: UInt64, ClusterOperation)
     case response(id: UInt64, ClusterResponse)
@@ -139,6 +143,8 @@ final class ClusterEvents: ClusterDelegate, NodePart {
             backupsEnd.heard(from: node, hasTarget: hasBackupTarget)
             upgrade.heard(from: node, version: version)
             Task { await membershipManager.heard(from: node, isReady: isReady, relocated: relocated ?? [:]) }
+        case .stateIsLost: Task { await membershipManager.heardOfLostState(at: node) }
+        case .mayBeginNewLife: core.giveUpLostState()
         case .request(let id, let request): Task { await administrator.perform(request, id: id, for: node) }
         case .response(let id, let response): administrator.answered(id, response)
         case .conversion(let stage): bootClaimDriver.assumeIsolated { $0.heard(stage, from: node) }

@@ -160,6 +160,7 @@ actor MembershipManager: NodePart {
                 relocated: relocated.isEmpty ? nil : Dictionary(uniqueKeysWithValues: relocated),
                 hasBackupTarget: configuration.backup != nil)
             replica.send(message.frame(), to: leader)
+            if core.lostState != nil { replica.send(ClusterMessage.stateIsLost.frame(), to: leader) }
         }
     }
 
@@ -178,6 +179,15 @@ actor MembershipManager: NodePart {
         }
         addresses.found(found, by: node, now: .now)
         for (member, address) in found { await replica.suggest(address, for: member) }
+    }
+
+    /// At the leader: lets the node give up its log and its vote, unless the cluster may need them.
+    func heardOfLostState(at lost: NodeID) {
+        let overview = overview
+        guard leads, overview.isMembershipCommitted, !overview.membership.isJoint else { return }
+        let well = readyFollowers.count { $0 != lost && $0 != node } + 1
+        guard 2 * well > overview.membership.voters.count else { return }
+        replica.send(ClusterMessage.mayBeginNewLife.frame(), to: lost)
     }
 
     /// Puts the addresses of members that have moved into the membership.

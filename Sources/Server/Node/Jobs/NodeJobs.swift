@@ -25,7 +25,7 @@ struct NodeJobs: NodePart {
         let jobs: [(any Service)?] = [
             Job(loops: [{ await checkEverySecond() }, { await backend.readinessWatch.run() }]),
             Job(loops: [{ await scrubber.run() }, { await core.transfer.pace.run() }]),
-            Job(loops: [{ await StateWatch(core: core).keepScrubbing() }]),
+            Job(loops: [{ await backend.stateWatch.keepScrubbing() }]),
             learning,
             Job(loops: [{ await upkeep.run() }]),
             tokenKeys,
@@ -35,6 +35,7 @@ struct NodeJobs: NodePart {
                 { await backend.leaderJobs.run() },
                 { await purger.keepPurging() },
                 { await purger.keepReporting() },
+                { await RetentionCompaction(core: core).run() },
             ]),
             Job(loops: [
                 { await backend.shardWatch.keepVoting() }, { await backend.shardWatch.keepCountingPartitions() },
@@ -51,7 +52,7 @@ struct NodeJobs: NodePart {
         while await sleepUntilNext(.seconds(1)) {
             await clockWatch.tick()
             await scrubber.damageReport.tick()
-            await StateWatch(core: core).tick()
+            await backend.stateWatch.tick()
             await backupsEnd.tick()
         }
     }

@@ -1,3 +1,4 @@
+import API
 import Basics
 import Coordinator
 import Detection
@@ -6,22 +7,69 @@ import LedgerStore
 import Logging
 import Metrics
 import Replica
+import Synchronization
 
-/// Watches the state's store: whether it takes writes, how large it is, and whether its files are sound.
-struct StateWatch: NodePart {
+/// Watches the state's store: whether it takes writes, whether its disk has room, and whether its files are sound.
+final class StateWatch: NodePart {
     /// Small shards are read together, up to this size.
     private static let bytesOfStep = 1 << 20
+    private static let waitMetric = "redoubt_state_wait_seconds_total"
 
     let core: NodeCore
+    /// As it was at the last tick.
+    private let status = Mutex(StoreStatus())
+
+    init(_ core: NodeCore) { self.core = core }
 
     /// To be called once a second. A node that can't write stops folding when its cache is full, so it must not lead.
     func tick() async {
+        let store = coordinator.sequencer.recordStore
+        let latest = (try? await onOwnThread("state watch") { store?.status() }) ?? StoreStatus()
+        report(latest, after: status.withLock { exchange(&$0, with: latest) })
         // A checkpoint notices a file that has vanished, which an open store goes on reading.
-        if let error = coordinator.checkpoints.failure?.error, case FileError.damaged = error {
-            coordinator.options.storage?.onFailure(error)
+        for error in [coordinator.checkpoints.failure?.error, latest.failure] {
+            if let error, case FileError.damaged = error { coordinator.options.storage?.onFailure(error) }
         }
         await replica.setMayLead(core.stateProblem == nil, because: .state)
     }
+
+    /// The node still works meanwhile.
+    var problems: [ClusterStatus.Problem] {
+        let status = status.withLock { $0 }
+        let detail: String
+        if status.missingBytes > 0 {
+            let mebibytes = (status.missingBytes + (1 << 20) - 1) >> 20
+            detail =
+                "the data directory's disk needs \(mebibytes) MiB more free space for the state's files. "
+                + "Without it erasures will wait, and later payments too"
+        } else if let failure = status.failure {
+            detail = "the state's files can't be merged: \(failure)"
+        } else {
+            return []
+        }
+        return [ClusterStatus.Problem(kind: "state_room", detail: detail, takesOutOfService: false)]
+    }
+
+    private func report(_ latest: StoreStatus, after before: StoreStatus) {
+        if let failure = latest.failure, before.failure == nil {
+            logger.warning("the state's files can't be merged", metadata: ["error": "\(failure)"])
+        }
+        if latest.missingBytes > 0, before.missingBytes == 0 {
+            logger.warning("the state's disk is short of room", metadata: ["needed": "\(latest.missingBytes)"])
+        }
+        Gauge(label: "redoubt_state_disk_bytes").record(latest.diskBytes)
+        Gauge(label: "redoubt_state_missing_bytes").record(latest.missingBytes)
+        // A snapshot or the upgrade brings another store, whose times begin at zero.
+        countWait(for: "disk", max(latest.diskWait - before.diskWait, .zero))
+        countWait(for: "merge", max(latest.mergeWait - before.mergeWait, .zero))
+        countWait(for: "write", coordinator.sequencer.removeWriteWait())
+    }
+
+    private func countWait(for cause: String, _ time: Duration) {
+        FloatingPointCounter(label: Self.waitMetric, dimensions: [("for", cause)]).increment(by: time / .seconds(1))
+    }
+
+    // MARK: Scrubbing
 
     /// Reads all records again and again. That finds damage in those that no payment reads, while other nodes have them.
     func keepScrubbing() async {
@@ -40,7 +88,6 @@ struct StateWatch: NodePart {
         }
         return try await onOwnThread("scrub state") {
             Gauge(label: "redoubt_state_records").record(stored.summaries.reduce(0) { $0 + $1.count })
-            Gauge(label: "redoubt_state_disk_bytes").record(stored.store?.diskBytes ?? 0)
             Gauge(label: "redoubt_state_cached_bytes").record(cachedBytes)
             var bytes: Int64 = 0
             var next = first

@@ -11,8 +11,9 @@ import Raft
 ///
 /// A node can neither judge nor fold without a record, so it restarts as soon as it reads damage. Checkpoints share files
 /// with the store, and may have the same damage. That start therefore reads each checkpoint's records whole before it
-/// uses one. If the log reaches back to none that is sound, the state is lost. The node then only votes and replicates until
-/// it is replaced: its log is whole, and the others may need it for their majority.
+/// uses one. If the log reaches back to none that is sound, the state is lost. The node then only votes and replicates: its
+/// log is whole, and the others may need it for their majority. Once the leader says that they don't, it begins a new life, and
+/// gets the state with a snapshot.
 struct StateRecovery {
     private static let isEnding = DispatchSemaphore(value: 1)
 
@@ -85,7 +86,8 @@ struct StateRecovery {
         let heads = try FileSystem.names(in: directory.checkpoints).filter { $0.hasSuffix(".damaged") }.sorted()
             .compactMap { try? LedgerCheckpoint.load(path: "\(directory.checkpoints)/\($0)", clusterID: clusterID) }
         guard let head = heads.last, directory.knownMembers.voters.count > 1 else { return nil }
-        let problem = "this node's state is lost, and it only votes: replace it while the others are well. \(damage)"
+        let problem =
+            "this node's state is lost. It only votes until the others are well, and then gets a copy. \(damage)"
         end.logger.critical("the state can't be rebuilt", metadata: ["reason": "\(problem)"])
         history.record(.content, term: .zero, index: nil, problem)
         return LostState(problem: problem, index: head.index, membership: head.membership)
