@@ -26,8 +26,8 @@ final class TableView: KeyValueView {
     func read(_ keys: ArraySlice<StoreKey>, found: (Int, UnsafeRawBufferPointer) throws -> Void) throws {
         let start = monotonicNanoseconds()
         let isCold = keys.count > 1 && disk.isCold.load(ordering: .relaxed)
-        var lookUp = LookUp(in: tables.withLock { $0 }, isCold: isCold)
-        try lookUp.read(keys, found: found)
+        var search = KeySearch(in: tables.withLock { $0 }, isCold: isCold)
+        try search.read(keys, found: found)
 
         let nanoseconds = monotonicNanoseconds() - start
         let pages = nanoseconds > Self.diskNanoseconds ? thread_pages_read() : 0

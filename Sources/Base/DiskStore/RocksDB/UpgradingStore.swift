@@ -139,7 +139,7 @@ final class UpgradingStore: KeyValueStore {
                     return false
                 }
                 try put(key, value)
-                byteCount += TableFormat.recordHeadBytes + value.count
+                byteCount += TableLayout.recordHeadBytes + value.count
                 return true
             }
         }

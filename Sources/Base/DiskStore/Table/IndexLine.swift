@@ -7,8 +7,8 @@ struct KeyHash {
     fileprivate let bits: UInt64
 
     init(_ key: StoreKey, seed: UInt64) {
-        let front = TableFormat.mixed(seed ^ key.high) &+ UInt64(key.prefix) &* 0x9E37_79B9_7F4A_7C15
-        bits = TableFormat.mixed(front ^ key.low)
+        let front = TableLayout.mixed(seed ^ key.high) &+ UInt64(key.prefix) &* 0x9E37_79B9_7F4A_7C15
+        bits = TableLayout.mixed(front ^ key.low)
     }
 
     func filterLine(of count: Int) -> Int { Int(((bits >> 32) &* UInt64(count)) >> 32) }
@@ -40,7 +40,7 @@ struct IndexLine {
     /// Shows the word and the bit of each of the key's six probes.
     @inline(__always)
     private static func forEachProbe(of hash: KeyHash, _ body: (_ word: Int, _ bit: UInt32) -> Void) {
-        var bits = TableFormat.mixed(hash.bits)
+        var bits = TableLayout.mixed(hash.bits)
         for _ in 0..<6 {
             let position = ((bits & 0x3FF) &* UInt64(32 * wordCount)) >> 10
             body(Int(position >> 5), 1 &<< UInt32(position & 31))
@@ -90,8 +90,8 @@ struct IndexLine {
 
     private func expectedChecksum(at offset: Int, seed: UInt64) -> UInt32 {
         withUnsafeBytes(of: words) {
-            TableFormat.checksum(
-                of: UnsafeRawBufferPointer(rebasing: $0.dropLast(TableFormat.checksumBytes)), at: offset, seed: seed)
+            TableLayout.checksum(
+                of: UnsafeRawBufferPointer(rebasing: $0.dropLast(TableLayout.checksumBytes)), at: offset, seed: seed)
         }
     }
 }

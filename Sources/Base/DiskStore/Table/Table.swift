@@ -3,7 +3,7 @@ import Dispatch
 import Glibc
 import Synchronization
 
-/// An open table in a store's working folder; `TableFormat` describes its bytes. The file ends with this object.
+/// An open table in a store's working folder; `TableLayout` describes its bytes. The file ends with this object.
 final class Table: Sendable {
     let name: TableName
     let seed: UInt64
@@ -48,7 +48,7 @@ final class Table: Sendable {
         defer { bytes.deallocate() }
         file.request(at: start, count: bytes.count)
         try file.copy(from: start, to: bytes)
-        guard TableFormat.checksum(of: UnsafeRawBufferPointer(bytes), at: start, seed: seed) == trailer[1] else {
+        guard TableLayout.checksum(of: UnsafeRawBufferPointer(bytes), at: start, seed: seed) == trailer[1] else {
             throw file.damage(at: start, "does not fit its checksum")
         }
         do {
@@ -93,7 +93,7 @@ final class Table: Sendable {
     private func read(
         _ key: StoreKey, at offset: Int, end: Int, found: (UnsafeRawBufferPointer) throws -> Void
     ) throws -> Bool {
-        let byteCount = try withUnsafeTemporaryAllocation(byteCount: TableFormat.recordHeadBytes, alignment: 1) {
+        let byteCount = try withUnsafeTemporaryAllocation(byteCount: TableLayout.recordHeadBytes, alignment: 1) {
             try file.copy(from: offset, to: $0)
             return TableRecord(bytes: UnsafeRawBufferPointer($0)).byteCount
         }

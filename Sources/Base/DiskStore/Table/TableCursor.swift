@@ -37,7 +37,7 @@ final class TableCursor {
             try readBlock()
         }
         let rest = UnsafeRawBufferPointer(rebasing: buffer[(offset - block.lowerBound)..<block.count])
-        guard rest.count >= TableFormat.recordHeadBytes, TableRecord(bytes: rest).byteCount <= rest.count else {
+        guard rest.count >= TableLayout.recordHeadBytes, TableRecord(bytes: rest).byteCount <= rest.count else {
             throw table.file.damage(at: offset, "is too long")
         }
         let next = TableRecord(bytes: UnsafeRawBufferPointer(rebasing: rest[..<TableRecord(bytes: rest).byteCount]))

@@ -39,7 +39,7 @@ struct TableWriter: ~Copyable {
         section = start
         if block == nil { block = (key, offset) }
         entries.append((KeyHash(key, seed: seed), offset - start.offset))
-        let room = try output.room(for: TableFormat.recordHeadBytes + value.count)
+        let room = try output.room(for: TableLayout.recordHeadBytes + value.count)
         TableRecord.write(key, value, into: room, at: offset, seed: seed)
     }
 
@@ -48,7 +48,7 @@ struct TableWriter: ~Copyable {
         try endSection()
         var writer = ByteWriter()
         directory.encode(into: &writer)
-        let checksum = writer.bytes.withUnsafeBytes { TableFormat.checksum(of: $0, at: output.offset, seed: seed) }
+        let checksum = writer.bytes.withUnsafeBytes { TableLayout.checksum(of: $0, at: output.offset, seed: seed) }
         writer.put(UInt32(writer.count), checksum)
         try output.room(for: writer.count).copyBytes(from: writer.bytes)
         try output.flush()

@@ -13,7 +13,7 @@ import CXXHash
 ///
 /// Each checksum covers so little that every read verifies it. It also depends on the table's seed and on its place in
 /// the file, so bytes that a disk has put in the wrong place are damage too.
-enum TableFormat {
+enum TableLayout {
     static let checksumBytes = 4
     static let recordHeadBytes = 26
 
@@ -43,7 +43,7 @@ struct TableRecord {
     let bytes: UnsafeRawBufferPointer
 
     /// The size that the head gives, which may not be checked yet.
-    var byteCount: Int { TableFormat.recordHeadBytes + Int(bytes.loadUnaligned(fromByteOffset: 4, as: UInt32.self)) }
+    var byteCount: Int { TableLayout.recordHeadBytes + Int(bytes.loadUnaligned(fromByteOffset: 4, as: UInt32.self)) }
 
     var key: StoreKey {
         StoreKey(
@@ -52,15 +52,15 @@ struct TableRecord {
             low: bytes.loadUnaligned(fromByteOffset: 18, as: UInt64.self))
     }
 
-    var value: UnsafeRawBufferPointer { UnsafeRawBufferPointer(rebasing: bytes[TableFormat.recordHeadBytes...]) }
+    var value: UnsafeRawBufferPointer { UnsafeRawBufferPointer(rebasing: bytes[TableLayout.recordHeadBytes...]) }
 
     func isSound(at offset: Int, seed: UInt64) -> Bool {
         bytes.loadUnaligned(as: UInt32.self) == checksum(at: offset, seed: seed)
     }
 
     private func checksum(at offset: Int, seed: UInt64) -> UInt32 {
-        let covered = UnsafeRawBufferPointer(rebasing: bytes[TableFormat.checksumBytes...])
-        return TableFormat.checksum(of: covered, at: offset, seed: seed)
+        let covered = UnsafeRawBufferPointer(rebasing: bytes[TableLayout.checksumBytes...])
+        return TableLayout.checksum(of: covered, at: offset, seed: seed)
     }
 
     /// - Parameter room: exactly as large as the record.
@@ -72,7 +72,7 @@ struct TableRecord {
         room.storeBytes(of: key.prefix, toByteOffset: 8, as: UInt16.self)
         room.storeBytes(of: key.high, toByteOffset: 10, as: UInt64.self)
         room.storeBytes(of: key.low, toByteOffset: 18, as: UInt64.self)
-        UnsafeMutableRawBufferPointer(rebasing: room[TableFormat.recordHeadBytes...]).copyMemory(from: value)
+        UnsafeMutableRawBufferPointer(rebasing: room[TableLayout.recordHeadBytes...]).copyMemory(from: value)
         let checksum = TableRecord(bytes: UnsafeRawBufferPointer(room)).checksum(at: offset, seed: seed)
         room.storeBytes(of: checksum, as: UInt32.self)
     }

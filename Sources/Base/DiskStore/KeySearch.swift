@@ -5,12 +5,12 @@ import Basics
 /// A key is three reads away: a line of a table's filter, a bucket of its hash table, and the record. Each is at a random
 /// place, so each waits for memory or for the disk. A look-up therefore takes one step for a whole group of keys, and
 /// requests what their next step will read. Then the keys wait together instead of one after the other.
-struct LookUp {
+struct KeySearch {
     /// The search for one key, which goes from the newest table of its partition to the oldest.
     private struct Search {
         let index: Int
         let key: StoreKey
-        /// The table that is asked, as an index into `LookUp.tables`.
+        /// The table that is asked, as an index into `KeySearch.tables`.
         let table: Int
         let section: TableDirectory.Section
         let hash: KeyHash
