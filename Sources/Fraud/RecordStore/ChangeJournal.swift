@@ -56,7 +56,7 @@ struct ChangeJournal: Sendable {
     /// Rewrites the stored pages that name these references, with their markers instead.
     func replace(_ erased: Set<RecordKey>, inShard shard: Int, _ stored: StoredRecords, _ put: KeyValueStore.Put) throws
     {
-        let pages = Self.key(ofPage: first, inShard: shard)...Self.key(ofPage: .max, inShard: shard)
+        let pages = Self.key(ofPage: first, inShard: shard)...Self.key(ofPage: numbers.upperBound - 1, inShard: shard)
         try stored.scan(pages) { page, bytes in
             var reader = ByteReader(bytes)
             var isChanged = false

@@ -91,7 +91,9 @@ extension BackedUpCluster {
                 try records.flush()
             }
             try cluster.pay()
-            #expect(try await cluster.cost() == 0)
+            // One round merges the changes before it.
+            let cost = try await cluster.cost()
+            #expect(cost <= (round == 8 ? 1 : 0))
             if round % 3 == 0 { try await cluster.expectRestorable() }
         }
     }

@@ -58,12 +58,11 @@ class State(ClusterTest):
         eventually("the metric", lambda: self.nodes.metric("redoubt_state_records") > 4_000)
 
     def keys_of(self, payments):
-        """The customer's hash in both orders of bytes, and the references'. A file may leave out a key's beginning."""
+        """The hashes of the customer and of the references, as the store writes them."""
         ids = ", ".join(f"'{payment}'" for payment in payments)
         user = int(self.nodes.query(f"SELECT min(user_key) FROM transactions WHERE txn(id) IN ({ids})")) % 2**64
         references = self.nodes.query(f"SELECT key FROM payment_references WHERE txn(transaction_id) IN ({ids})")
-        ends = [bytes.fromhex(key[-12:]) for key in references.decode().split()]
-        return {user.to_bytes(8)[2:], user.to_bytes(8, "little"), *ends, *(end[::-1] for end in ends)}
+        return {user.to_bytes(8, "little"), *(bytes.fromhex(key[-16:])[::-1] for key in references.decode().split())}
 
     def found(self, keys):
         folders = ("data/state", "data/checkpoints/*")
@@ -77,7 +76,7 @@ class State(ClusterTest):
         self.assertEqual(self.found({b"grace", b"bakery", b"order-", b"203.0.113"}), set())
         self.assertTrue(self.nodes.redoubt("users", "erase", "ada")["complete"])
         self.assertEqual(self.found(erased), set())
-        self.assertGreaterEqual(len(self.found(kept)), 3)
+        self.assertEqual(self.found(kept), kept)
 
     def damage(self, node):
         """Checkpoints share their files with the store."""
