@@ -50,9 +50,9 @@ import Testing
         // The wrong import sends this one to review.
         try await pay(0..<1, in: shop)
         try await shop.undo("wrong")
-        #expect(try await shop.coordinator.control().budgets.active.volume.total(.approved) == 0)
-        try await pay(1..<2, in: shop)
-        #expect(try await shop.coordinator.control().budgets.active.volume.total(.approved) == 1)
+        let volume = try await shop.coordinator.control().budgets.active.volume
+        #expect(volume.payments == 1)
+        #expect(volume.total(.chosen) == 1)
     }
 
     @Test func `leaves nothing in a new cluster, and the corrected file goes in whole`() async throws {
