@@ -57,7 +57,7 @@ public struct ByteReader {
     /// The next byte, without consuming it; nil at the end.
     public func peek() -> UInt8? { isAtEnd ? nil : bytes[offset] }
 
-    @inlinable
+    @inlinable @inline(__always)
     public mutating func read<Number: FixedWidthInteger>(_ type: Number.Type = Number.self) throws(MalformedBytes)
         -> Number
     {
@@ -69,11 +69,13 @@ public struct ByteReader {
     @inlinable
     public mutating func next<Value: ByteCodable>() throws(MalformedBytes) -> Value { try Value(from: &self) }
 
+    @inlinable
     public mutating func readFloat() throws(MalformedBytes) -> Float { Float(bitPattern: try read(UInt32.self)) }
+    @inlinable
     public mutating func readDouble() throws(MalformedBytes) -> Double { Double(bitPattern: try read(UInt64.self)) }
 
     /// The next `count` bytes, as a view into the same memory.
-    @inlinable
+    @inlinable @inline(__always)
     public mutating func take(_ count: Int) throws(MalformedBytes) -> UnsafeRawBufferPointer {
         guard count >= 0, count <= remaining else { throw shortage(of: count) }
         defer { position += count }

@@ -1,4 +1,4 @@
-package import Basics
+public import Basics
 
 extension ByteReader {
     package mutating func readCount(atMost limit: Int) throws(MalformedBytes) -> Int {
@@ -32,6 +32,7 @@ extension ByteReader {
     }
 
     /// A finite number within ±10^18. No sum in a profile reaches that.
+    @inlinable
     package mutating func readNumber(notBelow least: Double = -1e18) throws(MalformedBytes) -> Double {
         let number = try readDouble()
         guard number >= least, number <= 1e18 else {
@@ -40,6 +41,7 @@ extension ByteReader {
         return number
     }
 
+    @inlinable
     package mutating func readAmount() throws(MalformedBytes) -> Float {
         let number = try readFloat()
         // A sum of amounts has no bound of its own.

@@ -33,33 +33,6 @@ public struct Profiles: Sendable {
         records.read(RecordKey(.merchant, key)) { $0.merchant.map { MerchantProfile($0.value) } }
     }
 
-    /// So many payments are best prepared together.
-    public static let preparedTogether = 64
-
-    /// Plans the events, and fetches their records together. The counters' definitions must stay until they are counted.
-    public mutating func prepare(_ events: some Sequence<PaymentEvent>) -> [PlannedEvent] {
-        let planned = events.map { counters.plan($0) }
-        var keys: [RecordKey] = []
-        keys.reserveCapacity(12 * planned.count)
-        for position in planned.indices { addKeys(of: planned[position], to: &keys) }
-        records.prefetch(keys)
-        return planned
-    }
-
-    public mutating func prepare(_ event: PaymentEvent) -> PlannedEvent {
-        records.hasStorage ? prepare([event])[0] : counters.plan(event)
-    }
-
-    private func addKeys(of planned: borrowing PlannedEvent, to keys: inout [RecordKey]) {
-        let event = planned.event
-        keys.append(RecordKey(.user, event.userKey))
-        keys.append(RecordKey(.merchant, event.merchantKey))
-        Origins.forEach(of: event) { keys.append(RecordKey($0.kind, $1)) }
-        if event.counterpartyKey != 0 { keys.append(RecordKey(.user, event.counterpartyKey)) }
-        if event.hasDetails { keys += SharedDetail.allCases.lazy.compactMap(event.key(of:)) }
-        counters.addKeys(of: planned.terms, to: &keys)
-    }
-
     /// What the profiles know about a payment before it is folded.
     public func observe(_ event: PaymentEvent) -> Observation {
         observe(event, user: self[user: event.userKey], merchant: self[merchant: event.merchantKey])

@@ -39,6 +39,8 @@ struct LedgerShape {
         // An entry must fit into a segment of the simulated log.
         limits.recordsPerEntry = random.pick([3, 24, 24])
         forwarding.recordsPerBatch = random.pick([3, 24, 24])
+        limits.recordsWorthPreparing = 2
+        limits.recordsPrepared = 24
         limits.recordsUnapplied = random.pick([memories.transactionIDs / 4, 1_000])
         limits.proposalsWaiting = random.pick([6, 4_096, 4_096])
         limits.gatherMilliseconds = random.pick([2, 2, 40])

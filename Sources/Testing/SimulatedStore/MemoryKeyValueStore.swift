@@ -49,10 +49,13 @@ package final class MemoryKeyValueStore: KeyValueStore {
         /// By the first byte of the keys, so that a write copies little and a scan sorts little.
         fileprivate let parts: [UInt16: [StoreKey: [UInt8]]]
 
+        package let keysRead = Mutex(0)
+
         package init() { parts = [:] }
         fileprivate init(parts: [UInt16: [StoreKey: [UInt8]]]) { self.parts = parts }
 
         package func read(_ keys: ArraySlice<StoreKey>, found: (Int, UnsafeRawBufferPointer) throws -> Void) throws {
+            keysRead.withLock { $0 += keys.count }
             for (index, key) in zip(keys.indices, keys).reversed() {
                 try parts[key.prefix >> 8]?[key]?.withUnsafeBytes { try found(index, $0) }
             }

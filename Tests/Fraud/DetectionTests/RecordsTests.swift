@@ -127,6 +127,16 @@ private struct MirroredRecords {
         #expect(records.summaries.map(\.count).reduce(0, +) == 1_000)
     }
 
+    @Test func `have room again after a write, also if all changes were undone`() throws {
+        var records = Records(in: RecordStorage(cacheSize: CacheSize(bytes: 1)) { _ in MemoryKeyValueStore() })
+        let before = records.makeSavepoint()
+        records[bytes: RecordKey(.id, 1)] = [1]
+        records.rollBack(to: before)
+        records.releaseSavepoints()
+        try records.flush()
+        #expect(!records.isFull)
+    }
+
     @Test func `name only what has changed, and no erased key`() throws {
         let erased = RecordKey(.key, 1, 0x1122_3344_5566_7788)
         let other = RecordKey(.key, 1, 2)

@@ -26,6 +26,8 @@ struct CounterPlan: Sendable {
     /// The terms of the counters that read the label, and of those that read the outcome.
     private(set) var labelTerms: [Int] = []
     private(set) var outcomeTerms: [Int] = []
+    /// The keys that have no profile, and so are not fetched with the profiles.
+    private var otherKeys: [Step] = []
 
     init(_ definitions: [CounterDefinition]) {
         for definition in definitions {
@@ -48,6 +50,7 @@ struct CounterPlan: Sendable {
         decisionTerms = terms.indices.filter { !independent.contains($0) }
         labelTerms = termIndexes { $0.reads.contains(.label) }
         outcomeTerms = termIndexes { $0.reads.contains(.outcome) }
+        otherKeys = distinctKeys { $0.ownerKind == .value }
     }
 
     /// The indexes of the terms of the steps that pass the test.
@@ -66,6 +69,26 @@ struct CounterPlan: Sendable {
     func distinctKeys(where isIncluded: (Step) -> Bool) -> [Step] {
         var seen = Set<[Int?]>()
         return steps.filter { isIncluded($0) && seen.insert([$0.firstKey, $0.secondKey]).inserted }
+    }
+
+    func planned(_ event: PaymentEvent) -> PlannedEvent {
+        PlannedEvent(event: event, terms: steps.isEmpty ? .none : evaluate(RuleContext(event)))
+    }
+
+    /// Whether an event has the same `EventTerms` in both.
+    func hasSameTerms(as other: CounterPlan) -> Bool { terms.elementsEqual(other.terms, by: ===) }
+
+    /// The records that the events read or change: those of their profiles, and those of their counters.
+    func keys(of events: [PlannedEvent]) -> [RecordKey] {
+        var keys: [RecordKey] = []
+        keys.reserveCapacity(12 * events.count)
+        for position in events.indices {
+            Profiles.addKeys(of: events[position].event, to: &keys)
+            for step in otherKeys {
+                if let key = events[position].terms.key(step) { keys.append(RecordKey(.value, key.owner)) }
+            }
+        }
+        return keys
     }
 
     func evaluate(_ context: borrowing RuleContext) -> EventTerms {

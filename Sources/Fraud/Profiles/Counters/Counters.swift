@@ -40,8 +40,6 @@ public struct Counters: Sendable {
     /// The numbers of the next new counters, the last one first: see `planNumbers`.
     private var plannedNumbers: [UInt32] = []
     private(set) var plan = CounterPlan([])
-    /// The keys that have no profile, and so are not fetched with the profiles.
-    private var otherKeys: [CounterPlan.Step] = []
     /// The keys of the counters that read the decision. Nil if a key itself may depend on it.
     private(set) var decisionKeys: [CounterPlan.Step]?
 
@@ -89,28 +87,18 @@ public struct Counters: Sendable {
         self.definitions = definitions
         self.entries = entries
         plan = CounterPlan(definitions)
-        otherKeys = plan.distinctKeys { $0.ownerKind == .value }
         let deciding = definitions.filter { $0.reads.contains(.decision) }
         readDecisions = !deciding.isEmpty
         let hasComputedKey = deciding.contains { $0.parts.keys.contains(where: \.isComputed) }
         decisionKeys = hasComputedKey ? nil : plan.distinctKeys { $0.reads.contains(.decision) }
     }
 
-    public func plan(_ event: PaymentEvent) -> PlannedEvent {
-        PlannedEvent(event: event, terms: entries.isEmpty ? .none : plan.evaluate(RuleContext(event)))
-    }
+    public func plan(_ event: PaymentEvent) -> PlannedEvent { plan.planned(event) }
 
     private func terms(of planned: borrowing PlannedEvent, after ruling: Ruling) -> EventTerms {
         guard !plan.decisionTerms.isEmpty else { return planned.terms }
         return plan.evaluate(
             plan.decisionTerms, RuleContext(PaymentFacts(planned.event, ruling)), others: planned.terms)
-    }
-
-    /// Adds the records that an event needs beside those of its profiles.
-    func addKeys(of terms: EventTerms, to keys: inout [RecordKey]) {
-        for step in otherKeys {
-            if let key = terms.key(step) { keys.append(RecordKey(.value, key.owner)) }
-        }
     }
 
     /// What a counter with a single key holds for the window that ends at this time.

@@ -72,7 +72,7 @@ package struct Arena {
 /// clear new ones.
 private final class Chunk {
     static let hugeBytes = 2 << 20
-    private static let maximumSpare = 48
+    private static let maximumSpare = 128
     /// The addresses of unused huge pages.
     private static let spare = Mutex<[UInt]>([])
 

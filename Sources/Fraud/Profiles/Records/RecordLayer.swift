@@ -89,7 +89,8 @@ final class RecordLayer: @unchecked Sendable {
         return size
     }
 
-    var isEmpty: Bool { arena.byteCount == 0 }
+    /// An undo leaves the indexes their memory, and only a new layer frees that.
+    var isEmpty: Bool { size.bytes == 0 }
 
     /// The records are valid while the layer exists.
     @inline(__always)
@@ -104,6 +105,15 @@ final class RecordLayer: @unchecked Sendable {
     func add(_ record: CachedRecord) -> Arena.Box<CachedRecord> {
         counts.counts[Int(record.key.kind.rawValue)] += 1
         return put(record, replacing: nil)
+    }
+
+    /// Fills records that were just added with what the store has.
+    func read(_ records: [Arena.Box<CachedRecord>], from stored: StoredRecords) {
+        stored.read(records.map { $0.value.key }) { index, bytes in
+            let cached = records[index]
+            cached.value.record = try StateRecord(decoding: bytes, in: &arena)
+            cached.value.stored = RecordChecksum(cached.value.key, bytes)
+        }
     }
 
     /// The record, or a copy that has taken its place, which may change in place until the next savepoint or fork.

@@ -61,43 +61,48 @@ public struct Records: Sendable {
     ///
     /// A record in memory is three steps away: slot, entry, parts. Each step is taken for all keys before the next, so
     /// that they wait for the processor's cache together.
-    public mutating func prefetch(_ keys: [RecordKey]) {
+    ///
+    /// - Parameter fetched: spares the reads of its keys, unless the store has changed since.
+    public mutating func prefetch(_ keys: [RecordKey], from fetched: FetchedRecords? = nil) {
         ownYoungLayer()
+        let ahead = fetched?.layer(of: stored)
         for key in keys {
             young.index(of: key.shard).prefetchSlot(of: key)
             sealed?.index(of: key.shard).prefetchSlot(of: key)
+            ahead?.index(of: key.shard).prefetchSlot(of: key)
         }
-        for key in keys { young.index(of: key.shard).prefetchRecord(of: key) }
+        for key in keys {
+            young.index(of: key.shard).prefetchRecord(of: key)
+            ahead?.index(of: key.shard).prefetchRecord(of: key)
+        }
+        if let ahead {
+            for key in keys { ahead[key]?.value.record.prefetch() }
+        }
         var unread: [Arena.Box<CachedRecord>] = []
         for key in keys {
             if let cached = young[key] {
                 cached.value.record.prefetch()
             } else if hasStorage {
-                _ = addToYoung(key, unread: &unread)
+                _ = addToYoung(key, ahead: ahead, unread: &unread)
             }
         }
-        readFromStore(unread)
+        young.read(unread, from: stored)
+        withExtendedLifetime(ahead) {}
     }
 
-    /// Adds the key with what the sealed layer has. If the store may have it instead, the record is left empty and is added
-    /// to `unread`.
-    private func addToYoung(_ key: RecordKey, unread: inout [Arena.Box<CachedRecord>]) -> Arena.Box<CachedRecord> {
+    /// Adds the key with what the sealed layer or the fetched one has. If only the store may have it, the record is left
+    /// empty and is added to `unread`.
+    private func addToYoung(
+        _ key: RecordKey, ahead: RecordLayer?, unread: inout [Arena.Box<CachedRecord>]
+    ) -> Arena.Box<CachedRecord> {
         let added = young.add(CachedRecord(key: key))
-        if let earlier = sealed?[key] {
+        if let earlier = sealed?[key] ?? ahead?[key] {
             added.value.record = StateRecord(copying: earlier.value.record, in: &young.arena)
             added.value.stored = earlier.value.isChanged ? nil : earlier.value.stored
         } else if stored.mayHave(key) {
             unread.append(added)
         }
         return added
-    }
-
-    private func readFromStore(_ records: [Arena.Box<CachedRecord>]) {
-        stored.read(records.map { $0.value.key }) { index, bytes in
-            let cached = records[index]
-            cached.value.record = try StateRecord(decoding: bytes, in: &young.arena)
-            cached.value.stored = RecordChecksum(cached.value.key, bytes)
-        }
     }
 
     /// One shard as it is now. It keeps the layers in memory until it is first read.
@@ -129,8 +134,8 @@ public struct Records: Sendable {
     @inline(never)
     private func fetch(_ key: RecordKey) -> Arena.Box<CachedRecord> {
         var unread: [Arena.Box<CachedRecord>] = []
-        let added = addToYoung(key, unread: &unread)
-        if !unread.isEmpty { readFromStore(unread) }
+        let added = addToYoung(key, ahead: nil, unread: &unread)
+        if !unread.isEmpty { young.read(unread, from: stored) }
         return added
     }
 

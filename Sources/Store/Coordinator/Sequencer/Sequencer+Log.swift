@@ -94,10 +94,15 @@ extension Sequencer {
 
     func saveIfDue(isUrgent: Bool = false) {
         if saver.advance(&state, isUrgent: isUrgent) { saver.write(committedFold) }
-        let replaced = publishedStore.withLock { exchange(&$0, with: state.records.stored.store) }
+        publishRecords()
+        noteWriteWait(isWaiting: state.records.isFull)
+    }
+
+    private func publishRecords() {
+        let preparer = state.preparer(sealer: sealer, judge: judge)
+        let replaced = preparation.preparer.withLock { exchange(&$0, with: preparer) }
         // A store that ends takes its time, for which no reader of the lock should wait.
         withExtendedLifetime(replaced) {}
-        noteWriteWait(isWaiting: state.records.isFull)
     }
 
     private func noteWriteWait(isWaiting: Bool) {
@@ -133,7 +138,7 @@ extension Sequencer {
         foldedTerm = fold.term
         membership = fold.membership
         committed = max(committed, folded)
-        publishedStore.withLock { $0 = state.records.stored.store }
+        publishRecords()
         lag.forget(through: folded)
         saver.restart(after: folded)
         logger.info("fold replaced by a snapshot's", metadata: ["index": "\(folded)", "term": "\(foldedTerm)"])

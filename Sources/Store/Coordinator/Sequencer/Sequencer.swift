@@ -1,5 +1,6 @@
 package import Basics
 import DequeModule
+import Detection
 package import Ledger
 package import Logging
 package import Raft
@@ -13,8 +14,8 @@ import Synchronization
 /// scored with the profiles as they will be, and passed to consensus. The commit of its entry then only confirms it.
 /// When the leadership is lost, uncommitted changes are undone in reverse order.
 ///
-/// `ProposalQueue` chooses the proposals of the next entry, `LookUps` fetches the stored payments that they name, and
-/// `StateSaver` has the state written to disk.
+/// `Preparation` works ahead on batches, `ProposalQueue` chooses the proposals of the next entry, `LookUps` fetches the
+/// stored payments that they name, and `StateSaver` has the state written to disk.
 package final class Sequencer: @unchecked Sendable {
     package struct Limits: Sendable {
         package init() {}
@@ -37,6 +38,9 @@ package final class Sequencer: @unchecked Sendable {
         package var recentBytes = 64 << 20
         /// After a fold, a follower lets further commits gather for so long, unless somebody waits for them.
         package var foldMilliseconds = 10
+        /// `Preparation` takes groups from this size on. Beyond the second number, payments wait unprepared.
+        package var recordsWorthPreparing = BodyHandover.leastPayments
+        package var recordsPrepared = 16_384
         package var recordsPerEntry = 8192
         package var bytesPerEntry = 6 << 20
         /// The encoded entry, with all that the leader has added.
@@ -130,6 +134,7 @@ package final class Sequencer: @unchecked Sendable {
     package let notices = LeadershipNotices()
     package let recentPayments: RecentPayments
     package let lookUps: LookUps
+    let preparation: Preparation
     private let onFailure: @Sendable (any Error) -> Void
     private let inbox = Monitor(Inbox())
     private let thread = Mutex<DedicatedThread?>(nil)
@@ -139,8 +144,6 @@ package final class Sequencer: @unchecked Sendable {
     let published: Mutex<ControlState>
     /// The log's time, with what the leader has proposed.
     let publishedTime = Atomic<Int64>(0)
-    /// The store of the state's records.
-    let publishedStore = Mutex<(any KeyValueStore)?>(nil)
     /// Since when the thread waits for a write of records, and for how long it has waited before.
     let writeWait = Mutex<(since: ContinuousClock.Instant?, earlier: Duration)>((nil, .zero))
     /// Of the cluster, as committed; zero: not looked at yet.
@@ -194,6 +197,7 @@ package final class Sequencer: @unchecked Sendable {
         committed = fold.index
         judge = Judge(blindIndex: blindIndex, onFault: { [logger] fault in logger.critical("\(fault)") })
         queue = ProposalQueue(limits: limits)
+        preparation = Preparation(limits: limits, clock: clock)
         lookUps = LookUps(database, maximumBodyBytes: limits.bodyBytesPerEntry, logger: logger)
         lag = DatabaseLag(of: database, maximumRows: limits.recordsUnapplied)
         saver = StateSaver(checkpoints, after: fold.index, share: database.backgroundShare, limits: limits)
@@ -208,7 +212,7 @@ package final class Sequencer: @unchecked Sendable {
     }
 
     /// Nil before the first write of records.
-    package var recordStore: (any KeyValueStore)? { publishedStore.withLock { $0 } }
+    package var recordStore: (any KeyValueStore)? { preparation.preparer.withLock { $0?.events.stored.store } }
 
     /// The time since the last call for which entries have waited, because the cache was full and its write had not ended.
     package func removeWriteWait() -> Duration {
@@ -253,14 +257,15 @@ package final class Sequencer: @unchecked Sendable {
         if let refusal { return reply(.refused(refusal)) }
         var (proposal, request) = (proposal, RequestNumber?.none)
         if case .numbered(let number, let content) = proposal { (proposal, request) = (content, number) }
-        enter(
-            QueuedProposal(proposal: proposal, request: request, queuedAt: clock.monotonic()) { [self] answer in
-                inbox.withLock { inbox in
-                    inbox.proposals -= 1
-                    inbox.bytes -= bytes
-                }
-                reply(answer)
-            })
+        let queued = QueuedProposal(proposal: proposal, request: request, queuedAt: clock.monotonic()) {
+            [self] answer in
+            inbox.withLock { inbox in
+                inbox.proposals -= 1
+                inbox.bytes -= bytes
+            }
+            reply(answer)
+        }
+        preparation.pass(queued, usesThreads: thread.withLock { $0 != nil }) { [self] in enter($0) }
     }
 
     /// Replaces the fold by a snapshot's unless the own fold is as new. The log needs no entries up to the snapshot's

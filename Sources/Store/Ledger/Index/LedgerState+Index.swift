@@ -9,6 +9,14 @@ struct IndexedPayment {
     let occurredAtMicroseconds: Int64
     let references: ReferenceKeys
 
+    /// The records that say whether the payments are known.
+    static func keys(of payments: some Sequence<IndexedPayment>) -> [RecordKey] {
+        payments.reduce(into: []) { keys, payment in
+            keys.append(RecordKey(payment.id))
+            for reference in payment.references { keys.append(RecordKey(reference)) }
+        }
+    }
+
     func entry(deletions: UInt64, in version: ClusterVersion) -> IndexEntry {
         let userKey = version >= .v0_5 ? IndexEntry.Payment.shortKey(ofUser: userKey) : userKey
         let day = IndexEntry.Payment.day(of: occurredAtMicroseconds)
@@ -57,11 +65,15 @@ extension LedgerState {
     }
 
     mutating func prefetch(_ payments: some Sequence<IndexedPayment>) {
-        records.prefetch(
-            payments.reduce(into: []) { keys, payment in
-                keys.append(RecordKey(payment.id))
-                for reference in payment.references { keys.append(RecordKey(reference)) }
-            })
+        records.prefetch(IndexedPayment.keys(of: payments))
+    }
+
+    mutating func prefetchPayments(of groups: [ProposedGroup]) {
+        for group in groups {
+            guard let fetched = group.prepared?.events.records else { continue }
+            records.prefetch(IndexedPayment.keys(of: group.records.lazy.map(\.indexed)), from: fetched)
+        }
+        prefetch(groups.lazy.filter { $0.prepared == nil }.flatMap(\.records).map(\.indexed))
     }
 
     mutating func insertID(of payment: IndexedPayment) {

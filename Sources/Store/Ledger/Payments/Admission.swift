@@ -169,11 +169,19 @@ struct Admission {
         _ group: ProposedGroup, _ fates: [RecordFate], at position: Int
     ) throws(LedgerError) -> Range<Int> {
         let first = records.count
-        for (record, fate) in zip(group.records, fates) where fate == .new {
-            entry.events.append(try bodies.event(record.id, record.userKey, record.body, group: position))
-            entry.payments.append(record.indexed)
-            records.append(record)
+        if let prepared = group.prepared, prepared.suits(bodies), fates.allSatisfy({ $0 == .new }) {
+            let time = entry.timeMicroseconds
+            entry.events += prepared.events.planned.lazy.map { $0.event.arrived(at: time) }
+            entry.prepared.append((first..<entry.events.count, prepared.events))
+            bodies.keep(prepared.bodies)
+            records += group.records
+        } else {
+            for (record, fate) in zip(group.records, fates) where fate == .new {
+                entry.events.append(try bodies.event(record.id, record.userKey, record.body, group: position))
+                records.append(record)
+            }
         }
+        entry.payments += records[first...].lazy.map(\.indexed)
         return first..<records.count
     }
 

@@ -3,7 +3,7 @@ package import Detection
 package import Security
 
 /// Opens sealed bodies one after the other into the same memory.
-package struct BodyReader {
+package struct BodyReader: Sendable {
     private let sealer: Sealer
     private var plain: [UInt8] = []
     /// Gives events the keys of merchants' names, which lists may hold.
@@ -25,6 +25,15 @@ package struct BodyReader {
     /// Keeps what it opens from now on, if so many payments are worth it.
     mutating func keepBodies(ofPayments count: Int, bytes: () -> Int) {
         if count >= BodyHandover.leastPayments { opened = OpenedBodies(reserving: bytes()) }
+    }
+
+    /// Keeps what another reader has opened. Without that it keeps nothing more, because the bodies would have a gap.
+    mutating func keep(_ others: OpenedBodies?) {
+        if let others { opened?.append(others) } else { opened = nil }
+    }
+
+    func readsSameParts(as other: BodyReader) -> Bool {
+        readsTexts == other.readsTexts && (merchantNames == nil) == (other.merchantNames == nil)
     }
 
     /// The events of all records, in order.

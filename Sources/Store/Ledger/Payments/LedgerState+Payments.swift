@@ -14,7 +14,7 @@ extension LedgerState {
     ) throws(LedgerError) -> Taken<[GroupOutcome]> {
         let time = max(nowMicroseconds, timeMicroseconds)
         judge.adopt(control.registry)
-        prefetch(groups.lazy.flatMap(\.records).map(\.indexed))
+        prefetchPayments(of: groups)
         let admission = try Admission(groups, in: self, at: time, sealer: sealer, judge: judge)
         guard admission.hasNews else { return Taken(admission.outcomes(with: [])) }
 
@@ -51,9 +51,7 @@ extension LedgerState {
             guard position < entry.payments.count else { break }
             insertID(of: entry.payments[position])
             insertReferences(of: entry.payments[position])
-            if planned.isEmpty {
-                planned = profiles.prepare(entry.events[position...].prefix(Profiles.preparedTogether))[...]
-            }
+            if planned.isEmpty { planned = prepareEvents(of: entry, from: position)[...] }
             decisions.add(planned.removeFirst(), at: position, of: entry, to: &self)
         }
         let records = decisions.finish(entry, in: &self)
@@ -62,6 +60,17 @@ extension LedgerState {
         control.countHits(of: records)
         if !entry.isImport { control.activity?.note(records, at: time) }
         return (records, completed)
+    }
+
+    /// Prepares the next few.
+    private mutating func prepareEvents(of entry: OpenedPayments, from position: Int) -> [PlannedEvent] {
+        let events = entry.events[position...].prefix(Profiles.preparedTogether)
+        guard let ahead = entry.prepared.first(where: { $0.positions ~= position }) else {
+            return profiles.prepare(events)
+        }
+        return profiles.prepare(
+            events.prefix(ahead.positions.upperBound - position), from: ahead.events,
+            at: position - ahead.positions.lowerBound)
     }
 
     /// What the payment would get if it came next.

@@ -14,6 +14,11 @@ public struct OpenedBodies: Sendable {
         ends.append((id, bytes.count))
     }
 
+    mutating func append(_ others: OpenedBodies) {
+        ends += others.ends.map { ($0.id, bytes.count + $0.offset) }
+        bytes += others.bytes
+    }
+
     /// Where its body is in `bytes`; nil unless the payment has this position.
     package func place(of id: TransactionID, at position: Int) -> Range<Int>? {
         guard position < ends.count, ends[position].id == id else { return nil }

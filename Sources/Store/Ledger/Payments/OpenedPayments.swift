@@ -10,6 +10,8 @@ struct OpenedPayments {
     var payments: [IndexedPayment] = []
     /// One for each payment.
     var events: [PaymentEvent] = []
+    /// The stretches of `events` that another thread has prepared.
+    var prepared: [(positions: Range<Int>, events: PreparedEvents)] = []
     /// The new Idempotency-Keys, each with the number of payments that come before it.
     var keys: [(after: Int, key: LedgerKey)] = []
     /// How far the entry takes the partitions of Kafka.

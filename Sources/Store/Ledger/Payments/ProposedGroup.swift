@@ -90,6 +90,8 @@ public struct ProposedGroup: Sendable, Equatable {
     /// For a stream, from version 0.4 on: a reused id or reference refuses the group as it would a request, and makes no
     /// dead letter. See `Resending`.
     public var isRefusedOnReuse = false
+    /// What the leader has done ahead for these records. See `GroupPreparer`.
+    var prepared: PreparedGroup?
 
     public init(key: IdempotencyKey? = nil, keyFingerprint: UInt64 = 0, records: [ProposedRecord], mayBeKnown: Bool) {
         self.key = key

@@ -1,0 +1,62 @@
+public import Events
+public import RecordStore
+
+/// Prepares events on any thread, ahead of their turn. It has a view of the store, and knows no later change.
+public struct EventPreparer: Sendable {
+    fileprivate let plan: CounterPlan
+    public let stored: StoredRecords
+
+    /// - Parameter keys: further records to fetch.
+    public func prepare(_ events: [PaymentEvent], with keys: [RecordKey]) -> PreparedEvents {
+        let planned = events.map(plan.planned)
+        return PreparedEvents(
+            planned: planned, records: FetchedRecords(keys + plan.keys(of: planned), from: stored), plan: plan)
+    }
+}
+
+/// What an `EventPreparer` has done. It only saves time: `Profiles` does again whatever is out of date.
+public struct PreparedEvents: Sendable {
+    public let planned: [PlannedEvent]
+    public let records: FetchedRecords
+    fileprivate let plan: CounterPlan
+}
+
+/// To prepare an event is to plan it and to fetch its records. The counters' definitions must stay until it is counted.
+extension Profiles {
+    /// So many payments are best prepared together.
+    public static let preparedTogether = 64
+
+    public var preparer: EventPreparer { EventPreparer(plan: counters.plan, stored: records.stored) }
+
+    public mutating func prepare(_ event: PaymentEvent) -> PlannedEvent {
+        records.hasStorage ? prepare([event])[0] : counters.plan(event)
+    }
+
+    public mutating func prepare(_ events: some Sequence<PaymentEvent>) -> [PlannedEvent] {
+        let planned = events.map { counters.plan($0) }
+        records.prefetch(counters.plan.keys(of: planned))
+        return planned
+    }
+
+    /// - Parameter ahead: has these events from `position` on. They may have arrived at another time since.
+    public mutating func prepare(
+        _ events: some Sequence<PaymentEvent>, from ahead: PreparedEvents, at position: Int
+    ) -> [PlannedEvent] {
+        let hasSameTerms = counters.plan.hasSameTerms(as: ahead.plan)
+        let planned = zip(events, ahead.planned[position...]).map { event, early in
+            let isCurrent = hasSameTerms && event.occurredAtMicroseconds == early.event.occurredAtMicroseconds
+            return isCurrent ? PlannedEvent(event: event, terms: early.terms) : counters.plan(event)
+        }
+        records.prefetch(counters.plan.keys(of: planned), from: ahead.records)
+        return planned
+    }
+
+    /// The records of the event's profiles.
+    static func addKeys(of event: PaymentEvent, to keys: inout [RecordKey]) {
+        keys.append(RecordKey(.user, event.userKey))
+        keys.append(RecordKey(.merchant, event.merchantKey))
+        Origins.forEach(of: event) { keys.append(RecordKey($0.kind, $1)) }
+        if event.counterpartyKey != 0 { keys.append(RecordKey(.user, event.counterpartyKey)) }
+        if event.hasDetails { keys += SharedDetail.allCases.lazy.compactMap(event.key(of:)) }
+    }
+}
