@@ -103,10 +103,10 @@ is_alive() {
 }
 
 # True if the process was started with that word on its command line: a number in a pid file may by now belong to
-# something else.
+# something else. The status is 2 if it has no command line.
 runs_with() {
     local -a words=()
-    { mapfile -d '' -t words <"/proc/$1/cmdline"; } 2>/dev/null || return 1
+    { mapfile -d '' -t words <"/proc/$1/cmdline"; } 2>/dev/null && ((${#words[@]} > 0)) || return 2
     local word
     for word in "${words[@]}"; do
         [[ $word == "$2" ]] && return 0
@@ -114,29 +114,27 @@ runs_with() {
     return 1
 }
 
-# A node that restarts itself keeps its process, but has no command line for a moment. So has a process that is ending.
-await_command_line() {
-    local word tries
-    for ((tries = 0; tries < 200; tries++)); do
-        { read -r -d '' word <"/proc/$1/cmdline"; } 2>/dev/null && [[ -n $word ]] && return
-        is_alive "$1" || has_threads "$1" || return 0
-        pause 0.01
-    done
+# Unlike is_alive, it looks at all threads.
+has_ended() {
+    local status=''
+    { read -r -d '' status <"/proc/$1/status"; } 2>/dev/null || true
+    [[ -z $status || $status == *$'State:\tZ'*$'Threads:\t1\n'* ]]
 }
 
-has_threads() { grep -qsE '^Threads:\s+([2-9]|[0-9]{2})' "/proc/$1/status"; }
-
 # Sets PID to the process of a pid file if it runs with that word, else to nothing.
+#
+# A node that restarts itself keeps its process, but has no command line for a moment. It may begin or finish that at any
+# time, so each attempt decides by one look at the command line.
 # shellcheck disable=SC2034 # for the scripts
 find_process() {
     PID=
-    local number=
-    [[ -r $1 ]] && read -r number <"$1" || return 1
-    await_command_line "$number"
-    if is_alive "$number" && runs_with "$number" "$2"; then
-        PID=$number
-        return 0
-    fi
+    local number='' tries
+    [[ -r $1 ]] && read -r number <"$1" && [[ $number =~ ^[0-9]+$ ]] || return 1
+    for ((tries = 0; tries < 1000; tries++)); do
+        runs_with "$number" "$2" && PID=$number && return 0
+        if (($? != 2)) || has_ended "$number"; then return 1; fi
+        pause 0.01
+    done
     return 1
 }
 
@@ -179,7 +177,7 @@ await_program() {
 wait_gone() {
     local end=$((SECONDS + $2))
     # A thread that waits for the disk outlives the main one, and keeps the ports.
-    while is_alive "$1" || has_threads "$1"; do
+    until has_ended "$1"; do
         ((SECONDS < end)) || return 1
         pause 0.02
     done
