@@ -62,7 +62,7 @@ class State(ClusterTest):
         ids = ", ".join(f"'{payment}'" for payment in payments)
         user = int(self.nodes.query(f"SELECT min(user_key) FROM transactions WHERE txn(id) IN ({ids})")) % 2**64
         references = self.nodes.query(f"SELECT key FROM payment_references WHERE txn(transaction_id) IN ({ids})")
-        return {user.to_bytes(8, "little"), *(bytes.fromhex(key[-16:])[::-1] for key in references.decode().split())}
+        return {user.to_bytes(8, "little"), *(bytes.fromhex(key[-12:])[::-1] for key in references.decode().split())}
 
     def found(self, keys):
         folders = ("data/state", "data/checkpoints/*")
