@@ -28,10 +28,12 @@ def cost(shop: Shop, customers: int, payments: int) -> Figures:
     began = time.monotonic()
     shop.pay(random.choices(range(customers), k=payments))
     rate = payments / (time.monotonic() - began)
+    memory = shop.own_mebibytes()
     wait_until_idle(shop)
     node = (shop.node_seconds() - node) / payments * 1e6
     database = (shop.database_seconds() - database) / payments * 1e6
-    return {"node, µs": node, "node and PostgreSQL, µs": node + database, "payments a second": rate}
+    times = {"node, µs": node, "node and PostgreSQL, µs": node + database}
+    return times | {"payments a second": rate, "memory, MiB": memory}
 
 
 def wait_until_idle(shop: Shop) -> None:
@@ -124,8 +126,6 @@ def main() -> None:
         if not options.against:
             compare(shops, 1, lambda shop, size: {"whole backup, MB": backup(shop, size, 0)["backup, MB"]})
             compare(shops, options.rounds, lambda shop, size: backup(shop, size, 20_000))
-        compare(shops, 1, lambda shop, _: {"peak memory, MiB": shop.peak_mebibytes()})
-        if not options.against:
             compare(shops, options.rounds, lambda shop, size: after_restart(shop, size, is_cold=False))
             compare(shops, options.rounds, lambda shop, size: after_restart(shop, size, is_cold=True))
 

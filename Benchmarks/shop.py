@@ -148,9 +148,10 @@ class Shop:
         found = self.shell(f"if find_postmaster {node}; then echo $PID; pgrep -P $PID; fi")
         return [int(pid) for pid in found.split()]
 
-    def peak_mebibytes(self) -> float:
+    def own_mebibytes(self) -> float:
+        """The memory of the largest node, without the mapped files, which the kernel can drop."""
         texts = [(process / "status").read_text() for process in self._processes("node-*/pid")]
-        return max(int(text.split("VmHWM:")[1].split()[0]) for text in texts) / 1024
+        return max(int(text.split("RssAnon:")[1].split()[0]) for text in texts) / 1024
 
 
 def processor_seconds(processes: list[Path]) -> float:
