@@ -228,7 +228,8 @@ private final class GuardedThread: @unchecked Sendable {
 
     private static let isArmed: Bool = {
         _ = key
-        for number in [SIGILL, SIGTRAP, SIGSEGV, SIGBUS, SIGABRT, SIGFPE] {
+        // SIGBUS is left to the state's store, whose tests share the process. A simulation maps no file.
+        for number in [SIGILL, SIGTRAP, SIGSEGV, SIGABRT, SIGFPE] {
             var action = sigaction()
             action.__sigaction_handler.sa_handler = { number in
                 guard let slot = pthread_getspecific(GuardedThread.key) else {
