@@ -125,8 +125,9 @@ class State(ClusterTest):
         for _ in range(3):
             self.nodes.pay(600, node=other)
         eventually("another leader", lambda: self.nodes.leader() != node)
-        (problem,) = self.nodes.ask("GET", "/cluster", node=node)["problems"]
-        self.assertEqual(problem["kind"], "state")
+        kinds = {problem["kind"] for problem in self.nodes.ask("GET", "/cluster", node=node)["problems"]}
+        # Merges fail too without their folder.
+        self.assertEqual(kinds - {"state_room"}, {"state"})
         self.assertFalse(is_ready(self.nodes, node))
         folder.unlink()
         hidden.rename(folder)
