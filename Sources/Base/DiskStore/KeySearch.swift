@@ -10,12 +10,12 @@ struct KeySearch {
     private struct Search {
         let index: Int
         let key: StoreKey
-        /// The table that is asked, as an index into `KeySearch.tables`.
-        let table: Int
+        /// The table that is asked, and its place in its partition. `KeySearch.tables` keeps it.
+        unowned(unsafe) let table: Table
+        let place: Int
         let section: TableDirectory.Section
         let hash: KeyHash
 
-        var filterLine: Int { section.offset(ofFilterLine: hash.filterLine(of: section.filterLines)) }
         var bucket: Int { section.offset(ofBucket: hash.bucket(of: section.buckets)) }
     }
 
@@ -56,9 +56,8 @@ struct KeySearch {
             let table = tables[key.partition][number]
             guard let section = table.directory.section(for: key) else { continue }
             let hash = KeyHash(key, seed: table.seed)
-            let search = Search(index: index, key: key, table: number, section: section, hash: hash)
-            // Filters are a hundredth of a store, and all keys read them. So they stay in memory.
-            table.file.prefetch(at: search.filterLine, count: IndexLine.byteCount)
+            let search = Search(index: index, key: key, table: table, place: number, section: section, hash: hash)
+            table.prefetchFilter(for: hash, in: section)
             return atFilter.append(search)
         }
     }
@@ -69,9 +68,9 @@ struct KeySearch {
         while position < atFilter.count {
             let current = atFilter[position]
             position += 1
-            let table = tables[current.key.partition][current.table]
-            guard try table.line(at: current.filterLine).filterPasses(current.hash) else {
-                search(current.key, at: current.index, below: current.table)
+            let table = current.table
+            guard try table.filterPasses(current.hash, in: current.section) else {
+                search(current.key, at: current.index, below: current.place)
                 continue
             }
             if isCold { table.file.request(at: current.bucket, count: IndexLine.byteCount) }
@@ -84,7 +83,7 @@ struct KeySearch {
     /// Only requests the records. `Table.find` also handles the rare keys that are not the first candidate.
     private func readBuckets() throws {
         for current in atBucket {
-            let table = tables[current.key.partition][current.table]
+            let table = current.table
             guard let candidate = try table.line(at: current.bucket).candidate(for: current.hash) else { continue }
             let offset = current.section.records.lowerBound + candidate.offset
             if isCold { table.file.request(at: offset, count: Self.recordBytes.requested) }
@@ -95,11 +94,11 @@ struct KeySearch {
     private mutating func readRecords(found: (Int, UnsafeRawBufferPointer) throws -> Void) throws {
         for position in atBucket.indices {
             let current = atBucket[position]
-            let table = tables[current.key.partition][current.table]
+            let table = current.table
             let isThere = try table.find(current.key, current.hash, in: current.section) { value in
                 if !value.isEmpty { try found(current.index, value) }
             }
-            if !isThere { search(current.key, at: current.index, below: current.table) }
+            if !isThere { search(current.key, at: current.index, below: current.place) }
         }
         atBucket.removeAll(keepingCapacity: true)
     }

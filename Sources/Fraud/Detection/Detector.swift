@@ -166,7 +166,8 @@ public final class Detector {
         var outcome = payment.pointee.outcome
         let scores = event.kind.isScored ? scores(at: position) : nil
         if rules.readsModel {
-            var context = rules.context(for: event, payment.pointee.observation, lists: lists).context
+            var context = rules.context(for: event, payment.pointee.observation, lists: lists, modelCounters: nil)
+                .context
             (context.forestScore, context.transformerScore) = (scores?.forest, scores?.transformer)
             context.probability = scores?.probability
             outcome = outcome.combined(with: rules.evaluate(context, phase: .afterModel))

@@ -40,12 +40,17 @@ extension Profiles {
 
     /// - Parameter ahead: has these events from `position` on. They may have arrived at another time since.
     public mutating func prepare(
-        _ events: some Sequence<PaymentEvent>, from ahead: PreparedEvents, at position: Int
+        _ events: ArraySlice<PaymentEvent>, from ahead: PreparedEvents, at position: Int
     ) -> [PlannedEvent] {
         let hasSameTerms = counters.plan.hasSameTerms(as: ahead.plan)
-        let planned = zip(events, ahead.planned[position...]).map { event, early in
-            let isCurrent = hasSameTerms && event.occurredAtMicroseconds == early.event.occurredAtMicroseconds
-            return isCurrent ? PlannedEvent(event: event, terms: early.terms) : counters.plan(event)
+        var planned: [PlannedEvent] = []
+        planned.reserveCapacity(events.count)
+        for event in events {
+            let early = position + planned.count
+            let time = ahead.planned[early].event.occurredAtMicroseconds
+            let isCurrent = hasSameTerms && event.occurredAtMicroseconds == time
+            planned.append(
+                isCurrent ? PlannedEvent(event: event, terms: ahead.planned[early].terms) : counters.plan(event))
         }
         records.prefetch(counters.plan.keys(of: planned), from: ahead.records)
         return planned

@@ -48,7 +48,7 @@ package struct ProfileWriter {
     package mutating func write(_ number: Double) { write(number.bitPattern) }
 
     /// Seven bits in each of at most ten bytes, the lowest first. The highest bit says that more follow.
-    @inlinable
+    @inlinable @inline(__always)
     package mutating func writeVarint(_ number: UInt64) {
         var rest = number
         while rest >= 0x80 {
@@ -61,12 +61,12 @@ package struct ProfileWriter {
 
 extension ByteReader {
     /// See `ProfileWriter.writeVarint`.
-    @inlinable
+    @inlinable @inline(__always)
     package mutating func readVarint() throws(MalformedBytes) -> UInt64 {
         var number: UInt64 = 0
-        for shift in stride(from: 0, to: 64, by: 7) {
+        for place in 0..<10 {
             let byte = try read(UInt8.self)
-            number |= UInt64(byte & 0x7F) &<< shift
+            number |= UInt64(byte & 0x7F) &<< (7 &* place)
             if byte < 0x80 { return number }
         }
         throw MalformedBytes(offset: offset, reason: "a number of more than ten bytes")

@@ -1,3 +1,4 @@
+import Basics
 import Synchronization
 
 /// The records of one shard that have changed in memory and are not in the store yet, encoded and in the order of their keys.
@@ -18,14 +19,7 @@ package struct ShardChanges: Sendable {
     }
 
     /// The changes from this key on.
-    func from(_ key: RecordKey) -> ArraySlice<RecordChange> {
-        var range = all.indices
-        while !range.isEmpty {
-            let middle = (range.lowerBound + range.upperBound) / 2
-            range = all[middle].key < key ? middle + 1..<range.upperBound : range.lowerBound..<middle
-        }
-        return all[range.lowerBound...]
-    }
+    func from(_ key: RecordKey) -> ArraySlice<RecordChange> { all[all.countOfFirst { $0.key < key }...] }
 }
 
 package struct RecordChange: Sendable {

@@ -218,9 +218,9 @@ public final class RuleProgram: Sendable {
 extension RuleProgram {
     /// What the rules see of an event, and a reason if one of their counts may be wrong.
     ///
-    /// - Parameter modelCounters: the positions of further counters that the reason covers.
+    /// - Parameter modelCounters: the positions of further counters that the reason covers. Nil asks for no reason.
     public func context(
-        for event: PaymentEvent, _ observation: Observation, lists: ValueLists, modelCounters: [Int] = []
+        for event: PaymentEvent, _ observation: Observation, lists: ValueLists, modelCounters: [Int]? = []
     ) -> (context: RuleContext, doubt: Reason?) {
         var context = RuleContext(event: event, features: observation.features, lists: lists)
         adjust(&context.features, for: event.currency, lists)
@@ -239,6 +239,7 @@ extension RuleProgram {
                 read |= 1 << place
             }
         }
+        guard let modelCounters else { return (context, nil) }
         if counts.isOutOfOrder {
             let text = "judged out of order: earlier events may be in a partition of Kafka that can't be read"
             return (context, Reason(code: "no_exact_count", text: text, points: 0))

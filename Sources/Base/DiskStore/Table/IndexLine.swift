@@ -33,7 +33,7 @@ struct IndexLine {
     private static let wordCount = 15
 
     /// The checksum follows them.
-    private var words = SIMD16<UInt32>()
+    private var words = InlineArray<16, UInt32>(repeating: 0)
 
     // MARK: As a line of a Bloom filter
 
@@ -48,10 +48,12 @@ struct IndexLine {
         }
     }
 
+    @inline(__always)
     mutating func addToFilter(_ hash: KeyHash) {
         Self.forEachProbe(of: hash) { word, bit in words[word] |= bit }
     }
 
+    @inline(__always)
     func filterPasses(_ hash: KeyHash) -> Bool {
         var missing: UInt32 = 0
         Self.forEachProbe(of: hash) { word, bit in missing |= bit & ~words[word] }

@@ -44,6 +44,14 @@ struct MappedFile: @unchecked Sendable {
         throw damage(at: offset, "can't be read: \(String(cString: strerror(EIO)))")
     }
 
+    @inline(__always)
+    func line(at offset: Int, seed: UInt64) throws(FileError) -> IndexLine {
+        var line = IndexLine()
+        try withUnsafeMutableBytes(of: &line) { room throws(FileError) in try copy(from: offset, to: room) }
+        guard line.isSound(at: offset, seed: seed) else { throw damage(at: offset, "does not fit its checksum") }
+        return line
+    }
+
     /// Has the processor fetch bytes that are in memory.
     @inline(__always)
     func prefetch(at offset: Int, count: Int) { mapped_prefetch(start + offset, count) }

@@ -9,6 +9,7 @@ final class Table: Sendable {
     let seed: UInt64
     let file: MappedFile
     let directory: TableDirectory
+    private let filters: FilterCopy
     /// The folder must outlast the table.
     private let folder: WorkingFolder
     private let isDurable = Atomic(false)
@@ -16,7 +17,9 @@ final class Table: Sendable {
     init(_ name: TableName, in folder: WorkingFolder) throws(FileError) {
         let file = try MappedFile(path: "\(folder.path)/\(name)")
         do {
-            directory = try Self.readDirectory(of: file, seed: name.seed)
+            let directory = try Self.readDirectory(of: file, seed: name.seed)
+            filters = try FilterCopy(of: file, directory, seed: name.seed)
+            self.directory = directory
         } catch {
             file.unmap()
             throw error
@@ -62,11 +65,21 @@ final class Table: Sendable {
     // MARK: Reading
 
     @inline(__always)
-    func line(at offset: Int) throws(FileError) -> IndexLine {
-        var line = IndexLine()
-        try withUnsafeMutableBytes(of: &line) { room throws(FileError) in try file.copy(from: offset, to: room) }
-        guard line.isSound(at: offset, seed: seed) else { throw file.damage(at: offset, "does not fit its checksum") }
-        return line
+    func line(at offset: Int) throws(FileError) -> IndexLine { try file.line(at: offset, seed: seed) }
+
+    /// All keys read the filters, so those in the mapping stay in memory too.
+    @inline(__always)
+    func prefetchFilter(for hash: KeyHash, in section: TableDirectory.Section) {
+        let line = hash.filterLine(of: section.filterLines)
+        guard filters.isEmpty else { return filters.prefetch(line: section.earlierFilterLines + line) }
+        file.prefetch(at: section.offset(ofFilterLine: line), count: IndexLine.byteCount)
+    }
+
+    @inline(__always)
+    func filterPasses(_ hash: KeyHash, in section: TableDirectory.Section) throws(FileError) -> Bool {
+        let number = hash.filterLine(of: section.filterLines)
+        guard filters.isEmpty else { return filters.passes(hash, line: section.earlierFilterLines + number) }
+        return try line(at: section.offset(ofFilterLine: number)).filterPasses(hash)
     }
 
     /// Shows the key's value, which is empty for a removal. False if the section lacks the key.

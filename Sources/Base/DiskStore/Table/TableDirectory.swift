@@ -7,6 +7,8 @@ struct TableDirectory: Sendable {
         let firstKey: StoreKey
         let records: Range<Int>
         let recordCount: Int
+        /// Those of the sections before it.
+        var earlierFilterLines = 0
 
         var filterLines: Int { recordCount / IndexLine.keysOfFilter + 1 }
         var buckets: Int { recordCount / IndexLine.keysOfBucket + 1 }
@@ -29,6 +31,8 @@ struct TableDirectory: Sendable {
     var sections: [Section] = []
     var blocks: [Block] = []
 
+    var filterLines: Int { sections.last.map { $0.earlierFilterLines + $0.filterLines } ?? 0 }
+
     /// The only section that may have the key.
     func section(for key: StoreKey) -> Section? {
         let count = sections.countOfFirst { $0.firstKey <= key }
@@ -37,20 +41,6 @@ struct TableDirectory: Sendable {
 
     /// The index of the block in which a scan from this key begins.
     func firstBlock(from key: StoreKey) -> Int { max(0, blocks.countOfFirst { $0.firstKey <= key } - 1) }
-}
-
-extension Array {
-    /// A binary search. The elements that pass the test must come first.
-    @inline(__always)
-    fileprivate func countOfFirst(where passes: (Element) -> Bool) -> Int {
-        var low = 0
-        var high = count
-        while low < high {
-            let middle = (low + high) / 2
-            if passes(self[middle]) { low = middle + 1 } else { high = middle }
-        }
-        return low
-    }
 }
 
 /// Two arrays. A block is its first key, the offset of its records (8 bytes) and their length (8 bytes). A section also
@@ -74,7 +64,8 @@ extension TableDirectory {
         for _ in 0..<(try reader.readCount(elementsOfAtLeast: 38)) {
             let part = try Self.readBlock(from: &reader, end: end)
             let section = Section(
-                firstKey: part.firstKey, records: part.records, recordCount: Int(try reader.read(UInt32.self)))
+                firstKey: part.firstKey, records: part.records, recordCount: Int(try reader.read(UInt32.self)),
+                earlierFilterLines: filterLines)
             guard section.offset(ofBucket: section.buckets) <= end else {
                 throw MalformedBytes(offset: reader.offset, reason: "an index beyond the end")
             }

@@ -1,0 +1,52 @@
+import Basics
+import CMappedFile
+
+/// The filters of a table, verified and in the process's own memory.
+///
+/// A look-up reads a filter of every table that it passes. In the mapping nearly each of those lines is on another small
+/// page, and finding a page takes the processor longer than reading the line.
+struct FilterCopy: ~Copyable, @unchecked Sendable {
+    /// That is the filter of 650,000 keys. Larger tables are the oldest few, so copies take at most about 100 MB of any store.
+    private static let maximumBytes = 1 << 20
+
+    private let lines: UnsafeMutablePointer<IndexLine>
+    private let count: Int
+
+    /// Copies nothing of a large table.
+    init(of file: MappedFile, _ directory: TableDirectory, seed: UInt64) throws(FileError) {
+        let count = directory.filterLines * IndexLine.byteCount <= Self.maximumBytes ? directory.filterLines : 0
+        let room = UnsafeMutableRawPointer.allocate(
+            byteCount: count * IndexLine.byteCount, alignment: IndexLine.byteCount)
+        let lines = room.bindMemory(to: IndexLine.self, capacity: count)
+        do throws(FileError) {
+            let sections = count > 0 ? directory.sections : []
+            for section in sections {
+                file.request(at: section.offset(ofFilterLine: 0), count: section.filterLines * IndexLine.byteCount)
+            }
+            for section in sections {
+                for line in 0..<section.filterLines {
+                    let copy = try file.line(at: section.offset(ofFilterLine: line), seed: seed)
+                    (lines + section.earlierFilterLines + line).initialize(to: copy)
+                }
+            }
+        } catch {
+            room.deallocate()
+            throw error
+        }
+        self.lines = lines
+        self.count = count
+    }
+
+    deinit { lines.deallocate() }
+
+    var isEmpty: Bool { count == 0 }
+
+    @inline(__always)
+    func prefetch(line: Int) { mapped_prefetch(lines + line, IndexLine.byteCount) }
+
+    @inline(__always)
+    func passes(_ hash: KeyHash, line: Int) -> Bool {
+        precondition(0..<count ~= line, "a line of the filters")
+        return lines[line].filterPasses(hash)
+    }
+}
