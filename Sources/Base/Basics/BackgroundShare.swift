@@ -6,13 +6,15 @@ import Synchronization
 /// Priorities can't do that, because much of the work happens in PostgreSQL. So every job works in pieces of a few
 /// milliseconds, and calls `giveWay` after each. While decisions flow it then rests, so long that all jobs together keep
 /// to about their share of the processors. Jobs that rest at the same time get equal parts of it, whatever the size of
-/// their pieces. Without decisions no job rests.
+/// their pieces. Payments in batches and from Kafka count as decisions. Without any, no job rests.
 ///
 /// A resting job must hold no connection of a pool, no `ApplyHold`, and nothing that the sequencer waits for.
 package final class BackgroundShare: Sendable {
     /// Decisions flow for one period after so many requests have come within one period. Entries would not do: while jobs
     /// take the processors, many requests share each of a few slow entries.
     private static let requestsOfFlow = 10
+    /// The same for payments in batches.
+    private static let paymentsOfFlow = 200
     private static let periodNanoseconds: Int64 = 2_000_000_000
     /// Threads work so long between two rests.
     private static let piece = Duration.milliseconds(2)
@@ -29,13 +31,35 @@ package final class BackgroundShare: Sendable {
         var restEnds: [Int64] = []
     }
 
+    /// Whether something comes often.
+    private struct Flow: ~Copyable {
+        /// Only the sequencer takes this lock, so it never waits for a job.
+        private let period = Mutex((count: 0, since: Int64(0)))
+        let until = Atomic(Int64.min)
+
+        func note(_ count: Int, ofAtLeast least: Int, at time: Int64) {
+            period.withLock { period in
+                if time - period.since > periodNanoseconds { period = (count: 0, since: time) }
+                period.count += count
+                guard period.count >= least else { return }
+                period = (count: 0, since: time)
+                until.store(time + periodNanoseconds, ordering: .relaxed)
+            }
+        }
+    }
+
+    /// What a share has in common with its `withoutBatches`.
+    private final class Load: Sendable {
+        let jobs = Mutex(Jobs())
+        let requests = Flow()
+        let batches = Flow()
+    }
+
     private let cores: Double
     private let now: @Sendable () -> Int64
     private let onRest: @Sendable (Duration) -> Void
-    private let jobs = Mutex(Jobs())
-    /// Only the sequencer takes this lock, so it never waits for a job.
-    private let requests = Mutex((count: 0, since: Int64(0)))
-    private let flowsUntil = Atomic(Int64.min)
+    private let load: Load
+    private let yieldsToBatches: Bool
 
     /// - Parameters:
     ///   - cores: how many the jobs may keep busy while decisions flow, such as 0.1.
@@ -48,25 +72,41 @@ package final class BackgroundShare: Sendable {
         self.cores = cores
         self.now = now
         self.onRest = onRest
+        load = Load()
+        yieldsToBatches = true
     }
+
+    private init(withoutBatches other: BackgroundShare) {
+        cores = other.cores
+        now = other.now
+        onRest = other.onRest
+        load = other.load
+        yieldsToBatches = false
+    }
+
+    /// The same share for the writes and merges of the state. They grow with the payments, so batches would wait for them.
+    package var withoutBatches: BackgroundShare { BackgroundShare(withoutBatches: self) }
 
     // MARK: Decisions
 
     /// To be called for each log entry, with the number of its requests whose clients wait for decisions.
     package func noteDecisions(ofRequests count: Int = 1) {
         guard cores.isFinite, count > 0 else { return }
-        let time = now()
-        requests.withLock { requests in
-            if time - requests.since > Self.periodNanoseconds { requests = (count: 0, since: time) }
-            requests.count += count
-            guard requests.count >= Self.requestsOfFlow else { return }
-            requests = (count: 0, since: time)
-            flowsUntil.store(time + Self.periodNanoseconds, ordering: .relaxed)
-        }
+        load.requests.note(count, ofAtLeast: Self.requestsOfFlow, at: now())
+    }
+
+    /// To be called for each log entry too, with the number of its other payments.
+    package func noteBatches(ofPayments count: Int) {
+        guard cores.isFinite, count > 0 else { return }
+        load.batches.note(count, ofAtLeast: Self.paymentsOfFlow, at: now())
     }
 
     /// Whether decisions flow. Jobs that prefer large pieces then take small ones.
-    package var isGivingWay: Bool { now() < flowsUntil.load(ordering: .relaxed) }
+    package var isGivingWay: Bool {
+        let time = now()
+        return time < load.requests.until.load(ordering: .relaxed)
+            || yieldsToBatches && time < load.batches.until.load(ordering: .relaxed)
+    }
 
     // MARK: Jobs
 
@@ -81,7 +121,7 @@ package final class BackgroundShare: Sendable {
         guard isGivingWay else { return }
         let work = ThreadTime.sinceLastCall() + serverTime
         if isAwaited?.withLock({ $0 }) == true { return }
-        let due = jobs.withLock { jobs in
+        let due = load.jobs.withLock { jobs in
             jobs.unpaid += work
             return jobs.unpaid < Self.piece ? Duration.zero : exchange(&jobs.unpaid, with: .zero)
         }
@@ -105,7 +145,7 @@ package final class BackgroundShare: Sendable {
     package func beginRest(after work: Duration) -> Duration {
         guard isGivingWay else { return .zero }
         let time = now()
-        let rest = jobs.withLock { jobs in
+        let rest = load.jobs.withLock { jobs in
             jobs.restEnds.removeAll { $0 <= time }
             let ownCores = min(1, cores / Double(jobs.restEnds.count + 1))
             let rest = min(work * (1 / ownCores - 1), Self.longestRest)

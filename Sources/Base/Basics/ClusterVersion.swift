@@ -39,7 +39,7 @@ public enum ClusterVersion: UInt8, ByteCodable, CaseIterable, Comparable, Sendab
         // The state and the files of backups name their timeline. The log differs in its number alone.
         // The tables have amendments and imports.
         case .v0_4: [.log: 5, .state: 5, .snapshot: 6, .schema: 6, .backup: 2, .model: 3]
-        // The log differs in its number alone, so that 0.4 refuses it. The state has the bookmarks of jobs.
+        // Entries of payments may have outcomes and labels. The state has the bookmarks of jobs.
         case .v0_5: [.log: 6, .state: 6]
         }
     }

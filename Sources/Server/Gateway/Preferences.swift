@@ -38,8 +38,9 @@ struct Preferences {
     }
 
     /// The time limit of a write.
-    func deadlineMilliseconds(_ configuration: GatewayConfiguration) -> Int {
-        guard let seconds else { return configuration.deadlineMilliseconds }
+    /// - Parameter batchedPayments: unless the client sets the time, a batch gets more of it for each.
+    func deadlineMilliseconds(_ configuration: GatewayConfiguration, batchedPayments: Int = 0) -> Int {
+        guard let seconds else { return configuration.deadlineMilliseconds + 2 * batchedPayments }
         return min(max(1, seconds) * 1000, configuration.maxDeadlineMilliseconds)
     }
 }

@@ -114,7 +114,7 @@ extension KafkaPartitionStatistics {
 extension KafkaReaderStatus.Counters {
     mutating func count(_ outcome: BatchOutcome, records: Int) {
         switch outcome {
-        case .committed(let duplicates, let deadLetters):
+        case .committed(let duplicates, let deadLetters, _):
             batches += 1
             self.records += records
             self.duplicates += duplicates

@@ -33,8 +33,8 @@ public struct LedgerOffset: Sendable, Equatable {
 /// The ledger's answer to a batch.
 public enum BatchOutcome: Sendable, Equatable {
     /// A majority has committed it. `deadLetters` includes those that the ledger found: ids that belong to other
-    /// payments.
-    case committed(duplicates: Int, deadLetters: Int)
+    /// payments. For `settledReports` see `StreamReceipt`.
+    case committed(duplicates: Int, deadLetters: Int, settledReports: [UInt32] = [])
     /// The ledger has another offset of a partition, or one of another Kafka cluster. It took nothing.
     case conflict
     /// The ledger already keeps the offsets of as many partitions as it may. It took nothing.
@@ -65,6 +65,9 @@ public protocol StreamSink: Sendable {
     ///
     /// Several batches may be under way. If a sink does not keep their order, that costs time but never a record.
     func submit(_ batch: ProposedGroup, answer: @escaping @Sendable (BatchOutcome) -> Void)
+
+    /// An outcome or a label as a batch carries it. Nil while the ledger takes none in batches.
+    func proposal(of report: RecordReading) -> ProposedReport?
 
     /// Gives outcomes and labels to their payments, with one result for each. A repetition changes nothing.
     func apply(_ reports: [RecordReading]) async throws -> [TopicReportResult]

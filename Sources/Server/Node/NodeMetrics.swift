@@ -39,6 +39,7 @@ enum NodeMetrics {
         let resealing = gauge("redoubt_is_resealing", "1 while stored rows are put under a new sealing key, else 0.")
         let training = gauge("redoubt_training_failing", "1 if the last step of the cluster's training failed, else 0.")
         let offset = gauge("redoubt_clock_offset_seconds", "How far this node's clock is off the majority's, or 0.")
+        let allocations = gauge("redoubt_allocations", "Memory allocations since the node started.")
         registry.describe("redoubt_problem", "1 while this node has a problem of this kind, else 0.")
         registry.describe("redoubt_job_failing_seconds", "Time for which a job of the leader has failed, or 0.")
         registry.describe("redoubt_state_records", "Records in the state's store: one for each key and each id.")
@@ -55,6 +56,7 @@ enum NodeMetrics {
         }
         registry.onCollect { [unowned registry] in
             backend.streams?.publishMetrics()
+            if let count = Allocations.count { allocations.set(Int64(count)) }
             let status = backend.status
             let health = backend.health
             leader.set(Int64(health.isLeader ? 1 : 0))

@@ -9,4 +9,10 @@ extension Command {
         guard case .transactions(_, let groups, _) = self else { return 0 }
         return groups.count { (1...Self.paymentsOfLiveRequest).contains($0.records.count) }
     }
+
+    /// The payments of its other requests, and of the larger batches of streams.
+    package var batchedPaymentCount: Int {
+        guard case .transactions(_, let groups, _) = self else { return 0 }
+        return groups.reduce(0) { $0 + ($1.records.count > Self.paymentsOfLiveRequest ? $1.records.count : 0) }
+    }
 }

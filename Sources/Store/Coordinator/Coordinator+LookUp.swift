@@ -44,6 +44,8 @@ extension Coordinator {
     struct FoundPayment: Sendable {
         /// The newest: see `Amendment`.
         let body: [UInt8]
+        /// The body that it came with. For a payment that is not recent, the newest too.
+        let firstBody: [UInt8]
         let fingerprint: UInt64
         let outcome: OutcomeReport?
         let decision: ScoredDecision
@@ -59,7 +61,7 @@ extension Coordinator {
             let record = recent.record
             return .found(
                 FoundPayment(
-                    body: recent.body, fingerprint: record.fingerprint, outcome: recent.outcome,
+                    body: recent.body, firstBody: record.body, fingerprint: record.fingerprint, outcome: recent.outcome,
                     decision: ScoredDecision(decision: record.decision, score: record.score, reasons: record.reasons)))
         }
         guard !rest.isEmpty else { return found }
@@ -68,7 +70,8 @@ extension Coordinator {
         }
         for row in rows {
             found[row.id] = FoundPayment(
-                body: row.body, fingerprint: row.fingerprint, outcome: row.outcome, decision: row.scored)
+                body: row.body, firstBody: row.body, fingerprint: row.fingerprint, outcome: row.outcome,
+                decision: row.scored)
         }
         return found
     }

@@ -40,7 +40,10 @@ extension Coordinator {
     ) async throws(BackendError) -> Value {
         let deadline = requestDeadline
         let floor = try await freshness(consistency, deadline: deadline)
-        if consistency == .local { return try await reading { try await body(store, floor, deadline) } }
+        if consistency == .local {
+            store.endGathering()
+            return try await reading { try await body(store, floor, deadline) }
+        }
         return try await relaying { try await body(store, floor, deadline) }
     }
 

@@ -13,7 +13,7 @@ extension Coordinator {
     /// What becomes of a group that the leader has refused for its key, its ids or its references.
     func resend(
         _ submission: Submission, _ original: ProposedGroup, refusedAs refusal: GroupOutcome, at index: LogIndex,
-        _ deadline: ContinuousClock.Instant
+        _ deadline: ContinuousClock.Instant, onRepetition: @escaping @Sendable () -> Void
     ) async throws(BackendError) -> (LogIndex, GroupOutcome) {
         var index = index
         var outcome = refusal
@@ -32,7 +32,7 @@ extension Coordinator {
                 tried = found.records
                 var group = group(of: tried, for: submission)
                 group.mayBeKnown = true
-                (index, outcome) = try await propose(group, deadline)
+                (index, outcome) = try await propose(group, deadline, onRepetition: onRepetition)
             } else {
                 let taken = references(of: submission.transactions, among: found.takenReferences)
                 if case .referenceReused = outcome, !taken.isEmpty { throw .referenceReused(taken) }

@@ -3,6 +3,8 @@ public import Detection
 public import Ledger
 import LedgerStore
 import Raft
+import Security
+import Synchronization
 
 /// The result of submitting a batch of a stream.
 public enum StreamOutcome: Sendable, Equatable {
@@ -42,9 +44,12 @@ extension Coordinator {
         let group = try seal(submission)
         let deadline = ContinuousClock.now + .milliseconds(submission.deadlineMilliseconds)
         defer { latency.record(since: deadline - .milliseconds(submission.deadlineMilliseconds)) }
-        var (index, outcome) = try await propose(group, deadline)
+        let wasRepeated = Atomic(false)
+        let noteRepetition: @Sendable () -> Void = { wasRepeated.store(true, ordering: .relaxed) }
+        var (index, outcome) = try await propose(group, deadline, onRepetition: noteRepetition)
         if outcome.isReuse {
-            (index, outcome) = try await resend(submission, group, refusedAs: outcome, at: index, deadline)
+            (index, outcome) = try await resend(
+                submission, group, refusedAs: outcome, at: index, deadline, onRepetition: noteRepetition)
         }
         let items: [SubmissionReceipt.Item]
         switch outcome {
@@ -88,23 +93,41 @@ extension Coordinator {
                 taken += await self.taken(among: Array(submitted.transaction.references), looksUp: ids.count <= 32)
             }
             throw .referenceReused(taken)
-        case .streamed, .streamRefused: throw .internal("a request was answered like a stretch of a stream")
+        case .streamed, .streamRefused, .reported: throw .internal("a request was answered like a stretch of a stream")
         }
-        let filled = submission.wantsDecisions ? await withDecisions(items) : items
-        return SubmissionReceipt(
-            items: Self.withoutOwnCopies(filled, of: submission, group), commitIndex: index.rawValue)
+        var filled = submission.wantsDecisions ? await withDecisions(items) : items
+        if wasRepeated.load(ordering: .relaxed) { filled = try await withoutOwnCopies(filled, of: submission, group) }
+        return SubmissionReceipt(items: filled, commitIndex: index.rawValue)
     }
 
-    /// After an election or a late answer the forwarder sends a request again, and the ledger may find its first copy. No other
-    /// request can have an id that this node has made for this one, so such a payment is no duplicate for the client.
-    private static func withoutOwnCopies(
+    /// After an election or a late answer the forwarder sends a request again, and the ledger may find its first copy. Such a
+    /// payment is no duplicate for the client.
+    ///
+    /// No other request can have an id that this node has made for this one. If the client chose the id, the stored body
+    /// shows whose it is, because no two encryptions give the same bytes.
+    private func withoutOwnCopies(
         _ items: [SubmissionReceipt.Item], of submission: Submission, _ group: ProposedGroup
-    ) -> [SubmissionReceipt.Item] {
-        guard items.contains(where: \.isDuplicate) else { return items }
-        return items.enumerated().map { index, item in
-            let isOwn = submission.transactions[index].id == nil && item.id == group.records[index].id
-            return isOwn ? .init(id: item.id, isDuplicate: false, decision: item.decision) : item
+    ) async throws(BackendError) -> [SubmissionReceipt.Item] {
+        let suspects = items.indices.filter { items[$0].isDuplicate && items[$0].id == group.records[$0].id }
+        let chosenIDs = suspects.compactMap { submission.transactions[$0].id }
+        // Other errors say that nothing was taken.
+        guard let stored = try? await storedPayments(among: chosenIDs) else { throw .deadlineExceeded }
+        var items = items
+        for index in suspects {
+            let record = group.records[index]
+            guard submission.transactions[index].id == nil || isCopy(stored[record.id]?.firstBody, of: record) else {
+                continue
+            }
+            items[index] = .init(id: record.id, isDuplicate: false, decision: items[index].decision)
         }
+        return items
+    }
+
+    /// The leader may have put it under a new key.
+    private func isCopy(_ body: [UInt8]?, of record: ProposedRecord) -> Bool {
+        guard let body, let key = KeyID(ofSealed: body) else { return false }
+        guard key != KeyID(ofSealed: record.body) else { return body == record.body }
+        return body == (try? Resealer(sealer, to: key, from: sealer.ring.keyIDs))?.body(record.body, of: record.id)
     }
 
     /// Which of a refused payment's references a stored payment has. All of them if that cannot be told.
@@ -117,9 +140,10 @@ extension Coordinator {
     }
 
     func propose(
-        _ group: ProposedGroup, _ deadline: ContinuousClock.Instant
+        _ group: ProposedGroup, _ deadline: ContinuousClock.Instant, onRepetition: (@Sendable () -> Void)? = nil
     ) async throws(BackendError) -> (LogIndex, GroupOutcome) {
-        let (index, outcome) = try await forwarder.submit(.groups([group]), deadline: deadline)
+        let (index, outcome) = try await forwarder.submit(
+            .groups([group]), deadline: deadline, onRepetition: onRepetition)
         guard case .groups(let outcomes) = outcome, outcomes.count == 1 else {
             throw .internal("no outcome for a group")
         }
@@ -198,14 +222,23 @@ extension Coordinator {
         var group = group
         group.isRefusedOnReuse = true
         let proposal = Proposal.groups([group])
-        guard group.records.count + group.deadLetterCount <= Self.streamRecordsPerRequest,
+        guard proposal.recordCount <= Self.streamRecordsPerRequest,
             proposal.byteCount <= Self.streamBytesPerRequest
         else {
             let limit = "\(Self.streamRecordsPerRequest) records and \(Self.streamBytesPerRequest) bytes"
             return answer(.failure(.invalid([InvalidField(field: "records", reason: "must be at most \(limit)")])))
         }
         let deadline = ContinuousClock.now + .milliseconds(deadlineMilliseconds)
-        forwarder.submit(proposal, deadline: deadline) { [self, group] result in
+        sequencer.preparation.pass(streamed: group) { [self] prepared in
+            forward(streamed: prepared, ownTopics: ownTopics, deadline, answer: answer)
+        }
+    }
+
+    private func forward(
+        streamed group: ProposedGroup, ownTopics: Set<String>, _ deadline: ContinuousClock.Instant,
+        answer: @escaping @Sendable (Result<StreamOutcome, BackendError>) -> Void
+    ) {
+        forwarder.submit(.groups([group]), deadline: deadline) { [self] result in
             guard case .groups(let outcomes)? = try? result.get().outcome, outcomes.contains(where: \.isReuse) else {
                 return answer(result.flatMap { Self.outcome($0.outcome, at: $0.index) })
             }
@@ -227,7 +260,7 @@ extension Coordinator {
         switch outcomes[0] {
         case .streamed(let receipt): return .success(.taken(receipt, commitIndex: index.rawValue))
         case .streamRefused(let refusal): return .success(.refused(refusal))
-        case .accepted, .duplicateKey, .keyReused, .idReused, .referenceReused:
+        case .accepted, .duplicateKey, .keyReused, .idReused, .referenceReused, .reported:
             return .failure(.internal("a batch of a stream was answered like a request"))
         }
     }

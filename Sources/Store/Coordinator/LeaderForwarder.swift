@@ -62,11 +62,15 @@ package final class LeaderForwarder: Sendable {
 
     /// Sends the proposal to the leader, and to the next one after an election, until it is committed or its deadline
     /// passes.
+    ///
+    /// - Parameter onRepetition: called whenever a copy may have been taken without an answer. It must not block.
     package func submit(
-        _ proposal: Proposal, deadline: ContinuousClock.Instant
+        _ proposal: Proposal, deadline: ContinuousClock.Instant, onRepetition: (@Sendable () -> Void)? = nil
     ) async throws(BackendError) -> (index: LogIndex, outcome: ProposalOutcome) {
         let result = await withCheckedContinuation { continuation in
-            submit(proposal, deadline: deadline) { continuation.resume(returning: $0) }
+            submit(
+                proposal, deadline: deadline, onRepetition: onRepetition, answer: { continuation.resume(returning: $0) }
+            )
         }
         return try result.get()
     }
@@ -74,11 +78,13 @@ package final class LeaderForwarder: Sendable {
     /// Proposals that one thread submits keep their order if their lane does. Each is answered exactly once, on any
     /// thread.
     package func submit(
-        _ proposal: Proposal, deadline: ContinuousClock.Instant, answer: @escaping @Sendable (Answer) -> Void
+        _ proposal: Proposal, deadline: ContinuousClock.Instant, onRepetition: (@Sendable () -> Void)? = nil,
+        answer: @escaping @Sendable (Answer) -> Void
     ) {
         var request = ForwardedRequest(
             proposal: proposal, bytes: proposal.byteCount, deadline: deadline, answer: answer)
-        request.namesRecentPayments = proposal.reports?.allSatisfy { isRecent($0.id) } ?? false
+        request.onRepetition = onRepetition
+        request.namesRecentPayments = proposal.outcomes?.allSatisfy { isRecent($0.id) } ?? false
         let refusal = queues.withLock { queues -> BackendError? in
             if queues.isStopped { return .unavailable(reason: "this node is stopping", retryAfterSeconds: 1) }
             if queues.count >= limits.proposalsWaiting || queues.bytes + request.bytes > limits.bytesWaiting {
@@ -184,6 +190,7 @@ private struct ForwardedRequest: Sendable {
     let answer: @Sendable (LeaderForwarder.Answer) -> Void
     /// The request was sent and may have been taken, so its outcome is unknown.
     var mayHaveBeenTaken = false
+    var onRepetition: (@Sendable () -> Void)?
     var lastRefusal: ProposalReply.Refusal?
     /// The most requests in a batch that begins with this one. It is halved while their entry is too large.
     var batchLimit = Int.max
@@ -275,7 +282,9 @@ private struct ForwarderQueues: Sendable {
         /// refused, so does each copy, and without more patience the leader would do nothing else.
         var patience: Int {
             // An import may wait for PostgreSQL, and its copy would report every payment as a duplicate.
-            let base = lane == .import ? 5 : 1
+            var base = lane == .import ? 5 : 1
+            // The leader needs a while for the largest requests, and a copy would only add to its work.
+            if lane == .bulk { base += requests.reduce(0) { $0 + $1.proposal.recordCount } / 1_000 }
             // New requests join behind those that are sent again.
             return base * [1, 4, 16][min(requests[0].lateAnswers, 2)]
         }
@@ -406,6 +415,7 @@ private struct ForwarderQueues: Sendable {
         var request = request
         if mayHaveBeenTaken {
             request.mayHaveBeenTaken = true
+            request.onRepetition?()
             request.proposal = request.proposal.markedAsRepetition()
         }
         self[request.lane].prepend(request)
@@ -432,10 +442,10 @@ private struct ForwarderQueues: Sendable {
 }
 
 extension Proposal {
-    fileprivate var reports: [OutcomeReport]? {
+    fileprivate var outcomes: [OutcomeReport]? {
         switch self {
         case .outcomes(let reports): reports
-        case .numbered(_, let proposal): proposal.reports
+        case .numbered(_, let proposal): proposal.outcomes
         default: nil
         }
     }

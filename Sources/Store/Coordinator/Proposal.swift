@@ -89,7 +89,8 @@ extension Proposal {
                     let waits = origin.range.waits.begun.count + origin.range.waits.ended.count
                     return origin.deadLetters.reduce(sum + 128 + 8 * waits) { $0 + $1.content.count + 256 }
                 }
-                return total + letters + group.records.reduce(64) { $0 + $1.body.count + 72 }
+                let reports = group.reports.reduce(0) { $0 + $1.byteCount }
+                return total + letters + reports + group.records.reduce(64) { $0 + $1.body.count + 72 }
             }
         // The leader adds the payments' bodies. So many that those which travel together fit an entry.
         case .labels(let labels): labels.count * 8_192
@@ -106,7 +107,7 @@ extension Proposal {
     /// The number of payments, dead letters, labels or reviews.
     var recordCount: Int {
         switch self {
-        case .groups(let groups): groups.reduce(0) { $0 + $1.records.count + $1.deadLetterCount }
+        case .groups(let groups): groups.reduce(0) { $0 + $1.records.count + $1.deadLetterCount + $1.reports.count }
         case .labels(let labels): labels.count
         case .import(let batch): batch.records.count + batch.labels.count
         case .reviews(let reviews): reviews.count
@@ -132,6 +133,20 @@ extension Proposal {
     var isPayments: Bool { if case .groups = self { true } else { false } }
     var isOutcomes: Bool { if case .outcomes = self { true } else { false } }
 
+    /// Nil unless it has only outcomes or only labels.
+    var reports: [ProposedReport.Content]? {
+        switch self {
+        case .outcomes(let reports): reports.map { .outcome($0) }
+        case .labels(let labels): labels.map { .label($0) }
+        default: nil
+        }
+    }
+
+    /// What it brings into an entry of payments.
+    var groups: [ProposedGroup] {
+        if case .groups(let groups) = self { groups } else { reports.map { [ProposedGroup(reports: $0)] } ?? [] }
+    }
+
     /// Whether it has only payments for which customers wait.
     var isDecisions: Bool {
         guard case .groups(let groups) = self else { return false }
@@ -156,22 +171,22 @@ extension Proposal {
         }
     }
 
-    /// Merges joinable proposals in their order.
+    /// Merges joinable proposals in their order, or payments and the reports that ride with them.
     static func joined(_ proposals: [Proposal]) -> Proposal {
         guard proposals.count > 1 else { return proposals[0] }
-        var groups: [ProposedGroup] = []
+        if proposals.contains(where: \.isPayments) { return .groups(proposals.flatMap(\.groups)) }
         var labels: [ProposedLabel] = []
         var reports: [OutcomeReport] = []
         for proposal in proposals {
             switch proposal {
-            case .groups(let own): groups += own
+
             case .labels(let own): labels += own
             case .outcomes(let own): reports += own
             default: preconditionFailure("such a proposal travels alone")
             }
         }
         precondition(proposals.allSatisfy(proposals[0].isJoinable), "proposals of two kinds are not joined")
-        return !groups.isEmpty ? .groups(groups) : reports.isEmpty ? .labels(labels) : .outcomes(reports)
+        return reports.isEmpty ? .labels(labels) : .outcomes(reports)
     }
 }
 
@@ -189,8 +204,20 @@ extension ProposalOutcome {
         case (.groups(let own), .groups(let all)): split(all, own.count, Self.groups)
         case (.labels(let own), .labels(let all)): split(all, own.count, Self.labels)
         case (.outcomes(let own), .outcomes(let all)): split(all, own.count, Self.outcomes)
+        case (.labels, .groups(let all)), (.outcomes, .groups(let all)):
+            split(all, 1, Self.groups).flatMap { $0.answers(to: proposal) }
         case (.groups, _), (.labels, _), (.outcomes, _): nil
         default: self
         }
+    }
+
+    /// The answer to outcomes or labels that have been a group of their own.
+    private func answers(to proposal: Proposal) -> ProposalOutcome? {
+        guard case .groups(let own) = self, case .reported(let answers)? = own.first else { return nil }
+        var results: [ReportResult] = []
+        var outcomes: [LabelOutcome] = []
+        for case .outcome(let result) in answers { results.append(result) }
+        for case .label(let outcome) in answers { outcomes.append(outcome) }
+        return proposal.isOutcomes ? .outcomes(results) : .labels(outcomes)
     }
 }

@@ -257,7 +257,7 @@ public final class LedgerHistory {
         return registry
     }
 
-    /// An item with its rank within its entry: that of an import has both payments and labels.
+    /// An item with its rank within its entry, which may have payments, outcomes and labels.
     private typealias Ranked = (item: LedgerHistoryItem, rank: Int)
 
     /// Nil if it has `limit` payments or labels, or more.
@@ -294,12 +294,12 @@ public final class LedgerHistory {
                 ruling: try result.ruling(row, 4),
                 score: try result.float4(row, 5), judging: try StoredScores(result, row, 7),
                 body: try result.bytea(row, 6), wasHeldBack: try result.bool(row, 16))
-            return (.transaction(transaction), ImportPosition.rank(ofPayment: try result.int4(row, 15)))
+            return (.transaction(transaction), ReportPosition.rank(ofPayment: try result.int4(row, 15)))
         }
     }
 
     private func labels(_ range: [PostgresParameter]) throws(PostgresError) -> [Ranked] {
-        let then = "n.log_index, 0"
+        let then = "n.log_index, n.position"
         let outcome =
             tables.contains(.outcomes)
             ? LaterFacts.outcome(before: then) : ", (SELECT NULL::text, NULL::text) o (outcome, code)"
@@ -321,7 +321,7 @@ public final class LedgerHistory {
                 progress: PaymentProgress(try result.ruling(row, 8), outcome: reported),
                 labelledAtMicroseconds: try result.timestamp(row, 4),
                 userKey: try result.bits(row, 5), body: try result.bytea(row, 6))
-            return (.label(label), ImportPosition.rank(ofLabel: try result.int4(row, 7)))
+            return (.label(label), ReportPosition.rank(ofReport: try result.int4(row, 7)))
         }
     }
 
@@ -334,7 +334,7 @@ public final class LedgerHistory {
         let result = try connection.query(
             """
             SELECT t.id, r.outcome, r.code, t.user_key, \(LedgerStore.ruling), \(body(before: then)), r.log_index,
-                o.outcome, o.code, \(LaterFacts.verdict(before: then)), \(amended), t.fingerprint
+                o.outcome, o.code, \(LaterFacts.verdict(before: then)), \(amended), t.fingerprint, r.position
             FROM outcomes r, \(LedgerStore.transaction(withID: "r.transaction_id")) \(LaterFacts.outcome(before: then))
             WHERE r.log_index > $1 AND r.log_index <= $2 ORDER BY r.log_index, r.position LIMIT $3
             """, range)
@@ -348,7 +348,7 @@ public final class LedgerHistory {
             if !result.isNull(row, 10) {
                 outcome.amendment = try Amendment(body: result.bytea(row, 10), fingerprint: result.bits(row, 11))
             }
-            return (.outcome(outcome, try result.index(row, 6)), 0)
+            return try (.outcome(outcome, result.index(row, 6)), ReportPosition.rank(ofReport: result.int4(row, 12)))
         }
     }
 

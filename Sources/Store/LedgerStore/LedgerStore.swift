@@ -129,6 +129,23 @@ public final class LedgerStore: Sendable {
         status.withLock { $0.committed = max($0.committed, index) }
     }
 
+    /// Tells the applier what a committed entry has, so that it knows how long entries may gather.
+    package func expect(rows: Int, isAwaited: Bool, at index: LogIndex) {
+        let applied = appliedIndex
+        guard index > applied else { return }
+        let hasRipened = signal.withLock { signal in
+            let wasRipe = signal.isRipe(after: applied)
+            // Small entries count for more, so that gathering never looks like a lag.
+            signal.rows += max(rows, 8)
+            if isAwaited { signal.awaited = max(signal.awaited, index) }
+            return !wasRipe && signal.isRipe(after: applied)
+        }
+        if hasRipened { signal.wakeAll() }
+    }
+
+    /// For a reader that does not wait, and may look again soon.
+    package func endGathering() { signal.update { $0.awaited = max($0.awaited, $0.committed) } }
+
     /// All of it from one moment.
     public var progress: LedgerStoreProgress { status.current }
     public var state: LedgerStoreState { progress.state }

@@ -36,7 +36,8 @@ public struct LedgerStoreOptions: Sendable {
     public var transactionRowLimit = 20_000
     /// …or so many payload bytes.
     public var transactionByteLimit = 16 << 20
-    /// How long the applier lets entries gather before it begins a transaction, unless somebody waits for one of them.
+    /// The least time between two transactions, unless a reader waits. Entries for which nobody waits gather up to 16 times
+    /// as long.
     public var gatherMilliseconds = 50
     /// Between attempts to reach the database; doubled up to the maximum, with jitter.
     public var reconnectMinMilliseconds = 50

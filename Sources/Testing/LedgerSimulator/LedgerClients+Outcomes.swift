@@ -15,6 +15,28 @@ extension LedgerClients {
         if random.chance(percent: 30) { send(.labels([label(of: reports[0].id, node)]), to: machine) }
     }
 
+    /// Makes outcomes and labels of most records whose waits the group begins. Many are about its own payments.
+    func reports(in group: ProposedGroup, _ node: LedgerMachine.Process) -> [ProposedReport] {
+        var reports: [ProposedReport] = []
+        for (index, origin) in group.origins.enumerated() {
+            for offset in origin.range.waits.begun where random.chance(percent: 85) {
+                let own = group.records.isEmpty || random.chance(percent: 40) ? nil : random.pick(group.records)
+                let id = own?.id ?? anyID()
+                let details = report(of: id)
+                // The model can't tell whether a deleted payment still holds a reference.
+                let outcome = OutcomeReport(
+                    id: id, outcome: details.outcome, code: details.code, fields: details.fields)
+                reports.append(
+                    ProposedReport(
+                        random.chance(percent: 60) ? .outcome(outcome) : .label(label(of: id, node)),
+                        after: random.within((reports.last?.after ?? 0)...group.records.count),
+                        references: Array((own.map { Array($0.references) } ?? []).prefix(random.next(below: 2))),
+                        source: ProposedReport.Source(origin: index, offset: offset)))
+            }
+        }
+        return reports
+    }
+
     /// There are few values, so that reports meet their own and those of others.
     private func report(of id: TransactionID) -> OutcomeReport {
         let outcome = random.pick(PaymentOutcome.allCases)

@@ -138,7 +138,7 @@ extension LedgerClients {
         for _ in 0..<random.within(1...3) {
             let record: ClientMemory.Record =
                 switch random.next(below: 10) {
-                case 0: .unreadable(user: random.next(below: Self.users.count))
+                case 0, 4, 5: .unreadable(user: random.next(below: Self.users.count))
                 case 1, 2: .payment(earlierPayment(node), isOwnID: true)
                 // A producer that has lost its acknowledgement writes a record again.
                 case 3 where !memory.topic[number].isEmpty: random.pick(memory.topic[number])
@@ -152,9 +152,11 @@ extension LedgerClients {
         guard !stretches.isEmpty else { return }
         var group = interleaved(stretches)
         group.isRefusedOnReuse = random.chance(percent: 30)
-        let ranges = group.origins.map(\.range)
-        send(.groups([group]), to: machine) { outcome in
+        group.reports = reports(in: group, node)
+        send(.groups([group]), to: machine) { [group] outcome in
             guard case .groups(let outcomes) = outcome else { return }
+            var ranges = group.origins.map(\.range)
+            if case .streamed(let receipt) = outcomes[0] { ranges = group.ranges(settling: receipt.settledReports) }
             for range in ranges {
                 let number = Int(range.partition.number)
                 switch outcomes[0] {
@@ -203,7 +205,7 @@ extension LedgerClients {
                 records.append(payment.record(node))
                 places.append(offset)
                 mayBeKnown = mayBeKnown || isOwnID
-            case .unreadable where random.chance(percent: 50):
+            case .unreadable where random.chance(percent: 75):
                 if offset >= first { waits.begun.append(offset) }
             case .unreadable(let user):
                 let content = DeadLetterContent(key: nil, value: Array(#"{"user_id":"\#(Self.users[user])"}"#.utf8))

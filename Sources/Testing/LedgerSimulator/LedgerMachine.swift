@@ -143,6 +143,7 @@ final class LedgerMachine: StateMachine, @unchecked Sendable {
             guard self.waking == time, let sequencer = self.process?.sequencer else { return }
             self.waking = nil
             guard let milliseconds = sequencer.work() else { return }
+            if sequencer.state.pendingCount > 1 { self.cluster.count(Counted.secondEntry) }
             self.node.noteApplied(sequencer.foldedIndex)
             self.wake(after: max(1, milliseconds) * millisecond)
         }
@@ -153,6 +154,9 @@ final class LedgerMachine: StateMachine, @unchecked Sendable {
         switch effect {
         case .statusChanged(let status):
             if status.role != .leader, process.sequencer.state.pendingCount > 0 { cluster.count(Counted.undo) }
+            if status.role != .leader, process.sequencer.state.pendingCount > 1 {
+                cluster.count(Counted.secondEntryUndone)
+            }
             process.sequencer.statusChanged(status)
             process.forwarder.leadershipChanged(leader: status.leader, term: status.term)
         case .commit(let index):

@@ -8,14 +8,19 @@ struct Stored {
     var records: ArraySlice<LedgerRecord> = []
     var labels: ArraySlice<LedgerLabel> = []
     var letters: [(StreamPartition?, Int64)] = []
+    /// The payments about which the entry has outcomes or labels.
+    var reported: Set<TransactionID> = []
 
     init(_ command: Command?) {
+        let reports = command?.reports ?? []
+        labels = reports.compactMap(\.label)[...]
+        reported = Set(reports.compactMap { $0.label?.id ?? $0.outcome?.report.id })
         switch command {
         case .transactions(_, let groups, _):
             records = groups.flatMap(\.records)[...]
             letters = groups.flatMap { group in group.deadLetters.map { (group.source?.partition, $0.offset) } }
-        case .labels(_, let own): labels = own[...]
-        case .import(_, let batch): (records, labels) = (batch.records[...], batch.labels.map(\.label)[...])
+
+        case .import(_, let batch): records = batch.records[...]
         default: break
         }
     }
@@ -103,6 +108,7 @@ extension LedgerModel {
     ) throws(Violation) {
         count(Counted.answer(outcome.kind))
         if group.stream != nil { return try follow(group.origins, group, outcome, &stored, observed) }
+        if !group.reports.isEmpty { return try follow(riders: group.reports, outcome, &stored, observed) }
         let time = observed.take.timeMicroseconds
         if let first = group.key.flatMap({ keys[$0] }), time - first.acceptedAtMicroseconds < SimulatedTime.day {
             let isSame = first.fingerprint == group.keyFingerprint
@@ -189,10 +195,13 @@ extension LedgerModel {
                 own.append(Letter(partition: partition, offset: offset, user: record.userKey, at: time))
             }
         }
-        let receipt = StreamReceipt(
+        var receipt = StreamReceipt(
             nextOffset: origins[0].range.nextOffset, accepted: accepted, duplicates: dropped, deadLetters: own.count)
+        if case .streamed(let given) = outcome {
+            receipt.settledReports = follow(reportsOf: group, settled: given.settledReports, &stored, observed)
+        }
         try require(outcome, is: .streamed(receipt), "streams: the answer")
-        for range in origins.map(\.range) {
+        for range in group.ranges(settling: receipt.settledReports) {
             letters += own.filter { $0.partition == range.partition }.sorted { $0.offset < $1.offset }
             offsets[range.partition] = range.nextOffset
             waiting[range.partition] = waiting[range.partition, default: []].subtracting(range.waits.ended).union(

@@ -39,6 +39,7 @@ struct LedgerShape {
         // An entry must fit into a segment of the simulated log.
         limits.recordsPerEntry = random.pick([3, 24, 24])
         forwarding.recordsPerBatch = random.pick([3, 24, 24])
+        limits.recordsOfSecondEntry = random.pick([1, 1, 4])
         limits.recordsWorthPreparing = 2
         limits.recordsPrepared = 24
         limits.recordsUnapplied = random.pick([memories.transactionIDs / 4, 1_000])

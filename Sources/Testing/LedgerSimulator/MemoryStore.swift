@@ -102,6 +102,7 @@ package struct MemoryStore: Equatable, Sendable {
         case .transactions(let time, let groups, let models):
             for group in groups {
                 try insert(group.records, by: models, raisesAlerts: true)
+                try insert(group.reports)
                 if let key = group.key {
                     keys[key.key] = KnownKey(
                         first: key.first, count: key.count, fingerprint: key.fingerprint, acceptedAtMicroseconds: time)
@@ -160,6 +161,16 @@ package struct MemoryStore: Equatable, Sendable {
         try require(progress, is: PaymentProgress(row.ruling, outcome: row.outcomes.newest()), "outcomes: the progress")
         try require(
             body.count, is: (row.amendments.newest() ?? row.body).count, "outcomes: the length of the newest body")
+    }
+
+    private mutating func insert(_ reports: [LedgerReport]) throws(Violation) {
+        var rest = reports[...]
+        while !rest.isEmpty {
+            let labels = rest.prefix { $0.label != nil }
+            try insert(labels.compactMap(\.label))
+            rest.removeFirst(labels.count)
+            if let outcome = rest.popFirst()?.outcome { try insert(outcome) }
+        }
     }
 
     private mutating func insert(_ outcome: LedgerOutcome) throws(Violation) {

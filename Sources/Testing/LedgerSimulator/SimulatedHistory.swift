@@ -133,16 +133,20 @@ final class SimulatedHistory {
     /// After an activation no entry has a payment under an earlier key.
     private func checkSealing(of command: Command, _ state: LedgerState) throws(Violation) {
         guard let key = state.rotation?.key else { return }
-        let bodies: [[UInt8]] =
+        var bodies: [[UInt8]] =
             switch command {
             case .transactions(_, let groups, _):
                 groups.flatMap { $0.records.map(\.body) + $0.deadLetters.map(\.content) }
-            case .import(_, let batch): batch.records.map(\.body) + batch.labels.map(\.label.body)
-            case .labels(_, let labels): labels.map(\.body).filter { !$0.isEmpty }
-            case .reviews(_, let reviews): reviews.compactMap(\.label?.body) + reviews.compactMap(\.note)
-            case .outcomes(_, let outcomes): outcomes.map(\.body) + outcomes.compactMap(\.amendment?.body)
+            case .import(_, let batch): batch.records.map(\.body)
+
+            case .reviews(_, let reviews): reviews.compactMap(\.note)
+
             default: []
             }
+        for report in command.reports {
+            let own = [report.label?.body, report.outcome?.body, report.outcome?.amendment?.body]
+            bodies += own.compactMap(\.self).filter { !$0.isEmpty }
+        }
         try require(bodies.allSatisfy { KeyID(ofSealed: $0) == key }, "keys: an entry is sealed with an earlier key")
     }
 }

@@ -26,6 +26,10 @@ enum Counted {
     static let withdrawn = "a label was taken back"
     static let reportRestored = "a report counted again"
     static let amended = "an outcome brought a reference or fields"
+    static let settled = "a batch settled an outcome or a label"
+    static let reportedWithPayment = "a report shared a group with its payment"
+    static let secondEntry = "a second entry was under way"
+    static let secondEntryUndone = "a leader undid two entries"
     static let resent = "a payment was sent again with its outcome"
 
     static func entry(_ kind: String) -> String { "entry: \(kind)" }
@@ -45,14 +49,15 @@ enum Counted {
     static let all: [String] =
         [
             clockOff, undo, snapshot, lookUp, storedAgain, droppedUnread, expired, recounted, blocked,
-            withdrawn, reportRestored, amended, resent, carried, interleaved, waitEnded, importUndone,
+            withdrawn, reportRestored, amended, resent, carried, interleaved, waitEnded, importUndone, settled,
+            reportedWithPayment, secondEntry, secondEntryUndone,
         ]
         + [cacheFull, writeFailed, checkpointCut, storeOpened, idSwept, erasureSwept]
         + (entries + ControlState.kinds.filter { $0 != RecallStep.self }.map { $0.kind.name }).map(entry)
         + LedgerState().memoryTurns.map { turn($0.memory) }
         + [
             "accepted", "duplicateKey", "keyReused", "idReused", "streamed", "streamRefused", "outdated", "repeated",
-            "referenceReused", "duplicateOf", "conflict",
+            "referenceReused", "duplicateOf", "conflict", "reported",
         ]
         .map(answer)
 }
@@ -80,9 +85,12 @@ extension Proposal {
         }
         return switch self {
         case .groups(let groups):
-            groups.map { group in
+            groups.flatMap { group -> [String] in
+                if group.stream == nil, !group.reports.isEmpty {
+                    return group.reports.flatMap(\.content.proposal.names)
+                }
                 let source = group.stream.map { "\($0.range.partition) from \($0.range.expectedOffset) " } ?? ""
-                return "payments \(source)\(group.key.map { "key \($0.digest) " } ?? "")\(name(group.records))"
+                return ["payments \(source)\(group.key.map { "key \($0.digest) " } ?? "")\(name(group.records))"]
             }
         case .labels(let labels): labels.map { "label \($0.number) of \($0.id.rawValue & 0xFFFF_FFFF)" }
         case .outcomes(let reports): reports.map { "\($0.outcome) of \($0.id.rawValue & 0xFFFF_FFFF)" }
@@ -103,7 +111,7 @@ extension ProposalOutcome {
     /// As `Proposal.names`.
     var parts: [ProposalOutcome] {
         switch self {
-        case .groups(let outcomes): outcomes.map { .groups([$0]) }
+        case .groups(let outcomes): outcomes.flatMap(\.parts)
         case .labels(let outcomes): outcomes.map { .labels([$0]) }
         case .outcomes(let results): results.map { .outcomes([$0]) }
         default: [self]
@@ -120,7 +128,30 @@ extension ProposalOutcome {
     }
 }
 
+extension ProposedReport.Content {
+    /// As a request of its own.
+    var proposal: Proposal {
+        switch self {
+        case .outcome(let report): .outcomes([report])
+        case .label(let label): .labels([label])
+        }
+    }
+}
+
+extension ReportAnswer {
+    var outcome: ProposalOutcome {
+        switch self {
+        case .outcome(let result): .outcomes([result])
+        case .label(let outcome): .labels([outcome])
+        }
+    }
+}
+
 extension GroupOutcome {
+    fileprivate var parts: [ProposalOutcome] {
+        if case .reported(let answers) = self { answers.map(\.outcome) } else { [.groups([self])] }
+    }
+
     var kind: String {
         switch self {
         case .accepted: "accepted"
@@ -130,6 +161,7 @@ extension GroupOutcome {
         case .referenceReused: "referenceReused"
         case .streamed: "streamed"
         case .streamRefused: "streamRefused"
+        case .reported: "reported"
         }
     }
 }

@@ -31,6 +31,16 @@ import Testing
         #expect(share.beginRest(after: .milliseconds(2)) == .zero)
     }
 
+    @Test func `holds beside batches too, but not for the writes of the state`() {
+        let share = makeShare()
+        share.noteBatches(ofPayments: 199)
+        #expect(!share.isGivingWay)
+        share.noteBatches(ofPayments: 1)
+        #expect(share.isGivingWay && !share.withoutBatches.isGivingWay)
+        decide(share)
+        #expect(share.withoutBatches.isGivingWay)
+    }
+
     @Test func `holds after one entry that many requests have waited for`() {
         let share = makeShare()
         share.noteDecisions(ofRequests: 40)

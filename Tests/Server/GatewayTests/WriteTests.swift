@@ -84,19 +84,37 @@ struct WriteTests {
 
     @Test(
         "A payment that the node sends again after an election is no duplicate",
-        arguments: [[], ["Idempotency-Key: k"]])
-    func election(headers: [String]) async throws {
+        arguments: [[], ["Idempotency-Key: k"]],
+        [[:], ["reference": #""o-1""#], ["transaction_id": "\"\(TransactionID(rawValue: 7))\""]])
+    func election(headers: [String], names: [String: String]) async throws {
         try await TestGateway.run(on: .own) { gateway in
             let node = gateway.node
             let before = node.lastIndex
             node.withholdCommits()
-            async let response = gateway.post(TestGateway.document(), headers: ["Prefer: wait=30"] + headers)
+            async let response = gateway.post(TestGateway.document(names), headers: ["Prefer: wait=30"] + headers)
             try await eventually("its entry") { node.lastIndex > before }
             node.follow(term: 2)
             node.lead(term: 3)
             let answer = try await response.json()
             #expect(answer["duplicate"] as? Bool == false && answer["decision"] as? String == "approve")
             #expect(try await gateway.get("/transactions").objects("transactions").count == 1)
+        }
+    }
+
+    @Test("A payment that the client repeats stays a duplicate when the node sends it again too")
+    func repetitionDuringElection() async throws {
+        try await TestGateway.run(on: .own) { gateway in
+            let node = gateway.node
+            let document = TestGateway.document(["transaction_id": "\"\(TransactionID(rawValue: 7))\""])
+            #expect(try await gateway.post(document).status == 202)
+            let before = node.lastIndex
+            node.withholdCommits()
+            // The key gives it an entry.
+            async let response = gateway.post(document, headers: ["Prefer: wait=30", "Idempotency-Key: k"])
+            try await eventually("its entry") { node.lastIndex > before }
+            node.follow(term: 2)
+            node.lead(term: 3)
+            #expect(try await response.json()["duplicate"] as? Bool == true)
         }
     }
 

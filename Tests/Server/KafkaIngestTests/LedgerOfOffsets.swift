@@ -87,6 +87,8 @@ final class LedgerOfOffsets: StreamSink {
 
     func lead(_ isLeading: Bool) { state.withLock { $0.isLeading = isLeading } }
 
+    func proposal(of report: RecordReading) -> ProposedReport? { nil }
+
     func apply(_ reports: [RecordReading]) -> [TopicReportResult] {
         state.withLock { state in
             reports.map { report in

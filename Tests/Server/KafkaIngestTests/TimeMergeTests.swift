@@ -16,8 +16,10 @@ private func item(_ number: Int, second: Int, offset: Int) -> MergeItem {
         writtenMicroseconds: 2 * start)
 }
 
-private func report(second: Int64, offset: Int64) -> MergeItem {
-    let report = TopicReport(.skipped(.filter), record: KafkaReceivedRecord(offset: offset))
+private func report(second: Int64, offset: Int64, isCarried: Bool = false) -> MergeItem {
+    let proposal = ProposedReport(.outcome(OutcomeReport(id: id(1), outcome: .authorised, code: nil)))
+    let report = TopicReport(
+        .skipped(.filter), record: KafkaReceivedRecord(offset: offset), proposal: isCarried ? proposal : nil)
     return MergeItem(.report(report), offset: offset, writtenMicroseconds: start + second * 1_000_000)
 }
 
@@ -163,6 +165,22 @@ extension ProposedGroup {
         limits.untriedReportTime = start + 2_000_000
         #expect(merge.take(limits) == nil)
         #expect(merge.take()?.numbers == [4])
+    }
+
+    @Test func `carries outcomes in their places, and leaves only the unsettled ones to wait`() throws {
+        var merge = TimeMerge(ends: [0, 0], reportsIn: 1)
+        merge.add([1, 3, 4, 9], to: 0)
+        merge.lanes[1].append(
+            [report(second: 2, offset: 0, isCarried: true), report(second: 6, offset: 1, isCarried: true)], end: 0)
+        let made = merge.nextBatch(TimeMerge.Limits(records: 100), nowMilliseconds: 0)
+        let batch = try #require(made)
+        #expect(
+            batch.group.numbers == [1, 3, 4, 9] && batch.group.reports.map(\.after) == [1, 3]
+                && batch.firstReportTime == nil)
+        var waiting = WaitingReports(timeoutMilliseconds: 1, recordLimit: 9, byteLimit: 9)
+        let unsettled = merge.lanes[1].commit(batch.group.ranges(settling: [0])[1])
+        waiting.add(unsettled.map { (1, $0) }, nowMilliseconds: 0)
+        #expect(merge.lanes[1].stored.waiting == [1] && waiting.untriedTime == start + 6_000_000)
     }
 
     @Test func `lets payments pass a long history of labels`() {

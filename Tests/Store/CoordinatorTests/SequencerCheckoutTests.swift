@@ -47,7 +47,9 @@ import Testing
         node.work()
         return try desk.content.withLock { $0.log }[start...].map { entry in
             switch try Command.decode(entry.payload) {
-            case .transactions(_, let groups, _): "\(groups.flatMap(\.records).count) payments"
+            case .transactions(_, let groups, _):
+                "\(groups.flatMap(\.records).count) payments"
+                    + (groups.allSatisfy(\.reports.isEmpty) ? "" : ", \(groups.flatMap(\.reports).count) reports")
             case .outcomes(_, let outcomes): "\(outcomes.count) outcomes"
             default: "other"
             }
@@ -62,6 +64,40 @@ import Testing
         #expect(try entries(of: reports, at: node) == ["2 outcomes"])
         #expect((0..<5).map(result) == [.accepted, .accepted, .unchanged, .conflict, .unknownTransaction])
         #expect(lookUps == 0)
+    }
+
+    @Test func `outcomes and labels share the entry of a decision, unless they may close an alert`() throws {
+        func label(_ number: UInt128) -> Proposal {
+            .labels([
+                ProposedLabel(
+                    id: TransactionID(rawValue: number), verdict: .fraud, source: "bank", labelledAtMicroseconds: 1)
+            ])
+        }
+        let node = leader { $0.yieldMilliseconds = 600_000 }
+        let rules = "rules: [{id: large, when: amount > 100, decision: review}]"
+        node.submit(
+            .change(author: "ada", RegistryChange.putRules(text: rules, comment: "", restores: nil, expecting: nil)))
+        node.pay(1)
+        node.submit(.groups([desk.group(2, amount: 200_00)]))
+        let mixed = [.groups([desk.group(3)]), outcome(1), label(1), outcome(1, .declined), outcome(2, .declined)]
+        #expect(try entries(of: mixed, at: node).first == "1 payments, 2 reports")
+        #expect([1, 3].map(result) == [.accepted, .conflict] && lookUps == 0)
+        guard case .committed(_, .labels([.accepted]))? = answers[2] else {
+            Issue.record("the label gets \(String(describing: answers[2]))")
+            return
+        }
+    }
+
+    @Test(arguments: [(20, 2), (41, 1)])
+    func `a second entry of batches is judged while the first commits`(least: Int, entries: Int) {
+        let node = leader { ($0.recordsOfSecondEntry, $0.recordsPerEntry) = (least, 20) }
+        node.work()
+        let start = desk.lastIndex
+        for first in [100, 200, 300] { node.sequencer.submit(batch(from: first)) { _ in } }
+        for _ in 0..<3 { _ = node.sequencer.work() }
+        #expect(desk.lastIndex.distance(from: start) == entries)
+        node.work()
+        #expect(node.state.transactionCount == 60)
     }
 
     @Test func `outcomes with keys share an entry too, and each keeps its own answer`() throws {
@@ -150,7 +186,7 @@ import Testing
         desk.content.withLock { $0.applied = .zero }
         node.submit(batch(from: 100))
         let mixed = [batch(from: 200), outcome(100), .groups([desk.group(1)])]
-        #expect(try entries(of: mixed, at: node) == ["1 payments", "1 outcomes"])
+        #expect(try entries(of: mixed, at: node) == ["1 payments, 1 reports"])
         desk.content.withLock { $0.applied = nil }
         #expect(try entries(of: [], at: node) == ["20 payments"])
     }

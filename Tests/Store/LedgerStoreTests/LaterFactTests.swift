@@ -81,6 +81,33 @@ import Testing
         #expect(sealed.rowCount == 1)
     }
 
+    @Test func `keep their places among the payments of their entry in the history`() async throws {
+        let database = try SharedPostgres.get().makeDatabase()
+        let store = try openStore(database, history.log)
+        defer { store.close() }
+        func fraud(_ number: Int) -> ProposedReport.Content {
+            .label(
+                ProposedLabel(
+                    id: TestCommands.id(number), verdict: .fraud, source: "bank",
+                    labelledAtMicroseconds: TestCommands.start))
+        }
+        func decline(_ number: Int) -> ProposedReport.Content {
+            .outcome(OutcomeReport(id: TestCommands.id(number), outcome: .declined, code: nil))
+        }
+        try history.stream(1..<4, [(decline(1), 1), (fraud(1), 1), (fraud(3), 2), (decline(3), 3)])
+        try await store.applyAll(history.log)
+        var story: [String] = []
+        try LedgerHistory(connectionString: database).read { item in
+            switch item {
+            case .transaction: story.append("pay")
+            case .label(let label): story.append(label.progress.outcome == nil ? "fraud" : "fraud after decline")
+            case .outcome(let outcome, _): story.append(outcome.verdict == nil ? "decline" : "decline after fraud")
+            case .change, .fill: break
+            }
+        }
+        #expect(story == ["pay", "decline", "fraud after decline", "pay", "pay", "fraud", "decline after fraud"])
+    }
+
     @Test(arguments: ["pay fraud details rules", "pay fraud bare rules details", "pay details rules fraud"])
     func `count once in a counter that is filled`(story: String) async throws {
         let store = try openStore(try SharedPostgres.get().makeDatabase(), history.log)

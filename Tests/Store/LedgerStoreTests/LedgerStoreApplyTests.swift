@@ -64,6 +64,20 @@ import Testing
         #expect(store.progress.statistics.databaseTransactions == 1)
     }
 
+    @Test(arguments: [(1, true), (4_000, false)])
+    func `stops gathering for an alert, or with rows enough`(rows: Int, isAwaited: Bool) async throws {
+        let log = TestLog()
+        let store = try openStore(try SharedPostgres.get().makeDatabase(), log) { $0.gatherMilliseconds = 600_000 }
+        defer { store.close() }
+        try await store.waitUntilReady(deadline: soon)
+        store.commitAdvanced(to: log.append(TestCommands.command(0..<1)))
+        store.expect(rows: 1, isAwaited: false, at: log.last)
+        try await consistently("it gathers", for: .milliseconds(50)) { store.appliedIndex == .zero }
+        store.commitAdvanced(to: log.append(TestCommands.command(1..<2)))
+        store.expect(rows: rows, isAwaited: isAwaited, at: log.last)
+        try await eventually("both entries") { store.appliedIndex == log.last }
+    }
+
     @Test func `stops gathering when a reader needs an entry`() async throws {
         let log = TestLog()
         let store = try openStore(try SharedPostgres.get().makeDatabase(), log) { $0.gatherMilliseconds = 600_000 }

@@ -1,3 +1,4 @@
+import Detection
 import Ledger
 import LedgerSimulator
 import LedgerStore
@@ -25,6 +26,32 @@ import class Security.Sealer
         let entries = Mutex<[LogEntry]>([])
     }
 
+    @Test(arguments: seeds(4) as [UInt64]) func `brings figures that equal a count from nothing`(seed: UInt64)
+        async throws
+    {
+        let (log, database) = (TestLog(), try SharedPostgres.get().makeDatabase())
+        let store = try openStore(database, log, keys: Keys.ring)
+        defer { store.close() }
+        func figures() async throws -> [String] {
+            try await store.applyAll(log)
+            return try await store.monthlySums(of: .payment, in: 0..<1 << 52, atLeast: log.last, deadline: soon).map {
+                "\($0)"
+            }.sorted()
+        }
+        var hasPayments = false
+        for entry in entries(seed: seed) {
+            _ = log.append(kind: entry.kind, payload: entry.payload)
+            if entry.kind == .command, case .transactions = try Command.decode(entry.payload) { hasPayments = true }
+            guard hasPayments, entry.index.rawValue.isMultiple(of: 5) else { continue }
+            try await store.applyAll(log)
+            guard entry.index.rawValue.isMultiple(of: 25) else { continue }
+            let kept = try await figures()
+            try connect(database).execute("TRUNCATE figures_progress, stale_days, daily_figures")
+            try #require(try await figures() == kept)
+        }
+        #expect(hasPayments)
+    }
+
     @Test(arguments: seeds(8) as [UInt64]) func `answers every look-up as PostgreSQL does`(seed: UInt64) async throws {
         let (log, sealer, database) = (TestLog(), Sealer(Keys.ring), try SharedPostgres.get().makeDatabase())
         let store = try openStore(database, log, keys: Keys.ring)
@@ -44,7 +71,7 @@ import class Security.Sealer
                 keys += groups.compactMap(\.key?.key)
             }
             if case .import(_, let batch) = command { ids += batch.records.map(\.id) }
-            if case .outcomes(_, let outcomes) = command { references += outcomes.compactMap(\.amendment?.reference) }
+            references += (command?.reports ?? []).compactMap(\.outcome?.amendment?.reference)
             guard entry.index.rawValue.isMultiple(of: 20) || entry.index == entries.last?.index else { continue }
             try await store.applyAll(log)
             let (real, own) = (try await store.lookUp(ids: ids, keys: keys), standIn.lookUp(ids: ids, keys: keys))

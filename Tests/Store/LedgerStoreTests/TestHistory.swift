@@ -52,6 +52,22 @@ final class TestHistory {
         append(taken.command)
     }
 
+    /// Takes these payments and reports into one entry, as a stream's first stretch.
+    func stream(_ numbers: Range<Int>, _ reports: [(ProposedReport.Content, after: Int)]) throws {
+        let waits = reports.indices.map { Int64(numbers.count + $0) }
+        let range = StreamRange(
+            partition: StreamPartition(topic: "payments", number: 0), clusterID: "kafka", expectedOffset: 0,
+            firstOffset: 0,
+            lastOffset: Int64(numbers.count + reports.count - 1), waits: StreamWaits(begun: waits))
+        let origin = StreamOrigin(range: range, offsets: Array(0..<Int64(numbers.count)), deadLetters: [])
+        var group = ProposedGroup(stream: origin, records: numbers.map(record), mayBeKnown: false)
+        group.reports = zip(reports, waits).map {
+            ProposedReport($0.0, after: $0.after, source: .init(origin: 0, offset: $1))
+        }
+        let time = TestCommands.start + 10_000_000_000
+        append(try state.propose([group], nowMicroseconds: time, sealer: sealer, judge: judge).command)
+    }
+
     func label(_ numbers: [Int], _ verdict: Verdict?, source: String = "test", known: KnownPayments) throws
         -> [LabelOutcome]
     {

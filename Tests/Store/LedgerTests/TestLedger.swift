@@ -153,6 +153,7 @@ extension Taken<[GroupOutcome]> {
             case .referenceReused(let ids): "reference of " + ids.map { "\($0.rawValue)" }.joined(separator: " ")
             case .streamed(let receipt): "streamed to \(receipt.nextOffset)"
             case .streamRefused(let refusal): "\(refusal)"
+            case .reported(let answers): "\(answers)"
             }
         }
     }

@@ -48,10 +48,8 @@ public struct KafkaConsumerConfiguration: Equatable, Sendable {
         // Shows the offsets of transaction markers after the last record.
         owned.set("enable.partition.eof", true)
         var properties = KafkaProperties()
-        // Records gather at the broker. Otherwise each would cost a fetch and a log entry of its own. Extra properties
-        // may change it.
+        // A broker answers as soon as it has a record, and otherwise after this time. Extra properties may change it.
         properties.set("fetch.wait.max.ms", 50)
-        properties.set("fetch.min.bytes", 64 << 10)
         // From version 2.2 on the library would rest for a second whenever a queue was full.
         if rd_kafka_version() >= 0x0202_0000 { properties.set("fetch.queue.backoff.ms", 20) }
         try connection.render(into: &properties, owning: owned)

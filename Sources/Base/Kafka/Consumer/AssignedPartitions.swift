@@ -22,8 +22,6 @@ final class AssignedPartition {
     var reportedEnd: Int64
     /// The owner has room for a batch.
     var isWanted = true
-    /// Records have waited in the queue for the owner, so the time since the last one was no silence of the brokers.
-    var wasHeldUp = false
     var progress = Progress.moved
     /// The last record before the position. After any interruption it is read again, which shows whether this is still
     /// the same partition: the library can't distinguish topics of the same name.
@@ -40,8 +38,6 @@ final class AssignedPartition {
 
     /// Where the library starts after an interruption.
     var start: Int64 { lastRecord?.offset ?? position }
-
-    var hasMessages: Bool { queue.map { rd_kafka_queue_length($0) > 0 } ?? false }
 
     /// Does not wait. The caller destroys the message.
     func nextMessage() -> UnsafeMutablePointer<rd_kafka_message_t>? { queue.flatMap { rd_kafka_consume_queue($0, 0) } }

@@ -16,10 +16,10 @@ final class ConsumerLoop: @unchecked Sendable {
 
     private static let idlePollMilliseconds: Int32 = 100
     private static let seekTimeoutMilliseconds = 5_000
-    /// A silence that is long enough to delete a topic, create it and fill it without the library noticing.
-    private static let silenceMilliseconds: Int64 = 500
-    /// The same while records wait for the owner. In a backlog they always do, and each check fetches them again.
-    private static let heldUpMilliseconds: Int64 = 10_000
+    /// A silence that is long enough to delete a topic, create it and fill it while the client has no connection.
+    private static let briefSilenceMilliseconds: Int64 = 500
+    /// A connected client mostly hears that its topic is gone, and each check delays a record.
+    private static let longSilenceMilliseconds: Int64 = 10_000
 
     init(
         _ configuration: KafkaConsumerConfiguration, mailbox: ConsumerMailbox, logger: Logger,
@@ -30,7 +30,7 @@ final class ConsumerLoop: @unchecked Sendable {
         self.deliver = deliver
         renewals = configuration.connection.renewals
         let callbacks = KafkaCallbacks(logger: logger)
-        callbacks.failed = { error in mailbox.state.withLock { $0.lastError = error } }
+        callbacks.failed = { error in mailbox.note(error) }
         callbacks.measured = { json in
             do {
                 let statistics = try [KafkaPartition: KafkaPartitionStatistics](json: json)
@@ -67,10 +67,7 @@ final class ConsumerLoop: @unchecked Sendable {
                 partitions.updateValue(assigned, forKey: partition)?.unassign(from: handle)
                 do { try assigned.assign(to: handle) } catch { stop(assigned, error) }
             case .more(let wanted):
-                for assigned in wanted.compactMap({ partitions[$0] }) {
-                    assigned.isWanted = true
-                    assigned.wasHeldUp = assigned.hasMessages
-                }
+                for partition in wanted { partitions[partition]?.isWanted = true }
             case .stop(let partition): partitions.removeValue(forKey: partition)?.unassign(from: handle)
             case .close: return false
             }
@@ -88,7 +85,7 @@ final class ConsumerLoop: @unchecked Sendable {
         case RD_KAFKA_RESP_ERR_NO_ERROR: return KafkaError(.fatal, "a record has bypassed the queue of its partition")
         // The library looks for the group's coordinator, although reading does not need it.
         case RD_KAFKA_RESP_ERR_GROUP_AUTHORIZATION_FAILED: break
-        default: note(Self.error(in: message))
+        default: mailbox.note(Self.error(in: message))
         }
         return handle.fatalError
     }
@@ -119,7 +116,7 @@ final class ConsumerLoop: @unchecked Sendable {
             return nil
         }
         guard isAtEnd || assigned.position > start else { return nil }
-        note(nil)
+        mailbox.note(nil)
         batch.nextOffset = assigned.position
         batch.endOffset = isAtEnd ? assigned.position : max(assigned.position, fetchedEnd(of: assigned.partition))
         guard assigned.position > start || batch.endOffset != assigned.reportedEnd else { return nil }
@@ -154,7 +151,7 @@ final class ConsumerLoop: @unchecked Sendable {
     private func reachEnd(_ offset: Int64, of assigned: AssignedPartition) throws(KafkaError) -> Bool {
         if case .checked = assigned.progress { assigned.progress = .heard(atMilliseconds: monotonicMilliseconds()) }
         if offset > assigned.position, try accept(offset, of: assigned) { assigned.position = offset }
-        assigned.wasHeldUp = false
+
         return offset <= assigned.position
     }
 
@@ -165,17 +162,23 @@ final class ConsumerLoop: @unchecked Sendable {
     ///   library reads elsewhere, because it may get the answer about an end of the partition after the seek.
     private func accept(_ offset: Int64, of assigned: AssignedPartition) throws(KafkaError) -> Bool {
         let now = monotonicMilliseconds()
-        let silence = exchange(&assigned.wasHeldUp, with: false) ? Self.heldUpMilliseconds : Self.silenceMilliseconds
+
         let isDoubtful =
             switch assigned.progress {
             case .moved: offset > assigned.position
             case .checked: false
-            case .heard(let then): assigned.lastRecord != nil && now - then > silence
+            case .heard(let then): assigned.lastRecord != nil && isSuspicious(silenceFrom: then, to: now)
             }
         if isDoubtful { try move(assigned) }
         // The record after the last one counts however late it comes, or slow brokers would never be read.
         assigned.progress = isDoubtful || offset < assigned.position ? .checked : .heard(atMilliseconds: now)
         return !isDoubtful
+    }
+
+    private func isSuspicious(silenceFrom start: Int64, to end: Int64) -> Bool {
+        guard end - start > Self.briefSilenceMilliseconds else { return false }
+        return end - start > Self.longSilenceMilliseconds
+            || mailbox.state.withLock { $0.lastErrorMilliseconds } >= start
     }
 
     /// Continues at our own position.
@@ -200,7 +203,7 @@ final class ConsumerLoop: @unchecked Sendable {
     /// Throws if the partition must stop.
     private func recover(from error: KafkaError, at offset: Int64, _ assigned: AssignedPartition) throws(KafkaError) {
         if [.unknownTopic, .unknownPartition, .notAuthorized].contains(error.kind) { throw error }
-        guard error.kind == .offsetOutOfRange else { return note(error) }
+        guard error.kind == .offsetOutOfRange else { return mailbox.note(error) }
         // Retention has deleted the offset, or the topic was replaced.
         let watermarks = try? handle.watermarks(of: assigned.partition, timeoutMilliseconds: 2_000)
         if let cause = watermarks?.error(readingAt: assigned.position, of: assigned.partition) { throw cause }
@@ -216,5 +219,4 @@ final class ConsumerLoop: @unchecked Sendable {
         deliver(.stopped(assigned.partition, assignment: assigned.assignment, error))
     }
 
-    private func note(_ error: KafkaError?) { mailbox.state.withLock { $0.lastError = error } }
 }

@@ -79,11 +79,20 @@ final class ConsumerMailbox: Sendable {
         /// Nil once it is destroyed.
         var closers: [CheckedContinuation<Void, Never>]? = []
         var lastError: KafkaError?
+        var lastErrorMilliseconds = Int64.min
         var statistics: [KafkaPartition: KafkaPartitionStatistics] = [:]
     }
 
     let state = Mutex(State())
     let assignments = Atomic<UInt64>(0)
+
+    /// Nil says that reading works again.
+    func note(_ error: KafkaError?) {
+        state.withLock { state in
+            state.lastError = error
+            if error != nil { state.lastErrorMilliseconds = monotonicMilliseconds() }
+        }
+    }
 
     func send(_ request: Request) {
         state.withLock { state in

@@ -87,11 +87,12 @@ extension Responder {
             let now = nowMicroseconds
             var submission = try request.body.withUnsafeReadableBytes { body throws(Problem) in
                 do throws(TransactionBatchError) {
+                    let payments = try batchParser.parse(body, nowMicroseconds: now)
                     return Submission(
-                        subject: request.subject, idempotencyKey: key,
-                        transactions: try batchParser.parse(body, nowMicroseconds: now),
+                        subject: request.subject, idempotencyKey: key, transactions: payments,
                         wantsDecisions: preferences.wait,
-                        deadlineMilliseconds: preferences.deadlineMilliseconds(configuration))
+                        deadlineMilliseconds: preferences.deadlineMilliseconds(
+                            configuration, batchedPayments: payments.count))
                 } catch {
                     throw Problem(error)
                 }

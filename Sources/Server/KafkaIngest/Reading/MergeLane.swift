@@ -174,11 +174,12 @@ package struct MergeLane {
         return endings[sentEndings - 1]
     }
 
-    /// The ledger has taken the oldest stretch under way. Returns the reports in it.
+    /// The ledger has taken the oldest stretch under way. Returns the reports in it that wait.
     package mutating func commit(_ range: StreamRange) -> [MergeItem] {
         guard phase == .reading else { return [] }
         let count = items.count
-        let reports = removeItems(before: range.nextOffset)
+        let waiting = Set(range.waits.begun)
+        let reports = removeItems(before: range.nextOffset).filter { waiting.contains($0.offset) }
         sentItems -= count - items.count
         endings.removeFirst(range.waits.ended.count)
         sentEndings -= range.waits.ended.count

@@ -91,7 +91,8 @@ extension ReadingSession {
             let content: MergeItem.Content
             switch reading {
             case .payment(let payment): content = .payment(payment)
-            case .outcome, .label: content = .report(TopicReport(reading, record: record))
+            case .outcome, .label:
+                content = .report(TopicReport(reading, record: record, proposal: worker.sink.proposal(of: reading)))
             case .fault(let fault): content = .letter(worker.decoder.deadLetter(record, of: batch.partition, fault))
             case .skipped(let reason):
                 skipped[reason, default: 0] += 1

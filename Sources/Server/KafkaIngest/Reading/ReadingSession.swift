@@ -38,7 +38,7 @@ final class ReadingSession {
     }
 
     /// Live records gather for this long, so that they share an entry.
-    private static let lingerMilliseconds: Int64 = 20
+    private static let lingerMilliseconds: Int64 = 5
     private static let tickMilliseconds: Int64 = 100
     /// After some 30 s of refusals all is read again: what is held may be sealed with a key that has been retired.
     private static let failureLimit = 22
@@ -171,6 +171,8 @@ final class ReadingSession {
         guard isDue || failures == 0 && merge.unsentCount >= batchRecords else { return nil }
         var limits = TimeMerge.Limits(records: batchRecords)
         limits.takesReports = reports.hasRoom
+        // While the leader's PostgreSQL is away, each batch would wait for a look-up in vain.
+        limits.carriesReports = !reports.isFailing && batchRecords > 1
         limits.untriedReportTime = (flights.map(\.batch.firstReportTime) + [reports.untriedTime]).compactMap(\.self)
             .min()
         guard let batch = merge.nextBatch(limits, nowMilliseconds: now) else { return nil }
@@ -200,12 +202,13 @@ final class ReadingSession {
     private func conclude(_ batch: TimeMerge.Batch, _ outcome: BatchOutcome) {
         isLedgerAway = false
         switch outcome {
-        case .committed:
+        case .committed(_, _, let settled):
             failures = 0
             batchRecords = min(2 * batchRecords, worker.configuration.batchRecords)
-            let taken = zip(batch.lanes, batch.group.origins).flatMap { lane, origin in
-                merge.lanes[lane].commit(origin.range).map { (lane: lane, item: $0) }
+            let taken = zip(batch.lanes, batch.group.ranges(settling: settled)).flatMap { lane, range in
+                merge.lanes[lane].commit(range).map { (lane: lane, item: $0) }
             }
+            worker.state.withLock { $0.appliedReports += settled.count }
             return reports.add(taken, nowMilliseconds: monotonicMilliseconds())
         case .conflict:
             // Beside readers of earlier versions this is the usual answer.
@@ -220,7 +223,7 @@ final class ReadingSession {
             }
         case .invalid(let reason):
             // The size of an entry shows only at the leader, which adds the reasons of the decisions.
-            let count = batch.group.records.count + batch.group.deadLetterCount
+            let count = batch.group.records.count + batch.group.deadLetterCount + batch.group.reports.count
             batchRecords = max(1, count / 2)
             for (lane, origin) in zip(batch.lanes, batch.group.origins)
             where count <= 1 && origin.offsets.count + origin.deadLetters.count == count {

@@ -10,9 +10,10 @@ package import Ledger
 /// is never delayed. It gives up a partition that has stopped or delivers nothing for too long, and marks its batches as
 /// out of order until that one is back.
 ///
-/// Outcomes and labels, here called reports, take effect after their batch. Counters read them too, so no payment is
-/// taken that is over a second later than a report that has not been tried. The outcome in an update of a payment takes
-/// effect before its batch, so it shares none with a payment that is over a second earlier.
+/// Outcomes and labels, here called reports, have their places among a batch's payments, because counters read them too.
+/// A report that the batch can't carry or settle takes effect after it. Then nothing is taken that is over a second later,
+/// until that report has been tried. The outcome in an update of a payment takes effect before its batch, so it shares
+/// none with a payment that is over a second earlier.
 package struct TimeMerge {
     package struct Limits {
         package var records: Int
@@ -20,6 +21,8 @@ package struct TimeMerge {
         /// The time of the earliest report that earlier batches have and that has not been tried.
         package var untriedReportTime: Int64?
         package var takesReports = true
+        /// False leaves all reports to `WaitingReports`.
+        package var carriesReports = true
 
         package init(records: Int) { self.records = records }
     }
@@ -28,6 +31,7 @@ package struct TimeMerge {
         package let group: ProposedGroup
         /// The lane of each of the group's origins.
         package let lanes: [Int]
+        /// Of the reports that it does not carry.
         package let firstReportTime: Int64?
     }
 
@@ -70,12 +74,16 @@ package struct TimeMerge {
         var times = lanes.map(turn)
         while !draft.isFull, let index = Self.earliest(times) {
             let reportTime = min(limits.untriedReportTime ?? .max, draft.firstReportTime ?? .max)
-            switch lanes[index].next.content {
-            case .payment where !defersReports && times[index] - Self.reportDelayMicroseconds > reportTime: return
+            let item = lanes[index].next
+            let mustFollowReport =
+                !defersReports && item.time > .min && times[index] - Self.reportDelayMicroseconds > reportTime
+            switch item.content {
+            case .payment where mustFollowReport: return
             case .payment
-            where lanes[index].next.isLateUpdate && times[index] - Self.reportDelayMicroseconds > draft.firstPaymentTime:
+            where item.isLateUpdate && times[index] - Self.reportDelayMicroseconds > draft.firstPaymentTime:
                 return
             case .report where !limits.takesReports: return
+            case .report(let report) where mustFollowReport && draft.proposal(of: report) != nil: return
             default: draft.takeItem(of: &lanes[index], index)
             }
             // The next batch decides whether to wait for it.
@@ -137,98 +145,5 @@ package struct TimeMerge {
     func paymentsStoredThrough(nowMicroseconds now: Int64) -> Int64 {
         lanes.filter(\.holdsPayments).map { $0.items.isEmpty && !$0.isBlind ? now : $0.storedThroughMicroseconds }.min()
             ?? now
-    }
-}
-
-/// A batch that is being made.
-private struct BatchDraft {
-    private struct Stretch {
-        let lane: Int
-        let expectedOffset: Int64
-        var firstOffset: Int64?
-        var lastRecord: RecordMark?
-        var offsets: [Int64] = []
-        var letters: [DeadLetter] = []
-        var waits = StreamWaits()
-    }
-
-    private(set) var records: [ProposedRecord] = []
-    private(set) var firstReportTime: Int64?
-    private(set) var firstPaymentTime = Int64.max
-    private var stretches: [Stretch] = []
-    private var stretchOfLane: [Int?]
-    private var order: [UInt16] = []
-    private var mayBeKnown = false
-    private var recordsLeft: Int
-    private var bytesLeft: Int
-
-    init(laneCount: Int, _ limits: TimeMerge.Limits) {
-        stretchOfLane = Array(repeating: nil, count: laneCount)
-        recordsLeft = limits.records
-        bytesLeft = limits.bytes
-    }
-
-    var isFull: Bool { recordsLeft <= 0 || bytesLeft <= 0 }
-
-    mutating func takeItem(of lane: inout MergeLane, _ laneIndex: Int) {
-        let index = stretch(of: lane, laneIndex)
-        let item = lane.next
-        lane.markNextAsSent()
-        if stretches[index].firstOffset == nil { stretches[index].firstOffset = item.offset }
-        if let mark = item.mark { stretches[index].lastRecord = mark }
-        switch item.content {
-        case .payment(let payment):
-            records.append(payment.record)
-            if !item.isLateUpdate { firstPaymentTime = min(firstPaymentTime, item.time) }
-            order.append(UInt16(index))
-            stretches[index].offsets.append(item.offset)
-            mayBeKnown = mayBeKnown || payment.mayBeKnown
-            recordsLeft -= 1
-            bytesLeft -= item.byteCount
-        case .report:
-            stretches[index].waits.begun.append(item.offset)
-            firstReportTime = min(firstReportTime ?? .max, item.time)
-            bytesLeft -= MemoryLayout<Int64>.size
-        case .letter(let letter): add(letter, to: index)
-        case .nothing: break
-        }
-    }
-
-    mutating func takeEnding(of lane: inout MergeLane, _ laneIndex: Int) {
-        let index = stretch(of: lane, laneIndex)
-        let ending = lane.takeEnding()
-        stretches[index].waits.ended.append(ending.offset)
-        bytesLeft -= MemoryLayout<Int64>.size
-        if let letter = ending.letter { add(letter, to: index) }
-    }
-
-    private mutating func add(_ letter: DeadLetter, to index: Int) {
-        stretches[index].letters.append(letter)
-        recordsLeft -= 1
-        bytesLeft -= letter.content.count
-    }
-
-    private mutating func stretch(of lane: borrowing MergeLane, _ laneIndex: Int) -> Int {
-        if let index = stretchOfLane[laneIndex] { return index }
-        stretchOfLane[laneIndex] = stretches.count
-        stretches.append(Stretch(lane: laneIndex, expectedOffset: lane.sentThrough))
-        return stretches.count - 1
-    }
-
-    func batch(_ lanes: [MergeLane], isOutOfOrder: Bool) -> TimeMerge.Batch? {
-        guard !stretches.isEmpty else { return nil }
-        let origins = stretches.map { stretch in
-            let lane = lanes[stretch.lane]
-            let range = StreamRange(
-                partition: StreamPartition(lane.partition), clusterID: lane.stored.clusterID,
-                expectedOffset: stretch.expectedOffset, firstOffset: stretch.firstOffset ?? stretch.expectedOffset,
-                lastOffset: lane.sentThrough - 1, lastRecord: stretch.lastRecord,
-                waits: StreamWaits(begun: stretch.waits.begun, ended: stretch.waits.ended.sorted()))
-            return StreamOrigin(
-                range: range, offsets: stretch.offsets, deadLetters: stretch.letters.sorted { $0.offset < $1.offset })
-        }
-        let group = ProposedGroup(
-            origins: origins, order: order, records: records, mayBeKnown: mayBeKnown, isOutOfOrder: isOutOfOrder)
-        return TimeMerge.Batch(group: group, lanes: stretches.map(\.lane), firstReportTime: firstReportTime)
     }
 }

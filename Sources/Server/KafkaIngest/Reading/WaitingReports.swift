@@ -1,18 +1,24 @@
 import DequeModule
 package import Kafka
+package import Ledger
 
 /// An outcome or a label from a topic, with the record for its dead letter.
 package final class TopicReport: Sendable {
     let reading: RecordReading
     package let record: KafkaReceivedRecord
 
-    package init(_ reading: RecordReading, record: KafkaReceivedRecord) {
+    /// Nil if it can't share a batch with payments.
+    let proposal: ProposedReport?
+
+    package init(_ reading: RecordReading, record: KafkaReceivedRecord, proposal: ProposedReport? = nil) {
+        self.proposal = proposal
         self.reading = reading
         self.record = record
     }
 }
 
-/// Decides when outcomes and labels are tried, and when they are given up. Without I/O and clock.
+/// Decides when the outcomes and labels that their batch has not settled are tried, and when they are given up. Without I/O
+/// and clock.
 ///
 /// The ledger has their offsets: see `StreamWaits`. A report whose payment is unknown is tried again, ever less often. It
 /// is given up when it has waited its time and the ledger has the payments that were written during that time, so a
@@ -61,6 +67,9 @@ package struct WaitingReports {
     }
 
     package var hasRoom: Bool { untried.count < recordLimit && untriedBytes < byteLimit }
+
+    /// The last attempt has failed.
+    package var isFailing: Bool { restUntilMilliseconds != nil }
 
     /// See `TimeMerge.Limits`. Payments don't wait for attempts that fail.
     package var untriedTime: Int64? {

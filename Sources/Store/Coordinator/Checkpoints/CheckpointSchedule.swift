@@ -15,12 +15,14 @@ package struct CheckpointSchedule {
 
     package mutating func noteFolded(bytes: Int) { self.bytes += bytes }
 
+    func isFull(newestBytes: Int) -> Bool { bytes >= max(bytesBetween, newestBytes) }
+
     /// Whether a checkpoint is due at this index. An urgent one is due as soon as the index has changed. After true,
     /// the checkpoint counts as written.
     ///
     /// - Parameter newestBytes: the size of the newest checkpoint; zero before the first one.
     package mutating func isDue(at folded: LogIndex, newestBytes: Int, isUrgent: Bool) -> Bool {
-        guard folded > last, isUrgent || bytes >= max(bytesBetween, newestBytes) else { return false }
+        guard folded > last, isUrgent || isFull(newestBytes: newestBytes) else { return false }
         bytes = 0
         last = folded
         return true

@@ -66,6 +66,11 @@ struct StateSaver {
         return false
     }
 
+    /// Whether a checkpoint waits only for the leader's pending entries.
+    var wantsCheckpoint: Bool {
+        writer.isIdle && (isCheckpointWanted || schedule.isFull(newestBytes: writer.newestBytes))
+    }
+
     func write(_ checkpoint: CommittedFold) { writer.write(checkpoint) }
 
     /// Whether `advance` must be called again soon, even if nothing else happens.

@@ -51,7 +51,7 @@ package final class LookUps: Sendable {
         self.logger = logger
     }
 
-    /// Refuses the proposal if PostgreSQL can't answer. Otherwise it gives the proposal with the answer to `requeue`.
+    /// Gives the proposal with the answer to `requeue`. If PostgreSQL can't answer, it refuses all but payments.
     ///
     /// - Parameter committed: the control state without the pending entries, which PostgreSQL can't have.
     func ask(
@@ -63,9 +63,10 @@ package final class LookUps: Sendable {
             wasVoidedByDeletion.store(true, ordering: .relaxed)
         }
         database.lookUp(question) { [self] result in
+            var answered = proposal
+            answered.wasLookedUp = true
             switch result {
             case .success(let answer):
-                var answered = proposal
                 answered.known = answer.duplicates
                 answered.stored = answer.payments.map { StoredPayments(known: $0, deletions: deletions) }
                 if answered.stored != nil { answered.sealingKey = nil }
@@ -75,7 +76,11 @@ package final class LookUps: Sendable {
                 requeue(answered)
             case .failure(let error):
                 logger.warning("a look-up in PostgreSQL failed", metadata: ["error": "\(error)"])
-                proposal.reply(.refused(.lookUpUnavailable))
+                if proposal.proposal.isPayments {
+                    requeue(answered)
+                } else {
+                    proposal.reply(.refused(.lookUpUnavailable))
+                }
             }
         }
     }

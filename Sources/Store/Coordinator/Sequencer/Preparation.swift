@@ -13,6 +13,7 @@ final class Preparation: Sendable {
     private let limits: Sequencer.Limits
     private let clock: ClusterClock
     private let threads = DispatchQueue(label: "prepare", attributes: .concurrent)
+    private let streamThread = DispatchQueue(label: "prepare-stream")
     /// The payments that are prepared, or about to be, and have no answer yet.
     private let payments = Mutex(0)
 
@@ -44,7 +45,19 @@ final class Preparation: Sendable {
         if usesThreads { threads.async(execute: work) } else { work() }
     }
 
-    private func isWorthIt(_ group: ProposedGroup) -> Bool { group.records.count >= limits.recordsWorthPreparing }
+    /// The same for the batches of a stream, in their order. They go to the leader one at a time, so they are prepared while
+    /// they wait for that. Their reader bounds their number.
+    func pass(streamed group: ProposedGroup, to submit: @escaping @Sendable (ProposedGroup) -> Void) {
+        streamThread.async { [self] in
+            var group = group
+            if isWorthIt(group) { preparer.withLock { $0 }?.prepare(&group, nowMicroseconds: clock.now) }
+            submit(group)
+        }
+    }
+
+    private func isWorthIt(_ group: ProposedGroup) -> Bool {
+        group.records.count >= limits.recordsWorthPreparing && !group.isPrepared
+    }
 
     private func reserve(_ count: Int) -> Bool {
         payments.withLock { payments in

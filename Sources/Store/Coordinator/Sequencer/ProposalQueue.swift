@@ -11,6 +11,8 @@ struct QueuedProposal: Sendable {
     /// The payments that it names, from PostgreSQL; nil before the look-up.
     var stored: StoredPayments?
     var imported: Sequencer.ImportLookUp?
+    /// PostgreSQL was asked, whether or not it has answered.
+    var wasLookedUp = false
     /// The key that its sealed values were last put under.
     var sealingKey: KeyID?
     /// An entry with this proposal and others was too large.
@@ -43,7 +45,7 @@ struct ProposalQueue {
     /// How many proposals have passed the oldest one that is no decision.
     private var passes = 0
     private var lastEntry = (at: Int64(0), records: 0)
-    /// Nil unless the last entry of outcomes had several.
+    /// Nil unless the last outcomes shared their entry, with each other or with payments.
     var sharedOutcomesAt: Int64?
     /// Until then everything waits for the last `RebuildStep`, which must follow the entry that it was compared with.
     var pausedUntil: Int64?
@@ -54,12 +56,24 @@ struct ProposalQueue {
 
     var isEmpty: Bool { waiting.isEmpty }
     var first: QueuedProposal? { waiting.first }
+    var all: Deque<QueuedProposal> { waiting }
     var hasOnlyBulk: Bool { waiting.allSatisfy(\.proposal.isBulk) }
 
     mutating func append(_ proposal: QueuedProposal) { waiting.append(proposal) }
 
     @discardableResult
     mutating func removeFirst() -> QueuedProposal { waiting.removeFirst() }
+
+    /// - Parameter indexes: rising ones of `all`.
+    mutating func remove(at indexes: [Int]) {
+        var rest = indexes[...]
+        waiting = Deque(
+            waiting.indices.compactMap { index in
+                guard index == rest.first else { return waiting[index] }
+                rest.removeFirst()
+                return nil
+            })
+    }
 
     /// Puts proposals back at the head, where each gets an entry of its own.
     mutating func separate(_ proposals: [QueuedProposal]) {
@@ -122,6 +136,20 @@ struct ProposalQueue {
         return isBesideDecisions ? min(limits.recordsBesideDecisions, limits.recordsPerEntry) : limits.recordsPerEntry
     }
 
+    /// Whether the next entry may begin before the one under way is committed.
+    ///
+    /// Everything but payments reads committed state, and must not wait for a pipeline that never drains. Nor may a decision
+    /// wait behind two batches.
+    func isWorthSecondEntry(at now: Int64) -> Bool {
+        guard !areDecisionsFlowing(at: now) else { return false }
+        var records = 0
+        for queued in waiting {
+            guard case .groups(let groups) = queued.proposal, groups.allSatisfy(\.reports.isEmpty) else { return false }
+            records += queued.proposal.recordCount
+        }
+        return records >= limits.recordsOfSecondEntry
+    }
+
     mutating func noteEntry(records: Int, at now: Int64) { lastEntry = (now, records) }
 
     /// How much longer the proposals should wait for more; nil if their entry is due now.
@@ -129,7 +157,7 @@ struct ProposalQueue {
         guard !waiting.isEmpty else { return nil }
         var rest = 0
         if waiting.allSatisfy(\.proposal.isOutcomes) {
-            // The next decision would wait for the commit of their entry.
+            // They can ride with the next decision, which would otherwise wait for the commit of their entry.
             guard areDecisionsFlowing(at: now) else { return nil }
             rest = limits.yieldMilliseconds - milliseconds(from: sharedOutcomesAt, to: now)
         } else if lastEntry.records >= limits.recordsThatGather, isTurnOfDecisions || !areDecisionsFlowing(at: now) {

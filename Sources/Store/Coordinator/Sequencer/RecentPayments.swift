@@ -14,17 +14,19 @@ package final class RecentPayments: Sendable {
         fileprivate let models: JudgingModels
         package fileprivate(set) var outcome: OutcomeReport?
         package fileprivate(set) var verdict: Verdict?
+        fileprivate var sources = LabelSources()
+        package fileprivate(set) var labelledAtMicroseconds: Int64?
         fileprivate var amendedBody: [UInt8]?
         fileprivate var standing = AlertStanding.new
 
         /// The newest: see `Amendment`.
         package var body: [UInt8] { amendedBody ?? record.body }
 
-        /// Enough for an outcome. A label also needs the sources and times of earlier labels.
         package var known: KnownPayment {
             var known = KnownPayment(record, models, verdict: verdict, alert: record.ruling.isAlert ? standing : nil)
             known.body = body
             known.outcome = outcome
+            known.sources = sources
             return known
         }
     }
@@ -59,6 +61,22 @@ package final class RecentPayments: Sendable {
         pages.withLock { pages in Self.find(id, in: pages).map { pages[$0.page].payments[$0.position] } }
     }
 
+    /// Adds those of the payments that are here, and returns the others.
+    func add(_ ids: [TransactionID], to known: inout KnownPayments) -> [TransactionID] {
+        pages.withLock { pages in
+            var missing: [TransactionID] = []
+            for id in ids {
+                guard let (page, position) = Self.find(id, in: pages) else {
+                    missing.append(id)
+                    continue
+                }
+                known.payments[id] = pages[page].payments[position].known
+                known.labelledAtMicroseconds[id] = pages[page].payments[position].labelledAtMicroseconds
+            }
+            return missing
+        }
+    }
+
     package func holder(ofReference key: IdempotencyKey) -> TransactionID? {
         pages.withLock { pages in
             for page in pages.indices {
@@ -78,17 +96,19 @@ package final class RecentPayments: Sendable {
                 for group in groups {
                     for record in group.records { add(Payment(record: record, models: models), to: &pages) }
                 }
-            case .outcomes(_, let outcomes): for outcome in outcomes { Self.fold(outcome, &pages) }
-            case .labels(_, let labels): Self.fold(labels, &pages)
-            case .import(_, let batch): Self.fold(batch.labels.map(\.label), &pages)
             case .reviews(_, let reviews):
-                Self.fold(reviews.compactMap(\.label), &pages)
                 for review in reviews {
                     guard let (page, position) = Self.find(review.id, in: pages) else { continue }
                     pages[page].payments[position].standing = review.standing
                 }
             case .change(let time, _, let change): Self.fold(change, at: time, &pages)
-            case .verify, .audit, .answer: break
+            case .outcomes, .labels, .import, .verify, .audit, .answer: break
+            }
+            for report in command.reports {
+                switch report.content {
+                case .outcome(let outcome): Self.fold(outcome, &pages)
+                case .label(let label): Self.fold(label, &pages)
+                }
             }
             var bytes = pages.indices.reduce(0) { $0 + pages[$1].bytes }
             while bytes > maximumBytes { bytes -= pages.removeLast().bytes }
@@ -131,19 +151,19 @@ package final class RecentPayments: Sendable {
         if let reference = amendment.reference { pages[page].references[reference] = outcome.report.id }
     }
 
-    private static func fold(_ labels: [LedgerLabel], _ pages: inout Deque<Page>) {
-        for label in labels {
-            if let (page, position) = find(label.id, in: pages) {
-                pages[page].payments[position].verdict = label.verdict
-            }
-        }
+    private static func fold(_ label: LedgerLabel, _ pages: inout Deque<Page>) {
+        guard let (page, position) = find(label.id, in: pages) else { return }
+        let time = label.labelledAtMicroseconds
+        pages[page].payments[position].verdict = label.verdict
+        pages[page].payments[position].sources.note(label.verdict, source: label.source, at: time)
+        pages[page].payments[position].labelledAtMicroseconds = time
     }
 
     private static func fold(_ change: any Change, at time: Int64, _ pages: inout Deque<Page>) {
         if case .activate? = change as? KeyChange { pages = [] }
         if change is ImportDeletion {
             // Imported payments are not here, but the import may have labelled one that came live.
-            for page in pages.indices { pages[page].removePayments { $0.verdict != nil } }
+            for page in pages.indices { pages[page].removePayments { $0.labelledAtMicroseconds != nil } }
         }
         switch change as? PrivacyChange {
         case .erase(_, let keys, _, _):

@@ -72,6 +72,8 @@ extension Sequencer {
 
     private func noteCommitted(_ command: Command, at index: LogIndex) {
         database.backgroundShare.noteDecisions(ofRequests: command.liveRequestCount)
+        database.backgroundShare.noteBatches(ofPayments: command.batchedPaymentCount)
+        database.expect(rows: command.rowCount, isAwaited: command.isAwaited, at: index)
         recentPayments.fold(command)
         lag.add(rows: command.rowCount, at: index)
     }
@@ -99,9 +101,14 @@ extension Sequencer {
     }
 
     private func publishRecords() {
+        if preparation.preparer.withLock({ $0 })?.isCurrent(in: state) == true { return }
         let preparer = state.preparer(sealer: sealer, judge: judge)
-        let replaced = preparation.preparer.withLock { exchange(&$0, with: preparer) }
-        // A store that ends takes its time, for which no reader of the lock should wait.
+        let stored = state.records.stored
+        let replaced = (
+            preparation.preparer.withLock { exchange(&$0, with: preparer) },
+            publishedRecords.withLock { exchange(&$0, with: stored) }
+        )
+        // A store that ends takes its time, for which no reader of a lock should wait.
         withExtendedLifetime(replaced) {}
     }
 
@@ -224,7 +231,8 @@ extension Command {
     /// The number of rows that the command adds to PostgreSQL.
     var rowCount: Int {
         switch self {
-        case .transactions(_, let groups, _): groups.reduce(0) { $0 + $1.records.count + $1.deadLetters.count }
+        case .transactions(_, let groups, _):
+            groups.reduce(0) { $0 + $1.records.count + $1.deadLetters.count + $1.reports.count }
         case .labels(_, let labels): labels.count
         case .import(_, let batch): batch.records.count + batch.labels.count
         case .outcomes(_, let outcomes): outcomes.count
@@ -232,6 +240,19 @@ extension Command {
         case .reviews(_, let reviews): reviews.count
         case .change(_, _, let change): change.rowCount
         case .verify, .answer: 0
+        }
+    }
+
+    /// Whether an analyst, a webhook or a job may wait for its rows without asking for them.
+    fileprivate var isAwaited: Bool {
+        switch self {
+        case .transactions(_, let groups, _):
+            groups.contains { group in
+                !group.deadLetters.isEmpty || group.records.contains(where: \.ruling.isAlert)
+                    || group.reports.contains { $0.label != nil }
+            }
+        case .outcomes, .audit, .answer: false
+        case .labels, .import, .reviews, .change, .verify: true
         }
     }
 }

@@ -5,7 +5,8 @@ import Logging
 import Raft
 import Security
 
-/// Outcomes of `RecentPayments` share an entry. Those of older payments are looked up first, as labels are.
+/// Outcomes that have met no payments to ride with. Those of `RecentPayments` share an entry.
+/// Those of older payments are looked up first, as labels are.
 extension Sequencer {
     /// Takes the outcomes at the head of the queue.
     func takeOutcomes(term: Term) {
@@ -30,7 +31,7 @@ extension Sequencer {
     }
 
     /// Such a proposal gets its first answer when it is at the head of the queue.
-    private func repeatsRequest(_ next: QueuedProposal, after proposals: [QueuedProposal]) -> Bool {
+    func repeatsRequest(_ next: QueuedProposal, after proposals: [QueuedProposal]) -> Bool {
         guard let request = next.request else { return false }
         return state.firstAnswer(to: request, nowMicroseconds: now) != nil
             || proposals.contains { $0.request?.value == request.value }
@@ -40,14 +41,7 @@ extension Sequencer {
     private func addRecentPayments(of reports: [OutcomeReport], to known: inout KnownPayments) -> Bool {
         // They have only what is committed.
         guard speculations.isEmpty else { return false }
-        for report in reports {
-            if let payment = recentPayments[report.id] {
-                known.payments[report.id] = payment.known
-            } else if state.fingerprint(of: report.id) != nil {
-                return false
-            }
-        }
-        return true
+        return recentPayments.add(reports.map(\.id), to: &known).allSatisfy { state.fingerprint(of: $0) == nil }
     }
 
     private func takeAfterLookUp(_ next: QueuedProposal, _ reports: [OutcomeReport], term: Term) {

@@ -3,63 +3,96 @@ import Ledger
 import Logging
 import Raft
 
+/// Entries of payments, and the outcomes and labels that share them.
 extension Sequencer {
-    /// Takes as many waiting groups as one entry may hold.
-    func takeGroups(term: Term) throws {
+    /// What an entry has so far.
+    private struct SharedEntry {
         var proposals: [QueuedProposal] = []
-        var groups: [ProposedGroup] = []
-        var records = 0
-        var bytes = 0
-        let areDecisions = queue.isTurnOfDecisions
-        let maximumRecords = queue.maximumRecords(at: clock.monotonic())
-        while let next = queue.first {
-            guard case .groups(let own) = next.proposal, next.isDecisions == areDecisions else { break }
+        /// The payments that its reports name.
+        var known = KnownPayments()
+        private var records = 0
+        private var bytes = 0
+        private let maximumRecords: Int
+        private let maximumBytes: Int
+
+        init(maximumRecords: Int, maximumBytes: Int) {
+            self.maximumRecords = maximumRecords
+            self.maximumBytes = maximumBytes
+        }
+
+        func hasRoom(for next: QueuedProposal) -> Bool {
+            guard let first = proposals.first else { return true }
+            return !first.goesAlone && !next.goesAlone && records + next.proposal.recordCount <= maximumRecords
+                && bytes + next.proposal.byteCount <= maximumBytes
+        }
+
+        mutating func append(_ next: QueuedProposal) {
+            proposals.append(next)
             records += next.proposal.recordCount
             bytes += next.proposal.byteCount
-            if let first = proposals.first, first.goesAlone || next.goesAlone { break }
-            if !proposals.isEmpty, records > maximumRecords || bytes > limits.bytesPerEntry { break }
-            queue.removeFirst()
-            proposals.append(next)
-            groups.append(contentsOf: own)
         }
-        if !proposals.isEmpty { try take(proposals, groups: groups, term: term) }
     }
 
-    private func take(
-        _ proposals: [QueuedProposal], groups: [ProposedGroup], term: Term
-    ) throws {
-        let taken: Taken<[GroupOutcome]>
+    /// Takes as many waiting groups as one entry may hold.
+    func takeGroups(term: Term) throws {
+        var entry = SharedEntry(
+            maximumRecords: queue.maximumRecords(at: clock.monotonic()), maximumBytes: limits.bytesPerEntry)
+        let areDecisions = queue.isTurnOfDecisions
+        while let next = queue.first, case .groups(let groups) = next.proposal {
+            guard next.isDecisions == areDecisions, entry.hasRoom(for: next) else { break }
+            let older = recentPayments.add(state.storedPayments(reportedIn: groups), to: &entry.known)
+            guard older.isEmpty || next.wasLookedUp else {
+                guard entry.proposals.isEmpty else { break }
+                return lookUp(LookUp(payments: older, atLeast: folded), for: queue.removeFirst())
+            }
+            // A stream asks once. Without a valid answer those reports wait, and its payments go on.
+            if !older.isEmpty, case .valid(let stored) = storedPayments(older, of: next) {
+                for id in older {
+                    entry.known.payments[id] = stored.payments[id]
+                    entry.known.labelledAtMicroseconds[id] = stored.labelledAtMicroseconds[id]
+                }
+            }
+            entry.append(queue.removeFirst())
+        }
+        guard !entry.proposals.isEmpty else { return }
+        addRiders(to: &entry)
+        if !entry.known.payments.isEmpty { entry.known.distrustsClock = clock.agreedTime == nil }
+        try take(entry.proposals, known: entry.known, term: term)
+    }
+
+    /// Adds the waiting requests with outcomes or labels that need no look-up, and no review afterwards.
+    private func addRiders(to entry: inout SharedEntry) {
+        // `RecentPayments` has only what is committed.
+        guard state.clusterVersion >= .v0_5, speculations.isEmpty else { return }
+        var riders: [Int] = []
+        for (index, next) in queue.all.enumerated() {
+            guard next.proposal.isOutcomes || next.request == nil, let reports = next.proposal.reports,
+                entry.hasRoom(for: next), !repeatsRequest(next, after: entry.proposals),
+                recentPayments.add(reports.map(\.id), to: &entry.known).isEmpty,
+                reports.allSatisfy({ !$0.mayCloseAlert || entry.known.payments[$0.id]?.alert == nil })
+            else { continue }
+            entry.append(next)
+            riders.append(index)
+        }
+        guard !riders.isEmpty else { return }
+        queue.remove(at: riders)
+        queue.sharedOutcomesAt = clock.monotonic()
+    }
+
+    private func take(_ proposals: [QueuedProposal], known: KnownPayments, term: Term) throws {
+        let groups = proposals.flatMap(\.proposal.groups)
         do throws(LedgerError) {
-            taken = try state.propose(
-                groups, nowMicroseconds: now, sealer: sealer, judge: judge)
+            let taken = try state.propose(groups, known: known, nowMicroseconds: now, sealer: sealer, judge: judge)
+            conclude(taken, .groups(taken.outcome), of: proposals, term: term)
         } catch {
             guard let unreadable = error.group else { throw error }
-            return try takeWithout(groupAt: unreadable, proposals, term: term, because: error)
+            // Only the request whose body can't be decrypted is refused.
+            logger.error("refused what can't be opened", metadata: ["error": "\(error)"])
+            let owners = proposals.indices.flatMap { repeatElement($0, count: proposals[$0].proposal.groups.count) }
+            var others = proposals
+            others.remove(at: owners[unreadable]).reply(.refused(.unreadable))
+            if others.contains(where: \.proposal.isPayments) { return try take(others, known: known, term: term) }
+            queue.separate(others)
         }
-        conclude(taken, .groups(taken.outcome), of: proposals, term: term)
-    }
-
-    /// Refuses only the request whose body can't be decrypted, and takes the others.
-    private func takeWithout(
-        groupAt position: Int, _ proposals: [QueuedProposal], term: Term,
-        because error: LedgerError
-    ) throws {
-        logger.error("refused what can't be opened", metadata: ["error": "\(error)"])
-        var others: [QueuedProposal] = []
-        var groups: [ProposedGroup] = []
-        var first = 0
-        for proposal in proposals {
-            guard case .groups(let own) = proposal.proposal else {
-                preconditionFailure("only groups are taken together")
-            }
-            if (first..<first + own.count).contains(position) {
-                proposal.reply(.refused(.unreadable))
-            } else {
-                others.append(proposal)
-                groups.append(contentsOf: own)
-            }
-            first += own.count
-        }
-        if !others.isEmpty { try take(others, groups: groups, term: term) }
     }
 }

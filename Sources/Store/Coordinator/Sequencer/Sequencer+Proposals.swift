@@ -11,7 +11,7 @@ extension Sequencer {
         guard case .leading(let term) = leadership else { return }
         guard state.control.isCurrent else { return try foundCluster(term: term) }
         try removeEndedEntries(term: term)
-        while !queue.isEmpty, speculations.count < limits.entriesAhead {
+        while !queue.isEmpty, mayBeginEntry {
             if consensus.logBytes > limits.logBytes {
                 // The log may be waiting for a checkpoint before it can be compacted.
                 saveIfDue(isUrgent: true)
@@ -21,6 +21,13 @@ extension Sequencer {
             queue.giveTurn(at: clock.monotonic(), holdsBulk: isHeldByPostgres())
             try takeNext(term: term)
         }
+    }
+
+    /// Batches are judged while the payments before them commit.
+    var mayBeginEntry: Bool {
+        guard let last = speculations.last else { return true }
+        guard speculations.count < limits.entriesAhead, case .transactions = last.command else { return false }
+        return !saver.wantsCheckpoint && queue.isWorthSecondEntry(at: clock.monotonic())
     }
 
     /// Gives a new cluster its version and its timeline. All proposals wait for that, and while a recall is unfinished.
@@ -185,10 +192,9 @@ extension Sequencer {
             propose(command, as: payload, undo: undo, replies: replies, term: term)
             return true
         }
-        var replies = replies
         // That a payment was taken stays true under another leader.
-        if !proposals[0].proposal.isPayments {
-            replies = replies.map { (whileLeading($0.reply, in: term), $0.outcome) }
+        let replies = zip(proposals, replies).map { queued, own -> (reply: Reply, outcome: ProposalOutcome) in
+            queued.proposal.isPayments ? own : (whileLeading(own.reply, in: term), own.outcome)
         }
         if speculations.isEmpty {
             for (reply, outcome) in replies { reply(.committed(folded, outcome)) }
@@ -200,8 +206,9 @@ extension Sequencer {
 
     /// For proposals whose entry is too large. Payments and outcomes that were only taken together get an entry each.
     private func refuseOrSeparate(_ proposals: [QueuedProposal]) {
-        let first = proposals[0].proposal
-        if proposals.count > 1, first.isPayments || first.isOutcomes { return queue.separate(proposals) }
+        if proposals.count > 1, proposals.contains(where: { $0.proposal.isPayments || $0.proposal.isOutcomes }) {
+            return queue.separate(proposals)
+        }
         for proposal in proposals { proposal.reply(.refused(.tooLarge)) }
     }
 

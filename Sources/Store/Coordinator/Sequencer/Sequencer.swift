@@ -21,7 +21,9 @@ package final class Sequencer: @unchecked Sendable {
         package init() {}
 
         /// The most entries that are proposed and not committed. New proposals wait for the next entry meanwhile.
-        package var entriesAhead = 1
+        package var entriesAhead = 2
+        /// A further entry begins only with so many payments.
+        package var recordsOfSecondEntry = 64
         /// The minimum time between two entries under load, so that more records share the cost of an entry. Applies
         /// only after an entry with at least `recordsThatGather` records, and while less than `bytesThatHurry` bytes
         /// wait.
@@ -89,7 +91,7 @@ package final class Sequencer: @unchecked Sendable {
         func isUrgent(_ input: Input) -> Bool {
             switch input {
             case .committed: !defers.commits
-            case .proposal: !defers.proposals
+            case .proposal(let queued): !defers.proposals || queued.proposal.isBulk
             default: true
             }
         }
@@ -142,6 +144,7 @@ package final class Sequencer: @unchecked Sendable {
     let publishedIndex: Atomic<UInt64>
     let publishedTerm: Atomic<UInt64>
     let published: Mutex<ControlState>
+    let publishedRecords = Mutex<StoredRecords?>(nil)
     /// The log's time, with what the leader has proposed.
     let publishedTime = Atomic<Int64>(0)
     /// Since when the thread waits for a write of records, and for how long it has waited before.
@@ -200,7 +203,8 @@ package final class Sequencer: @unchecked Sendable {
         preparation = Preparation(limits: limits, clock: clock)
         lookUps = LookUps(database, maximumBodyBytes: limits.bodyBytesPerEntry, logger: logger)
         lag = DatabaseLag(of: database, maximumRows: limits.recordsUnapplied)
-        saver = StateSaver(checkpoints, after: fold.index, share: database.backgroundShare, limits: limits)
+        saver = StateSaver(
+            checkpoints, after: fold.index, share: database.backgroundShare.withoutBatches, limits: limits)
     }
 
     // MARK: - From other threads
@@ -212,7 +216,7 @@ package final class Sequencer: @unchecked Sendable {
     }
 
     /// Nil before the first write of records.
-    package var recordStore: (any KeyValueStore)? { preparation.preparer.withLock { $0?.events.stored.store } }
+    package var recordStore: (any KeyValueStore)? { publishedRecords.withLock { $0?.store } }
 
     /// The time since the last call for which entries have waited, because the cache was full and its write had not ended.
     package func removeWriteWait() -> Duration {
@@ -386,7 +390,7 @@ package final class Sequencer: @unchecked Sendable {
             return folded > foldedBefore
                 ? (limits.foldMilliseconds, (true, false)) : (isBusy ? 5 : 60_000, (false, false))
         }
-        let isAhead = speculations.count >= limits.entriesAhead
+        let isAhead = !mayBeginEntry
         // Entries of lists wait for their end, and proposals may wait for PostgreSQL or for the time.
         let pause =
             queue.isEmpty && state.control.isCurrent ? 500 : isAhead ? 20 : millisecondsToGather ?? (isHeld() ? 20 : 0)

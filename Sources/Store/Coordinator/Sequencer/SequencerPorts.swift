@@ -50,6 +50,8 @@ package protocol LedgerDatabase: Sendable {
     var appliedIndex: LogIndex { get }
     var state: LedgerStoreState { get }
     var backgroundShare: BackgroundShare { get }
+    /// A committed entry has so many rows. It lets entries gather for long only while none is awaited.
+    func expect(rows: Int, isAwaited: Bool, at index: LogIndex)
     /// Spares it the decryption of a committed entry's payments.
     func offer(_ bodies: OpenedBodies, at index: LogIndex)
     /// The committed state has this timeline at this entry.
@@ -59,6 +61,9 @@ package protocol LedgerDatabase: Sendable {
 extension LedgerDatabase {
     /// For a database without background work.
     package var backgroundShare: BackgroundShare { .unlimited }
+
+    /// For a database that lets nothing gather.
+    package func expect(rows: Int, isAwaited: Bool, at index: LogIndex) {}
 
     /// For a database that reads no bodies.
     package func offer(_ bodies: OpenedBodies, at index: LogIndex) {}

@@ -99,6 +99,8 @@ extension LedgerState {
     func kind(of answer: Answer, after command: Command?) -> Answers.Kind {
         if answer.request.fingerprint == nil { return .drawn }
         if case .outcomes? = command, control.clusterVersion.isSupported { return .keyOfOutcomes }
+        // Only outcomes bring a number into an entry of payments.
+        if case .transactions? = command { return .keyOfOutcomes }
         return .key
     }
 

@@ -48,32 +48,28 @@ extension LedgerState {
                     record, batch.courses[place],
                     known: deleted.contains(record.id) ? nil : fingerprint(of: record.id),
                     holder: named.first { $0.first != record.id && !deleted.contains($0.first) })
-            case .label(let place): try draft.add(batch.labels[place].label, stored, in: self)
+            case .label(let place): try draft.add(batch.labels[place].label, stored)
             }
         }
         var outcome = draft.outcome
-        guard outcome.reused.isEmpty, !draft.records.isEmpty || !draft.entry.labels.isEmpty else {
+        guard outcome.reused.isEmpty, !draft.records.isEmpty || !draft.entry.reports.isEmpty else {
             return Taken(outcome)
         }
         outcome.payments = draft.records.count
-        outcome.labels = draft.entry.labels.count
+        outcome.labels = draft.entry.reports.count
 
         var scoring = Scoring(draft.records, by: judge, at: time, mode: .imported)
         scoring.ownModes = draft.courses.map { Ruling.Mode(importing: $0) }
-        var decided: (records: [LedgerRecord], labels: [ImportedLabel<LedgerLabel>]) = ([], [])
+        var decided: (records: [LedgerRecord], reports: [LedgerReport]) = ([], [])
         let undo = applyAhead(at: time) { state, mark in decided = state.apply(draft.entry, &scoring, mark) }
+        let importedLabels = decided.reports.compactMap { report in
+            report.label.map { ImportedLabel($0, after: report.after) }
+        }
         let entry = LedgerImport(
-            records: decided.records, labels: decided.labels, models: judge.models, name: batch.name)
+            records: decided.records, labels: importedLabels, models: judge.models, name: batch.name)
         return Taken(.import(timeMicroseconds: time, entry), outcome, undo)
     }
 
-    /// An imported label with all that it must carry of its payment.
-    func label(_ label: LedgerLabel, about payment: KnownPayment) -> LedgerLabel {
-        LedgerLabel(
-            id: label.id, userKey: payment.userKey, verdict: label.verdict, previous: label.previous,
-            source: label.source, labelledAtMicroseconds: label.labelledAtMicroseconds, judged: payment.judged,
-            body: payment.body, progress: payment.progress)
-    }
 }
 
 /// The leader's choice of the payments and labels of an import that go into its entry.
@@ -116,13 +112,16 @@ private struct ImportDraft {
     }
 
     /// - Parameter stored: completed by memory.
-    mutating func add(_ label: ProposedLabel, _ stored: KnownPayments, in state: LedgerState) throws(LedgerError) {
-        let payment: PaymentEvent
+    mutating func add(_ label: ProposedLabel, _ stored: KnownPayments) throws(LedgerError) {
+        let payment: KnownPayment
+        let event: PaymentEvent
         var before = newest[label.id]
         if let place = places[label.id] {
-            payment = entry.events[place]
+            payment = KnownPayment(undecided: records[place])
+            event = entry.events[place]
         } else if let known = stored.payments[label.id] {
-            payment = try bodies.event(label.id, known.userKey, known.body, group: 0)
+            payment = known
+            event = try bodies.event(label.id, known.userKey, known.body, group: 0)
             before = before ?? stored.latestLabel(of: label.id, at: entry.timeMicroseconds)
         } else {
             outcome.unknownLabels += 1
@@ -133,15 +132,14 @@ private struct ImportDraft {
             return
         }
         newest[label.id] = LatestLabel(verdict: verdict, labelledAtMicroseconds: label.labelledAtMicroseconds)
-        var new = LedgerLabel(
-            id: label.id, userKey: 0, verdict: verdict, previous: previous, source: label.source,
-            labelledAtMicroseconds: label.labelledAtMicroseconds, judged: JudgedPayment(), body: [])
-        // For a payment of this import, `Scoring` adds the rest.
-        if places[label.id] == nil, let known = stored.payments[label.id] { new = state.label(new, about: known) }
-        let event = LabelEvent(
-            payment: payment, verdict: verdict, previous: previous, labelledAtMicroseconds: label.labelledAtMicroseconds
-        )
-        let opened = OpenedLabel(label: new, event: event.with(new.progress), undecidedPayment: places[label.id])
-        entry.labels.append((records.count, opened))
+        let new = LedgerLabel(
+            id: label.id, userKey: payment.userKey, verdict: verdict, previous: previous, source: label.source,
+            labelledAtMicroseconds: label.labelledAtMicroseconds, judged: payment.judged, body: payment.body,
+            progress: payment.progress)
+        let labelEvent = LabelEvent(
+            payment: event, verdict: verdict, previous: previous, labelledAtMicroseconds: label.labelledAtMicroseconds)
+        let opened = OpenedLabel(label: new, event: labelEvent.with(new.progress))
+        entry.reports.append(
+            OpenedReport(content: .label(opened), after: records.count, undecidedPayment: places[label.id]))
     }
 }

@@ -70,8 +70,7 @@ extension LedgerState {
 
     mutating func prefetchPayments(of groups: [ProposedGroup]) {
         for group in groups {
-            guard let fetched = group.prepared?.events.records else { continue }
-            records.prefetch(IndexedPayment.keys(of: group.records.lazy.map(\.indexed)), from: fetched)
+            if let prepared = group.prepared { records.prefetch(prepared.keys, from: prepared.events.records) }
         }
         prefetch(groups.lazy.filter { $0.prepared == nil }.flatMap(\.records).map(\.indexed))
     }

@@ -72,6 +72,15 @@ public struct StreamRange: Sendable, Equatable {
     /// Where the next stretch must go on.
     public var nextOffset: Int64 { lastOffset + 1 }
 
+    /// The same without beginning these waits.
+    func withoutWaits(at offsets: Set<Int64>) -> StreamRange {
+        guard !offsets.isEmpty else { return self }
+        return StreamRange(
+            partition: partition, clusterID: clusterID, expectedOffset: expectedOffset, firstOffset: firstOffset,
+            lastOffset: lastOffset, lastRecord: lastRecord,
+            waits: StreamWaits(begun: waits.begun.filter { !offsets.contains($0) }, ended: waits.ended))
+    }
+
     public static func isValid(clusterID: String) -> Bool { 1...maximumClusterIDBytes ~= clusterID.utf8.count }
 
     private var hasValidOffsets: Bool {
@@ -116,6 +125,8 @@ public struct StreamReceipt: Sendable, Equatable {
     public let duplicates: Int
     /// Those that were given, and those whose ids belong to other records.
     public let deadLetters: Int
+    /// The indexes of the group's reports that need not wait: see `Admission+Reports`.
+    public var settledReports: [UInt32] = []
 
     public init(nextOffset: Int64, accepted: Int, duplicates: Int, deadLetters: Int) {
         self.nextOffset = nextOffset

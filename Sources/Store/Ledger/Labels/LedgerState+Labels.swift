@@ -7,8 +7,7 @@ struct OpenedLabel {
     let label: LedgerLabel
     /// Nil for a label without a body, which has no effect.
     let event: LabelEvent?
-    /// The payment's position in the same import, while the label still lacks the decision about it.
-    var undecidedPayment: Int?
+
 }
 
 extension LedgerState {
@@ -23,31 +22,22 @@ extension LedgerState {
         _ labels: [ProposedLabel], known: KnownPayments, nowMicroseconds: Int64, sealer: Sealer
     ) throws(LedgerError) -> Taken<[LabelOutcome]> {
         let time = max(nowMicroseconds, timeMicroseconds)
-        var known = completing(known)
+        var draft = ReportDraft(known, in: self, at: time, sealer: sealer)
         var outcomes: [LabelOutcome] = []
-        var news: [LedgerLabel] = []
-        var byNumber: [UInt64: LabelOutcome] = [:]
-        for label in labels {
-            if let first = byNumber[label.number] ?? outcome(ofLabel: label.number) {
-                outcomes.append(first)
-                continue
-            }
-            let (outcome, own) = self.outcome(of: label, known, timeMicroseconds: time)
+        var news: [OpenedLabel] = []
+        for (position, label) in labels.enumerated() {
+            let (outcome, own) = try draft.add(label, at: position, in: self)
             outcomes.append(outcome)
-            for new in own {
-                known.note(new)
-                if let number = new.number { byNumber[number] = new.outcome }
-            }
             news += own
         }
         guard !news.isEmpty else { return Taken(outcomes) }
-        let opened = try open(news, at: time, sealer)
-        let undo = applyAhead(at: time) { state, mark in state.apply(opened, at: time, mark) }
-        return Taken(.labels(timeMicroseconds: time, news), outcomes, undo)
+
+        let undo = applyAhead(at: time) { state, mark in state.apply(news, at: time, mark) }
+        return Taken(.labels(timeMicroseconds: time, news.map(\.label)), outcomes, undo)
     }
 
     /// The second is empty if nothing is to be done.
-    private func outcome(
+    func outcome(
         of label: ProposedLabel, _ known: KnownPayments, timeMicroseconds time: Int64
     ) -> (LabelOutcome, [LedgerLabel]) {
         guard let payment = known.payments[label.id] else { return (.unknownTransaction, []) }
@@ -87,8 +77,7 @@ extension LedgerState {
         var bodies = bodyReader(sealer, at: time)
         var opened: [OpenedLabel] = []
         for (position, label) in labels.enumerated() {
-            let event: LabelEvent? = label.body.isEmpty ? nil : try bodies.event(of: label, at: position)
-            opened.append(OpenedLabel(label: label, event: event))
+            opened.append(try bodies.open(label, at: position))
         }
         return opened
     }

@@ -14,10 +14,12 @@ import Security
 /// A group from a stream is admitted if each of its partitions goes on where the group begins. A record whose id is known
 /// with other content then becomes a dead letter, and one that waited while its customer was erased is dropped.
 ///
+/// `Admission+Reports` does the same for the outcomes and labels of a group.
+///
 /// A new key is recorded even if every record of its group is a duplicate. So a key always comes back with the same answer,
 /// or is refused with other content.
 struct Admission {
-    private(set) var entry: OpenedPayments
+    var entry: OpenedPayments
     /// The payments of `entry`.
     private(set) var records: [ProposedRecord] = []
     /// The positions of the payments that may have overtaken unread records.
@@ -33,12 +35,16 @@ struct Admission {
     private enum GroupFate {
         case answered(GroupOutcome)
         case admitted([RecordFate], key: LedgerKey?, positions: Range<Int>)
-        case streamed([StreamOrigin], StreamReceipt, positions: Range<Int>)
+        case reported(AdmittedReports, positions: Range<Int>)
+        case streamed(ProposedGroup, [StreamOrigin], StreamReceipt, AdmittedReports, positions: Range<Int>)
     }
 
     private var fates: [GroupFate] = []
-    /// The ids, references and keys of the entry so far.
-    private var own = KnownDuplicates()
+    /// It also has the ids, references and keys of the entry so far.
+    var draft: ReportDraft
+    /// Those of `records`, as far as reports have needed them.
+    var positions: [TransactionID: Int] = [:]
+    private var movesStreams = false
     /// As the entry so far leaves them.
     private var streams: StreamOffsets
     private var bodies: BodyReader
@@ -46,23 +52,22 @@ struct Admission {
     private let blindIndex: BlindIndex?
 
     init(
-        _ groups: [ProposedGroup], in state: LedgerState, at time: Int64, sealer: Sealer,
+        _ groups: [ProposedGroup], known: KnownPayments, in state: LedgerState, at time: Int64, sealer: Sealer,
         judge: Judge
     ) throws(LedgerError) {
         entry = OpenedPayments(timeMicroseconds: time)
         streams = state.control.streams
+        draft = ReportDraft(known, in: state, at: time, sealer: sealer)
         bodies = state.bodyReader(sealer, at: time, merchantNames: judge.merchantNames)
         self.sealer = sealer
         blindIndex = judge.blindIndex
 
         let count = groups.reduce(0) { $0 + $1.records.count }
-        own.ids.reserveCapacity(count)
+        draft.own.ids.reserveCapacity(count)
         records.reserveCapacity(count)
         entry.payments.reserveCapacity(count)
         entry.events.reserveCapacity(count)
-        bodies.keepBodies(ofPayments: count) {
-            groups.reduce(0) { sum, group in group.records.reduce(sum) { $0 + $1.body.count } }
-        }
+        bodies.keepBodies(count: count, like: groups.first?.records.first?.body)
         for (position, group) in groups.enumerated() {
             let fate =
                 if group.stream == nil {
@@ -75,15 +80,20 @@ struct Admission {
         entry.bodies = bodies.opened
     }
 
-    var hasNews: Bool { !entry.payments.isEmpty || !entry.keys.isEmpty || !entry.ranges.isEmpty }
+    var hasNews: Bool { !entry.payments.isEmpty || !entry.keys.isEmpty || !entry.reports.isEmpty || movesStreams }
 
     // MARK: Groups
 
     private mutating func admit(
         request group: ProposedGroup, at position: Int, _ state: LedgerState
     ) throws(LedgerError) -> GroupFate {
+        guard group.reports.isEmpty else {
+            let positions = records.count..<records.count
+            return .reported(
+                try admitReports(of: group, at: position, from: records.count, [], state), positions: positions)
+        }
         let time = entry.timeMicroseconds
-        if let key = group.key, let before = known(key, state),
+        if let key = group.key, let before = draft.knownKey(key, in: state),
             time - before.acceptedAtMicroseconds < IdempotencyKey.lifetimeMicroseconds
         {
             guard before.fingerprint == group.keyFingerprint else { return .answered(.keyReused) }
@@ -95,7 +105,7 @@ struct Admission {
         guard let name = group.key else { return .admitted(fates, key: nil, positions: positions) }
         let key = LedgerKey(
             key: name, fingerprint: group.keyFingerprint, first: group.records[0].id, count: fates.count)
-        own.keys[name] = KnownKey(
+        draft.own.keys[name] = KnownKey(
             first: key.first, count: key.count, fingerprint: key.fingerprint, acceptedAtMicroseconds: time)
         entry.keys.append((records.count, key))
         return .admitted(fates, key: key, positions: positions)
@@ -129,7 +139,7 @@ struct Admission {
         if group.isRefusedOnReuse, let refusal = refuseReuse(in: group, fates) { return .answered(refusal) }
         for index in origins.indices {
             streams.advance(origins[index].range)
-            entry.ranges.append(origins[index].range)
+            movesStreams = true
             if reused > 0 { origins[index].deadLetters.sort { $0.offset < $1.offset } }
         }
         let positions = try append(group, fates, at: position)
@@ -138,15 +148,17 @@ struct Admission {
             nextOffset: origins[0].range.nextOffset, accepted: positions.count,
             duplicates: fates.count - positions.count - reused,
             deadLetters: origins.reduce(0) { $0 + $1.deadLetters.count })
-        return .streamed(origins, receipt, positions: positions)
+        let reports = try admitReports(
+            of: group, at: position, from: positions.lowerBound, fates.lazy.map { $0 == .new }, state)
+        return .streamed(group, origins, receipt, reports, positions: positions)
     }
 
     /// Forgets all records of a group in which an id or a reference belongs to other content. Nil for other groups.
     private mutating func refuseReuse(in group: ProposedGroup, _ fates: [RecordFate]) -> GroupOutcome? {
         guard let conflict = fates.first(where: \.isReuse) else { return nil }
         for (record, fate) in zip(group.records, fates) where fate == .new {
-            own.ids[record.id] = nil
-            for reference in record.references { own.keys[reference] = nil }
+            draft.own.ids[record.id] = nil
+            for reference in record.references { draft.own.keys[reference] = nil }
         }
         let reused = zip(group.records, fates).filter { $1 == conflict }.map(\.0.id)
         return conflict == .idReused ? .idReused(reused) : .referenceReused(reused)
@@ -189,23 +201,19 @@ struct Admission {
 
     /// Remembers the record if it is new.
     private mutating func admit(_ record: ProposedRecord, _ state: LedgerState) -> RecordFate {
-        if let fingerprint = own.ids[record.id] ?? state.fingerprint(of: record.id) {
+        if let fingerprint = draft.own.ids[record.id] ?? state.fingerprint(of: record.id) {
             return fingerprint == record.fingerprint ? .dropped : .idReused
         }
         for reference in record.references {
-            guard let before = known(reference, state) else { continue }
+            guard let before = draft.knownKey(reference, in: state) else { continue }
             return before.fingerprint == record.fingerprint ? .duplicateOf(before.first) : .referenceReused
         }
-        own.ids[record.id] = record.fingerprint
+        draft.own.ids[record.id] = record.fingerprint
         for reference in record.references {
-            own.keys[reference] = KnownKey(
+            draft.own.keys[reference] = KnownKey(
                 first: record.id, count: 1, fingerprint: record.fingerprint, acceptedAtMicroseconds: 0)
         }
         return .new
-    }
-
-    private func known(_ key: IdempotencyKey, _ state: LedgerState) -> KnownKey? {
-        own.keys[key] ?? state.knownKey(key)
     }
 
     // MARK: Results
@@ -213,7 +221,11 @@ struct Admission {
     /// What the log holds.
     ///
     /// - Parameter decided: `records` with their decisions.
-    func groups(with decided: [LedgerRecord]) -> [LedgerGroup] {
+    /// - Parameter reports: the entry's, with those decisions too.
+    func groups(with decided: [LedgerRecord], _ reports: [LedgerReport]) -> [LedgerGroup] {
+        func own(_ admitted: AdmittedReports, from first: Int) -> [LedgerReport] {
+            reports[admitted.positions].map { LedgerReport($0.content, after: $0.after - first) }
+        }
         var news: [LedgerGroup] = []
         for fate in fates {
             switch fate {
@@ -221,10 +233,16 @@ struct Admission {
             case .admitted(_, let key, let positions):
                 guard key != nil || !positions.isEmpty else { break }
                 news.append(LedgerGroup(key: key, records: Array(decided[positions])))
-            case .streamed(let origins, _, let positions):
-                for (index, origin) in origins.enumerated() {
-                    let records = index == 0 ? Array(decided[positions]) : []
-                    news.append(LedgerGroup(source: origin.range, records: records, deadLetters: origin.deadLetters))
+            case .reported(let admitted, let positions):
+                guard !admitted.positions.isEmpty else { break }
+                news.append(LedgerGroup(key: nil, records: [], reports: own(admitted, from: positions.lowerBound)))
+            case .streamed(let group, let origins, _, let admitted, let positions):
+                for (index, range) in group.ranges(settling: settled(among: admitted, decided)).enumerated() {
+                    news.append(
+                        LedgerGroup(
+                            source: range, records: index == 0 ? Array(decided[positions]) : [],
+                            deadLetters: origins[index].deadLetters,
+                            reports: index == 0 ? own(admitted, from: positions.lowerBound) : []))
                 }
             }
         }
@@ -233,12 +251,15 @@ struct Admission {
 
     /// The answer to each group.
     ///
-    /// - Parameter judged: one for each of `records`.
-    func outcomes(with judged: [Judge.Judged]) -> [GroupOutcome] {
+    /// Both parameters have one element for each of `records`.
+    func outcomes(with judged: [Judge.Judged], _ decided: [LedgerRecord]) -> [GroupOutcome] {
         fates.map { fate -> GroupOutcome in
             switch fate {
             case .answered(let outcome): return outcome
-            case .streamed(_, let receipt, _): return .streamed(receipt)
+            case .reported(let admitted, _): return .reported(admitted.answers)
+            case .streamed(_, _, var receipt, let admitted, _):
+                receipt.settledReports = settled(among: admitted, decided)
+                return .streamed(receipt)
             case .admitted(let fates, _, let positions):
                 var decisions = judged[positions]
                 return .accepted(

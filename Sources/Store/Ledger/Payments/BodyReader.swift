@@ -23,8 +23,11 @@ package struct BodyReader: Sendable {
     }
 
     /// Keeps what it opens from now on, if so many payments are worth it.
-    mutating func keepBodies(ofPayments count: Int, bytes: () -> Int) {
-        if count >= BodyHandover.leastPayments { opened = OpenedBodies(reserving: bytes()) }
+    ///
+    /// - Parameter sample: one of the sealed bodies, for their size.
+    mutating func keepBodies(count: Int, like sample: [UInt8]?) {
+        guard count >= BodyHandover.leastPayments else { return }
+        opened = OpenedBodies(reserving: count * min(sample?.count ?? 0, 1_024))
     }
 
     /// Keeps what another reader has opened. Without that it keeps nothing more, because the bodies would have a gap.

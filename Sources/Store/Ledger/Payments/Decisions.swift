@@ -10,8 +10,8 @@ protocol Decisions {
     /// Counts the entry's next payment in the profiles and counters.
     mutating func add(_ planned: PlannedEvent, at position: Int, of entry: OpenedPayments, to state: inout LedgerState)
 
-    /// Returns an import's label with the decision about its payment, which the profiles have by then.
-    mutating func complete(_ label: OpenedLabel, in state: inout LedgerState) -> OpenedLabel
+    /// Returns an outcome or a label with the decision about its payment, which the profiles have by then.
+    mutating func complete(_ report: OpenedReport, in state: inout LedgerState) -> OpenedReport
 
     /// Brings the alert budgets up to date, and returns all payments with their decisions.
     mutating func finish(_ entry: OpenedPayments, in state: inout LedgerState) -> [LedgerRecord]
@@ -27,7 +27,7 @@ struct RecordedDecisions: Decisions {
         state.profiles.count(planned, records[position].ruling)
     }
 
-    func complete(_ label: OpenedLabel, in state: inout LedgerState) -> OpenedLabel { label }
+    func complete(_ report: OpenedReport, in state: inout LedgerState) -> OpenedReport { report }
 
     func finish(_ entry: OpenedPayments, in state: inout LedgerState) -> [LedgerRecord] {
         let ownTimes = entry.isImport ? records.indices.compactMap(entry.ownTime) : []

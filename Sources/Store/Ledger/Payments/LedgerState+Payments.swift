@@ -9,57 +9,72 @@ extension LedgerState {
     ///
     /// Throws if a body cannot be opened or understood, naming group and id. The state is then as before, and the other
     /// groups can be proposed without that one.
+    ///
+    /// - Parameter known: the `storedPayments` of the groups' reports, as for `proposeLabels`.
     public mutating func propose(
-        _ groups: [ProposedGroup], nowMicroseconds: Int64, sealer: Sealer, judge: Judge
+        _ groups: [ProposedGroup], known: KnownPayments = KnownPayments(), nowMicroseconds: Int64, sealer: Sealer,
+        judge: Judge
     ) throws(LedgerError) -> Taken<[GroupOutcome]> {
         let time = max(nowMicroseconds, timeMicroseconds)
         judge.adopt(control.registry)
         prefetchPayments(of: groups)
-        let admission = try Admission(groups, in: self, at: time, sealer: sealer, judge: judge)
-        guard admission.hasNews else { return Taken(admission.outcomes(with: [])) }
+        let admission = try Admission(groups, known: known, in: self, at: time, sealer: sealer, judge: judge)
+        guard admission.hasNews else { return Taken(admission.outcomes(with: [], [])) }
 
         var scoring = Scoring(admission.records, by: judge, at: time, mode: control.registry.observing.mode)
         scoring.outOfOrder = admission.outOfOrder
         var records: [LedgerRecord] = []
+        var news: [LedgerGroup] = []
         var undo = applyAhead(at: time) { state, mark in
-            records = state.apply(admission.entry, &scoring, mark).records
+            let decided = state.apply(admission.entry, &scoring, mark)
+            records = decided.records
+            news = admission.groups(with: records, decided.reports)
+            state.advanceStreams(by: news)
         }
         undo.opened = admission.entry.bodies
-        let news = admission.groups(with: records)
-        let outcomes = admission.outcomes(with: scoring.judged)
+        let outcomes = admission.outcomes(with: scoring.judged, records)
         return Taken(.transactions(timeMicroseconds: time, groups: news, models: judge.models), outcomes, undo)
     }
 
-    /// Applies an entry of payments or of an import. Returns its payments and labels as the log holds them.
+    /// Applies an entry of payments or of an import. Returns its payments and reports as the log holds them.
     @discardableResult
     mutating func apply(
         _ entry: OpenedPayments, _ decisions: inout some Decisions, _ mark: EntryMark
-    ) -> (records: [LedgerRecord], labels: [ImportedLabel<LedgerLabel>]) {
+    ) -> (records: [LedgerRecord], reports: [LedgerReport]) {
         let time = entry.timeMicroseconds
-        for range in entry.ranges { control.streams.advance(range) }
+
         var keys = entry.keys[...]
-        var labels = entry.labels[...]
-        var planned: ArraySlice<PlannedEvent> = []
-        var completed: [ImportedLabel<LedgerLabel>] = []
+
+        var planned: [PlannedEvent] = []
+        var plannedFrom = 0
+        var reports: [LedgerReport] = []
         for position in 0...entry.payments.count {
             while keys.first?.after == position { insert(keys.removeFirst().key, at: time) }
-            while labels.first?.after == position {
-                let opened = decisions.complete(labels.removeFirst().label, in: &self)
-                apply([opened], at: time, mark)
-                completed.append(ImportedLabel(opened.label, after: position))
+            while reports.count < entry.reports.count, entry.reports[reports.count].after == position {
+                let report = decisions.complete(entry.reports[reports.count], in: &self)
+                apply(report, at: time, mark)
+                reports.append(report.stored)
             }
             guard position < entry.payments.count else { break }
             insertID(of: entry.payments[position])
             insertReferences(of: entry.payments[position])
-            if planned.isEmpty { planned = prepareEvents(of: entry, from: position)[...] }
-            decisions.add(planned.removeFirst(), at: position, of: entry, to: &self)
+            if position == plannedFrom + planned.count {
+                planned = prepareEvents(of: entry, from: position)
+                plannedFrom = position
+            }
+            decisions.add(planned[position - plannedFrom], at: position, of: entry, to: &self)
         }
         let records = decisions.finish(entry, in: &self)
         control.reports.note(records, decisions.models)
         control.watches.count(records, entry.events, by: decisions.models, at: time)
         control.countHits(of: records)
         if !entry.isImport { control.activity?.note(records, at: time) }
-        return (records, completed)
+        return (records, reports)
+    }
+
+    /// The rest of an entry of payments. It comes last, because the decisions show which reports must wait.
+    mutating func advanceStreams(by groups: [LedgerGroup]) {
+        for case let range? in groups.lazy.map(\.source) { control.streams.advance(range) }
     }
 
     /// Prepares the next few.

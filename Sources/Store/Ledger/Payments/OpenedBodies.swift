@@ -6,7 +6,6 @@ public struct OpenedBodies: Sendable {
     package private(set) var bytes: [UInt8] = []
     private var ends: [(id: TransactionID, offset: Int)] = []
 
-    /// - Parameter bytes: the size of the sealed bodies.
     package init(reserving bytes: Int) { self.bytes.reserveCapacity(bytes) }
 
     package mutating func append(_ body: [UInt8], of id: TransactionID) {

@@ -14,10 +14,9 @@ struct OpenedPayments {
     var prepared: [(positions: Range<Int>, events: PreparedEvents)] = []
     /// The new Idempotency-Keys, each with the number of payments that come before it.
     var keys: [(after: Int, key: LedgerKey)] = []
-    /// How far the entry takes the partitions of Kafka.
-    var ranges: [StreamRange] = []
-    /// An import's labels, each with the number of payments that come before it.
-    var labels: [(after: Int, label: OpenedLabel)] = []
+
+    /// The outcomes and labels among the payments, in their order.
+    var reports: [OpenedReport] = []
     /// For the `BodyHandover`.
     var bodies: OpenedBodies?
 
@@ -37,34 +36,36 @@ extension LedgerState {
         for group in groups {
             for record in group.records { entry.payments.append(record.indexed) }
             if let key = group.key { entry.keys.append((entry.payments.count, key)) }
-            if let range = group.source { entry.ranges.append(range) }
+
         }
         var reader = bodyReader(sealer, at: time)
-        reader.keepBodies(ofPayments: count) {
-            groups.reduce(0) { sum, group in group.records.reduce(sum) { $0 + $1.body.count } }
-        }
+        reader.keepBodies(count: count, like: groups.first?.records.first?.body)
         entry.events = try reader.read(groups)
         entry.bodies = reader.opened
+        entry.reports = try open(groups.reports, at: time, sealer)
         return entry
     }
 
     func open(_ batch: LedgerImport, at time: Int64, _ sealer: Sealer) throws(LedgerError) -> OpenedPayments {
         var entry = OpenedPayments(timeMicroseconds: time, isImport: true, payments: batch.records.map(\.indexed))
         entry.events = try bodyReader(sealer, at: time).events(of: [LedgerGroup(key: nil, records: batch.records)])
-        let labels = try open(batch.labels.map(\.label), at: time, sealer)
-        entry.labels = zip(batch.labels, labels).map { (after: $0.after, label: $1) }
+        entry.reports = try open(batch.labels.map { LedgerReport(.label($0.label), after: $0.after) }, at: time, sealer)
         return entry
     }
 
-    /// Throws if the entry repeats an id, or leaves a gap in a partition. Only a faulty leader makes such an entry.
-    mutating func checkIsNew(_ entry: OpenedPayments, at index: LogIndex) throws(LedgerError) {
+    /// Throws if the entry leaves a gap in a partition. Only a faulty leader makes such an entry.
+    func checkStreams(of groups: [LedgerGroup], at index: LogIndex) throws(LedgerError) {
         var streams = control.streams
-        for range in entry.ranges {
+        for case let range? in groups.lazy.map(\.source) {
             if let refusal = streams.refusal(of: range) {
                 throw .streamOutOfPlace(index: index, partition: range.partition, refusal)
             }
             streams.advance(range)
         }
+    }
+
+    /// The same if it repeats an id.
+    mutating func checkIsNew(_ entry: OpenedPayments, at index: LogIndex) throws(LedgerError) {
         prefetch(entry.payments)
         // The first releases repeated an id that the entry's own payments had pushed out of their memory.
         if isBeingConverted || entry.isImport && mayRestoreDeleted { return }

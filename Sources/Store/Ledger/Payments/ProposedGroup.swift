@@ -80,8 +80,12 @@ public struct ProposedGroup: Sendable, Equatable {
     public let key: IdempotencyKey?
     /// Keyed hash of the request's content, compared when the key comes again; zero without a key.
     public let keyFingerprint: UInt64
-    /// At least one; any number where a stream brought them.
-    public var records: [ProposedRecord]
+    /// At least one; any number where a stream brought them, and none beside the reports of a request.
+    public var records: [ProposedRecord] {
+        didSet { prepared = nil }
+    }
+    /// The outcomes and labels among them, in their order.
+    public var reports: [ProposedReport] = []
     /// The ids may have been taken before: the client chose them, or the group is forwarded again.
     public var mayBeKnown: Bool
     /// Nil: a request brought it.
@@ -92,6 +96,7 @@ public struct ProposedGroup: Sendable, Equatable {
     public var isRefusedOnReuse = false
     /// What the leader has done ahead for these records. See `GroupPreparer`.
     var prepared: PreparedGroup?
+    package var isPrepared: Bool { prepared != nil }
 
     public init(key: IdempotencyKey? = nil, keyFingerprint: UInt64 = 0, records: [ProposedRecord], mayBeKnown: Bool) {
         self.key = key
@@ -141,12 +146,14 @@ public enum GroupOutcome: Sendable, Equatable {
     case streamed(StreamReceipt)
     /// A stretch of a stream does not fit: nothing of it was taken.
     case streamRefused(StreamRefusal)
+    /// One answer for each report of a request.
+    case reported([ReportAnswer])
 
     /// Whether a key, an id or a reference belongs to other content.
     package var isReuse: Bool {
         switch self {
         case .keyReused, .idReused, .referenceReused: true
-        case .accepted, .duplicateKey, .streamed, .streamRefused: false
+        case .accepted, .duplicateKey, .streamed, .streamRefused, .reported: false
         }
     }
 }
@@ -162,6 +169,7 @@ extension ProposedGroup: ByteCodable {
     private static let refusedOnReuseFlag: UInt8 = 16
     private static let waitsFlag: UInt8 = 32
     private static let interleavingFlag: UInt8 = 64
+    private static let reportsFlag: UInt8 = 128
 
     public func encode(into writer: inout ByteWriter) {
         var flags = (key == nil ? 0 : Self.hasKey) | (mayBeKnown ? Self.knownFlag : 0)
@@ -169,19 +177,21 @@ extension ProposedGroup: ByteCodable {
         if isRefusedOnReuse { flags |= Self.refusedOnReuseFlag }
         if stream?.range.waits.isEmpty == false { flags |= Self.waitsFlag }
         if interleaving != nil { flags |= Self.interleavingFlag }
+        if !reports.isEmpty { flags |= Self.reportsFlag }
         writer.write(flags)
         if let key { writer.write(key.digest) }
         writer.write(keyFingerprint)
         writer.writeArray(records)
         stream?.encode(into: &writer)
         interleaving?.encode(into: &writer)
+        if !reports.isEmpty { writer.writeArray(reports) }
     }
 
     public init(from reader: inout ByteReader) throws(MalformedBytes) {
         let start = reader.offset
         let flags = try reader.read(UInt8.self)
         let isStream = flags & Self.streamFlag != 0
-        guard flags < 128, flags & (isStream ? Self.hasKey : ~(Self.hasKey | Self.knownFlag)) == 0 else {
+        guard flags & (isStream ? Self.hasKey : ~(Self.hasKey | Self.knownFlag)) == 0 else {
             throw MalformedBytes(offset: start, reason: "unknown flags")
         }
         key = flags & Self.hasKey == 0 ? nil : IdempotencyKey(digest: try reader.read())
@@ -196,6 +206,11 @@ extension ProposedGroup: ByteCodable {
         if flags & Self.interleavingFlag != 0 { interleaving = try StreamInterleaving(from: &reader) }
         guard isStream ? hasOffsetForEachRecord : !records.isEmpty else {
             throw MalformedBytes(offset: start, reason: "a group without records, or not an offset for each")
+        }
+        guard flags & Self.reportsFlag != 0 else { return }
+        reports = try reader.readArray()
+        guard !reports.isEmpty, hasPlaceForEachReport else {
+            throw MalformedBytes(offset: start, reason: "reports that have no place in their group")
         }
     }
 }
@@ -229,6 +244,8 @@ extension GroupOutcome: ByteCodable {
         case streamed = 4
         case streamRefused = 5
         case referenceReused = 6
+        case streamedWithReports = 7
+        case reported = 8
     }
 
     public static let minimumByteCount = 1
@@ -249,8 +266,11 @@ extension GroupOutcome: ByteCodable {
             writer.writeArray(ids)
         case .referenceReused(let ids): writer.put(Tag.referenceReused, ids)
         case .streamed(let receipt):
-            writer.write(Tag.streamed.rawValue)
+            writer.put(receipt.settledReports.isEmpty ? Tag.streamed : Tag.streamedWithReports)
             receipt.encode(into: &writer)
+            if !receipt.settledReports.isEmpty { writer.writeArray(receipt.settledReports) }
+        case .reported(let answers):
+            writer.put(Tag.reported, answers)
         case .streamRefused(let refusal):
             writer.write(Tag.streamRefused.rawValue)
             refusal.encode(into: &writer)
@@ -267,6 +287,11 @@ extension GroupOutcome: ByteCodable {
         case .idReused: self = .idReused(try reader.readArray())
         case .referenceReused: self = .referenceReused(try reader.readArray())
         case .streamed: self = .streamed(try StreamReceipt(from: &reader))
+        case .streamedWithReports:
+            var receipt = try StreamReceipt(from: &reader)
+            receipt.settledReports = try reader.readArray()
+            self = .streamed(receipt)
+        case .reported: self = .reported(try reader.readArray())
         case .streamRefused: self = .streamRefused(try StreamRefusal(from: &reader))
         }
     }

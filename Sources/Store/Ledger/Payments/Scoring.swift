@@ -54,13 +54,11 @@ struct Scoring: Decisions {
         undecided.append(planned, in: state.profiles.counters)
     }
 
-    mutating func complete(_ opened: OpenedLabel, in state: inout LedgerState) -> OpenedLabel {
-        guard let event = opened.event else { return opened }
-        judgeWaiting(ifNeededBy: state.profiles.counters.plan(event.payment), &state)
-        guard let position = opened.undecidedPayment else { return opened }
-        if position >= judged.count { judgeWaiting(&state) }
-        let label = state.label(opened.label, about: KnownPayment(record(at: position), models))
-        return OpenedLabel(label: label, event: event.with(label.progress))
+    mutating func complete(_ report: OpenedReport, in state: inout LedgerState) -> OpenedReport {
+        // To find out whether the report depends on the payments that wait would cost more than to judge them.
+        if judged.count < tokens.count { judgeWaiting(&state) }
+        guard let position = report.undecidedPayment else { return report }
+        return report.decided(as: KnownPayment(record(at: position), models))
     }
 
     mutating func finish(_ entry: OpenedPayments, in state: inout LedgerState) -> [LedgerRecord] {

@@ -169,12 +169,7 @@ extension Command {
     private var encodedByteCountEstimate: Int {
         switch self {
         case .transactions(_, let groups, _):
-            groups.reduce(64) { total, group in
-                group.deadLetters.reduce(0) { $0 + 256 + $1.content.count }
-                    + group.records.reduce(total + 128) {
-                        $0 + LedgerRecord.minimumByteCount + 38 + $1.body.count + $1.reasons.count
-                    }
-            }
+            groups.reduce(64) { $0 + $1.byteCountEstimate }
         case .labels(_, let labels):
             labels.reduce(64) { $0 + LedgerLabel.minimumByteCount + 96 + $1.body.count }
         case .import(_, let batch): 64 + 320 * (batch.records.count + batch.labels.count)
@@ -205,12 +200,22 @@ extension LedgerGroup {
     /// These two go with `hasSource`.
     private static let hasLastRecord: UInt8 = 4
     private static let hasWaits: UInt8 = 8
+    private static let hasReports: UInt8 = 16
+
+    fileprivate var byteCountEstimate: Int {
+        var count = 128
+        for letter in deadLetters { count += 256 + letter.content.count }
+        for record in records { count += LedgerRecord.minimumByteCount + 38 + record.body.count + record.reasons.count }
+        for report in reports { count += report.byteCountEstimate }
+        return count
+    }
 
     fileprivate func encode(into writer: inout ByteWriter, _ form: RecordForm) {
         var sourceFlags = Self.hasSource
         if source?.lastRecord != nil { sourceFlags |= Self.hasLastRecord }
         if source?.waits.isEmpty == false { sourceFlags |= Self.hasWaits }
-        writer.write(source != nil ? sourceFlags : key != nil ? Self.hasKey : 0)
+        let flags = source != nil ? sourceFlags : key != nil ? Self.hasKey : 0
+        writer.write(reports.isEmpty ? flags : flags | Self.hasReports)
         if let source {
             source.encode(into: &writer)
             writer.writeArray(deadLetters)
@@ -222,11 +227,13 @@ extension LedgerGroup {
         }
         writer.write(UInt32(records.count))
         for record in records { record.encode(into: &writer, form) }
+        if !reports.isEmpty { writer.writeArray(reports) }
     }
 
     fileprivate init(from reader: inout ByteReader, _ form: RecordForm) throws(MalformedBytes) {
         let start = reader.offset
-        let flags = try reader.read(UInt8.self)
+        let allFlags = try reader.read(UInt8.self)
+        let flags = allFlags & ~Self.hasReports
         switch flags {
         case 0:
             (key, source, deadLetters) = (nil, nil, [])
@@ -247,13 +254,14 @@ extension LedgerGroup {
             throw MalformedBytes(offset: start, reason: "unknown flags")
         }
         let count = try reader.readCount(elementsOfAtLeast: LedgerRecord.minimumByteCount)
-        guard count > 0 || key != nil || source != nil else {
+        guard count > 0 || allFlags != 0 else {
             throw MalformedBytes(offset: start, reason: "a group of nothing")
         }
         var records: [LedgerRecord] = []
         records.reserveCapacity(count)
         for _ in 0..<count { records.append(try LedgerRecord(from: &reader, form)) }
         self.records = records
+        reports = allFlags == flags ? [] : try LedgerReport.read(&reader, among: count)
     }
 }
 

@@ -65,15 +65,19 @@ public struct LedgerGroup: Sendable, Equatable {
     public let source: StreamRange?
     /// Of that stretch.
     public let deadLetters: [DeadLetter]
+    /// The outcomes and labels among its records. From version 0.5 on.
+    public let reports: [LedgerReport]
 
-    public init(key: LedgerKey?, records: [LedgerRecord]) {
+    public init(key: LedgerKey?, records: [LedgerRecord], reports: [LedgerReport] = []) {
+        self.reports = reports
         self.key = key
         self.records = records
         source = nil
         deadLetters = []
     }
 
-    public init(source: StreamRange, records: [LedgerRecord], deadLetters: [DeadLetter]) {
+    public init(source: StreamRange, records: [LedgerRecord], deadLetters: [DeadLetter], reports: [LedgerReport] = []) {
+        self.reports = reports
         key = nil
         self.records = records
         self.source = source

@@ -50,8 +50,10 @@ extension LedgerState {
         case .transactions(_, let groups, let models):
             var decisions = RecordedDecisions(records: groups.flatMap(\.records), models: models)
             let entry = try open(groups, at: time, sealer)
+            try checkStreams(of: groups, at: index)
             try checkIsNew(entry, at: index)
             apply(entry, &decisions, mark)
+            advanceStreams(by: groups)
             bodies = entry.bodies
         case .import(_, let batch):
             var decisions = RecordedDecisions(records: batch.records, models: batch.models)

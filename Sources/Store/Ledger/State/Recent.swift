@@ -48,8 +48,7 @@ extension KnownPayments {
     /// With the labels of an entry that was proposed.
     public func after(_ command: Command?) -> KnownPayments {
         var known = self
-        if case .labels(_, let labels) = command { for label in labels { known.note(label) } }
-        if case .import(_, let batch) = command { for label in batch.labels { known.note(label.label) } }
+        for case let label? in (command?.reports ?? []).map(\.label) { known.note(label) }
         return known
     }
 }

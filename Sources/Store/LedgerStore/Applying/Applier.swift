@@ -12,6 +12,9 @@ struct ApplySignal: Sendable {
     var wanted: LogIndex = .zero
     /// The applier lets entries gather, and need not wake for each.
     var isGathering = false
+    /// The highest entry that somebody may wait for without asking, and the rows that have gathered.
+    var awaited: LogIndex = .zero
+    var rows = 0
     var installation: InstallationRequest?
     /// `alert_search` has all old alerts, and is yet to be brought up to date.
     var hasFilledSearch = false
@@ -26,6 +29,12 @@ struct ApplySignal: Sendable {
     /// Nothing that is asked for now will be looked at.
     var isOver = false
     var isFinished = false
+
+    /// More rows would hardly make a transaction cheaper.
+    private static let rowsWorthTransaction = 4_000
+
+    /// Whether entries have gathered enough.
+    func isRipe(after applied: LogIndex) -> Bool { awaited > applied || rows >= Self.rowsWorthTransaction }
 
     /// The last entry that may be applied now.
     var applicable: LogIndex { holds.values.reduce(committed) { $1.until > .now ? min($0, $1.index) : $0 } }
@@ -52,8 +61,9 @@ final class Applier {
     private var wasReady = false
     /// The last transaction had no room for all that was committed.
     private var hasBacklog = false
-    private var lastRows = 0
-    private var gathersLong = false
+    private var lastTransactionEnd: ContinuousClock.Instant?
+    /// Entries gather for so many times `gatherMilliseconds`.
+    private var patience = 1
 
     private let rowsCounter = Counter(label: "redoubt_apply_rows_total")
     private let batchCounter = Counter(label: "redoubt_apply_database_transactions_total")
@@ -64,12 +74,7 @@ final class Applier {
 
     /// An idle connection is looked at this often, to notice a server that went away.
     private static let idleCheckMilliseconds = 1_000
-    /// After a transaction of this size entries gather four times as long. With fewer rows the server has time to spare,
-    /// and more share the cost of a transaction well enough.
-    private static let rowsThatGather = 150...4_000
-    /// The same after such a longer time. Otherwise one burst would keep the transactions large at a moderate rate, and
-    /// decisions would wait for the processors that they take.
-    private static let rowsThatGatherAgain = 500...4_000
+    private static let longestPatience = 16
     private static let readBytes = 4 << 20
 
     init(
@@ -258,7 +263,7 @@ final class Applier {
             } else if !session.connection.isUsable {
                 throw PostgresError(.connectionLost, "the server closed the connection", isConnectionLost: true)
             } else {
-                lastRows = 0
+                patience = 1
             }
             try pollFlush(session)
         }
@@ -315,15 +320,21 @@ final class Applier {
         for exporter in exporters { exporter.stop(LedgerSnapshotError.interrupted(reason: reason)) }
     }
 
-    /// Larger transactions cost the server less; but nobody shall wait for that.
+    /// Larger transactions cost the server less, so under a steady load entries gather ever longer. A reader ends that at
+    /// once. An alert ends it too, but many alerts must not get a transaction each.
     private func gather(after applied: LogIndex) {
         guard options.gatherMilliseconds > 0 else { return }
         signal.withLock { $0.isGathering = true }
-        defer { signal.withLock { $0.isGathering = false } }
-        gathersLong = (gathersLong ? Self.rowsThatGatherAgain : Self.rowsThatGather).contains(lastRows)
-        _ = signal.wait(timeoutMilliseconds: options.gatherMilliseconds * (gathersLong ? 4 : 1)) {
-            $0.isClosing || $0.wanted > applied ? true : nil
+        defer { signal.withLock { ($0.isGathering, $0.rows) = (false, 0) } }
+        let rested = lastTransactionEnd.map { Int((.now - $0) / .milliseconds(1)) } ?? options.gatherMilliseconds
+        let least = max(0, options.gatherMilliseconds - rested)
+        if least > 0 {
+            _ = signal.wait(timeoutMilliseconds: least) { $0.isClosing || $0.wanted > applied ? true : nil }
         }
+        _ = signal.wait(timeoutMilliseconds: options.gatherMilliseconds * patience - least) {
+            $0.isClosing || $0.wanted > applied || $0.isRipe(after: applied) ? true : nil
+        }
+        patience = min(2 * patience, Self.longestPatience)
     }
 
     /// The database holds a part of a snapshot, but a new leader sends its log from the first entry. Ends the session.
@@ -337,8 +348,8 @@ final class Applier {
 
     private func applyNext(_ session: inout ApplySession) throws {
         let (batch, damage) = try readBatch(after: session.position)
-        lastRows = batch.rows
         if !batch.isEmpty { try write(batch, &session) }
+        lastTransactionEnd = .now
         if let damage { throw damage }
     }
 
@@ -434,13 +445,18 @@ final class Applier {
         let readers = LongReaders(rowLimit: options.rowsDeletedBesideReaders) { [self] in
             endLongReaders(reason: "an expired partition is being dropped")
         }
+        var figures = FigureSums()
         let (reached, changed) = try connection.transaction { () throws(PostgresError) in
-            let reached = try batch.write(at: position, way, defaultReasons: usual, &links, connection, readers)
+            let reached = try batch.write(
+                at: position, way, defaultReasons: usual, &links, &figures, connection, readers)
             return (reached, batch.isExpiry || reached.schema > position.schema ? try Partitions(connection) : nil)
         }
         if let changed { session.partitions = changed }
         precondition(reached.index > position.index, "the applied index only rises")
         session.position = reached
+        if way == .copy, position.schema >= LedgerSchema.figuresVersion {
+            background.figures.add(batch, figures, after: position.index, through: reached.index)
+        }
         if let verifyID = batch.verifyID { digests.begin(at: reached.index, verifyID: verifyID) }
         if reached.schema > position.schema {
             try session.changeTables()

@@ -31,14 +31,21 @@ struct ApplyBatch {
         var imported: LedgerImport? {
             if case .import(_, let batch) = command { batch } else { nil }
         }
-        var labels: [LedgerLabel] {
-            switch command {
-            case .labels(_, let labels): labels
-            case .import(_, let batch): batch.labels.map(\.label)
-            case .reviews(_, let reviews): reviews.compactMap(\.label)
-            default: []
+        /// Its outcomes and labels, each with the position of its row.
+        private(set) var outcomes: [(position: Int32, outcome: LedgerOutcome)] = []
+        private(set) var labels: [(position: Int32, label: LedgerLabel)] = []
+
+        init(index: LogIndex, term: Term, command: Command?) {
+            (self.index, self.term, self.command) = (index, term, command)
+            for (place, report) in (command?.reports ?? []).enumerated() {
+                let position = ReportPosition.of(place, after: report.after)
+                switch report.content {
+                case .outcome(let outcome): outcomes.append((position, outcome))
+                case .label(let label): labels.append((position, label))
+                }
             }
         }
+
         var verifyID: UInt64? {
             if case .verify(_, let id) = command { id } else { nil }
         }
@@ -116,20 +123,21 @@ struct ApplyBatch {
             alerts += groups.reduce(0) { $0 + $1.records.count { $0.ruling.isAlert } }
             deadLetters += groups.reduce(0) { $0 + $1.deadLetters.count }
             if groups.contains(where: { $0.source != nil }) { streamMoves += 1 }
-        case .labels(_, let labels): self.labels += labels.count
+
         case .import(_, let batch):
             transactions += batch.records.count
-            labels += batch.labels.count
-        case .outcomes(_, let outcomes): self.outcomes += outcomes.count
+
         case .audit: auditBlocks += 1
         case .change(_, _, let change):
             if entry.registryChange(isFirst: false) != nil || StoredFill(change) != nil { changes += 1 }
             if change is StreamChange { streamMoves += 1 }
         case .reviews(_, let reviews):
             self.reviews += reviews.count
-            labels += reviews.count { $0.label != nil }
-        case .answer, .verify, nil: break
+
+        case .labels, .outcomes, .answer, .verify, nil: break
         }
+        labels += entry.labels.count
+        outcomes += entry.outcomes.count
         lastTime = max(lastTime, entry.time)
         entries.append(entry)
     }
@@ -151,6 +159,7 @@ extension ApplyBatch {
 
     func write(
         at position: AppliedPosition, _ way: Way, defaultReasons: [UInt8]?, _ links: inout LinkReader,
+        _ figures: inout FigureSums,
         _ connection: PostgresConnection, _ readers: LongReaders
     ) throws(PostgresError) -> AppliedPosition {
         let hasSearch = position.schema >= LedgerSchema.linksVersion
@@ -164,7 +173,7 @@ extension ApplyBatch {
             case .copy: inserted = try copyTransactions(defaultReasons: defaultReasons, connection)
             case .staging: inserted = try insertThroughStaging(connection)
             }
-            if hasSearch { try insertLinks(way, &links, connection) }
+            if hasSearch { try insertLinks(way, &links, &figures, connection) }
             try insertReferences(way, connection)
         }
         if transactions + outcomes > 0, position.schema >= LedgerSchema.piecesVersion {

@@ -88,7 +88,7 @@ struct ApplySession {
     /// Makes room for the payments of a batch. To be called between transactions: what it leaves does no harm if the
     /// batch fails.
     mutating func prepare(for batch: ApplyBatch) throws(PostgresError) {
-        if let lockWait, batch.entries.contains(where: { $0.labels.contains { $0.verdict == nil } }),
+        if let lockWait, batch.entries.contains(where: { $0.labels.contains { $0.label.verdict == nil } }),
             try TableChange.pending(connection).contains(where: { $0.table == .labels })
         {
             throw PostgresError(.server, lockWait.reason, sqlState: .lockNotAvailable)

@@ -58,9 +58,10 @@ final class BackgroundWorker: Sendable {
     }
 
     private static let retryMilliseconds = 5_000
-    /// Most outcomes come within this time, so their payments are counted only once.
+    /// The changes of this time share one write of the figures.
     private static let countingDelay = Duration.seconds(15)
 
+    let figures: FigureHandover
     private let signal: Monitor<Signal>
     private let thread: DedicatedThread
 
@@ -79,6 +80,8 @@ final class BackgroundWorker: Sendable {
             ])
         let signal = Monitor(Signal())
         self.signal = signal
+        let figures = FigureHandover()
+        self.figures = figures
         thread = DedicatedThread(name: "pg-migrate") {
             /// False if the step was broken off meanwhile.
             func rest(milliseconds: Int) -> Bool {
@@ -95,7 +98,8 @@ final class BackgroundWorker: Sendable {
                 do {
                     let connection = try PostgresConnection(configuration, interrupter: interrupter)
                     var session = BackgroundSession(
-                        connection: connection, links: links, share: options.backgroundShare, status: status,
+                        connection: connection, links: links, handover: figures, share: options.backgroundShare,
+                        status: status,
                         logger: logger,
                         onSearchFilled: onSearchFilled)
                     try session.run(rest, takeCount)
@@ -178,6 +182,7 @@ final class BackgroundWorker: Sendable {
 private struct BackgroundSession {
     let connection: PostgresConnection
     var links: LinkReader
+    let handover: FigureHandover
     let share: BackgroundShare
     let status: Observed<LedgerStoreProgress>
     let logger: Logger
@@ -221,7 +226,7 @@ private struct BackgroundSession {
         status.withLock { $0.migration = nil }
         // Retention brings more for a while, and a new session for each entry would cost more than the work.
         while true {
-            if takeCount(), var figures = try DailyFigures(connection, links) {
+            if takeCount(), var figures = try DailyFigures(connection, links, handover) {
                 let isCounted = try inPieces(rest) { (_, limit) throws(PostgresError) in try figures.countNext(limit) }
                 guard isCounted else { return }
             }

@@ -3,20 +3,6 @@ import Ledger
 import Postgres
 public import Raft
 
-/// An entry of an import has payments and labels in one order. The `position` of such a label has the number of the
-/// entry's payments before it in its upper bits, and its place among the entry's labels in the lower ones.
-enum ImportPosition {
-    private static let labelBits: Int32 = 14
-    /// From version 0.3 on this bit is set in the position of every imported label.
-    static let mark: Int32 = 1 << 30
-
-    static func ofLabel(_ place: Int, after payments: Int) -> Int32 { Int32(payments) << labelBits | Int32(place) }
-
-    /// Numbers that sort the payments and labels of one entry, from their positions.
-    static func rank(ofPayment position: Int32) -> Int { 2 * Int(position) + 1 }
-    static func rank(ofLabel position: Int32) -> Int { 2 * Int((position & ~mark) >> labelBits) }
-}
-
 /// Selects the payments of an export. All conditions must hold.
 public struct ExportQuery: Sendable, Equatable {
     public enum Label: String, Sendable {

@@ -55,7 +55,7 @@ extension LedgerStore {
                 """,
                 [
                     .bits(position.index.rawValue), .int4(Int32(clamping: position.ordinal)), .int8(Int64(limit)),
-                    .int4(ImportPosition.mark),
+                    .int4(ReportPosition.importMark),
                 ])
             let (applied, column) = (try result.index(0, 0), StoredAlert.firstColumn)
             var changes: [StoredLabelChange] = []
@@ -64,7 +64,7 @@ extension LedgerStore {
                 let label = try StoredLabel(result, row, column)
                 let ordinal = try result.int4(row, column + 4)
                 let place = EntryPosition(index: label.logIndex, ordinal: UInt32(bitPattern: ordinal))
-                if row == limit - 1 { through = ordinal < ImportPosition.mark ? place : .end(of: place.index) }
+                if row == limit - 1 { through = ordinal < ReportPosition.importMark ? place : .end(of: place.index) }
                 if result.isNull(row, 1) { continue }
                 changes.append(
                     StoredLabelChange(

@@ -4,9 +4,10 @@ import Postgres
 import Raft
 
 extension ApplyBatch {
-    /// What the payments share with others, and what alerts are searched by.
+    /// What the payments share with others, and what alerts are searched by. While their bodies are open, it also adds them
+    /// to the figures.
     func insertLinks(
-        _ way: Way, _ reader: inout LinkReader, _ connection: PostgresConnection
+        _ way: Way, _ reader: inout LinkReader, _ figures: inout FigureSums, _ connection: PostgresConnection
     ) throws(PostgresError) {
         // Payments that were left out, because their ids were there already, are not linked.
         var present: [TransactionID: LogIndex] = [:]
@@ -28,6 +29,7 @@ extension ApplyBatch {
                         writer.add(
                             record.id, at: entry.index, position, keys, record.decision,
                             occurredAtMicroseconds: record.occurredAtMicroseconds)
+                        figures.add(new: record, event)
                         if record.ruling.isAlert, entry.imported == nil {
                             alerts.append(SearchableAlert(record, in: entry, alertPosition, keys, event))
                         }

@@ -6,27 +6,28 @@ import Raft
 extension ApplyBatch {
     func insertOutcomes(_ connection: PostgresConnection) throws(PostgresError) {
         try copy(.outcomes, connection) { entry, encoder in
-            for (position, report) in entry.outcomes.map(\.report).enumerated() {
+            for (position, outcome) in entry.outcomes {
+                let report = outcome.report
                 encoder.beginRow(fields: 5)
                 encoder.append(bits: entry.index.rawValue)
-                encoder.append(Int32(position))
+                encoder.append(position)
                 encoder.appendUUID(report.id.rawValue)
                 encoder.append(report.outcome.name)
                 encoder.append(report.code)
             }
         }
-        guard entries.contains(where: { $0.outcomes.contains { $0.amendment != nil } }) else { return }
+        guard entries.contains(where: { $0.outcomes.contains { $0.outcome.amendment != nil } }) else { return }
         try insertAmendments(connection)
         try insertLateReferences(connection)
     }
 
     private func insertAmendments(_ connection: PostgresConnection) throws(PostgresError) {
         try copy(.amendments, connection) { entry, encoder in
-            for (position, outcome) in entry.outcomes.enumerated() {
+            for (position, outcome) in entry.outcomes {
                 guard let amendment = outcome.amendment else { continue }
                 encoder.beginRow(fields: 4)
                 encoder.append(bits: entry.index.rawValue)
-                encoder.append(Int32(position))
+                encoder.append(position)
                 encoder.appendUUID(outcome.report.id.rawValue)
                 encoder.append(amendment.body)
             }
@@ -35,7 +36,7 @@ extension ApplyBatch {
 
     /// The references that outcomes bring.
     var lateReferences: [(key: IdempotencyKey, id: TransactionID, fingerprint: UInt64)] {
-        entries.flatMap(\.outcomes).compactMap { outcome in
+        entries.flatMap(\.outcomes).compactMap { _, outcome in
             guard let amendment = outcome.amendment, let key = amendment.reference else { return nil }
             return (key, outcome.report.id, amendment.fingerprint)
         }
@@ -50,11 +51,5 @@ extension ApplyBatch {
                 .uuidArray(rows.map(\.key.digest)), .uuidArray(rows.map(\.id.rawValue)),
                 .int8Array(rows.map { Int64(bitPattern: $0.fingerprint) }),
             ])
-    }
-}
-
-extension ApplyBatch.Entry {
-    fileprivate var outcomes: [LedgerOutcome] {
-        if case .outcomes(_, let outcomes) = command { outcomes } else { [] }
     }
 }

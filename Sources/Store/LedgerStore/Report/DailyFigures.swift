@@ -10,7 +10,8 @@ import Raft
 /// therefore counts each payment once, into the day on which it occurred. The table is as the payments were at one entry
 /// (`figures_progress`), and follows the log in two ways:
 ///
-/// - New payments are added. A payment with a new label or outcome is taken out as it was, and put in as it is.
+/// - New payments are added, mostly from the `FigureHandover`. A payment with a new label or outcome is taken out as it
+///   was, and put in as it is.
 /// - Whatever deletes rows notes their days in `stale_days`, and those days are counted again. So is every day at first.
 ///
 /// Each call does one piece of that, in the caller's transaction.
@@ -18,23 +19,12 @@ struct DailyFigures {
     /// A stale day, as far as it has been counted.
     private struct Recount {
         let day: Int64
-        /// The rows of `stale_days` that it settles: those that were there when it began.
+        /// The rows of `stale_days` that it settles: those of entries that are counted.
         let marks: [Int64]
         var reached: TransactionCursor?
-        var sums = Sums()
+        var sums = FigureSums()
     }
 
-    private struct Row: Hashable {
-        let day: Int64
-        let kind: EventKind
-        let currency: CurrencyTag
-        let cause: String
-        let measures: Measures
-    }
-
-    private typealias Sums = [Row: (payments: Int64, minorUnits: Int128)]
-
-    private static let dayMicroseconds: Int64 = 86_400_000_000
     /// About so many new rows are counted at once. Finding them reads the whole index by the log's order.
     private static let newsAtOnce = 5_000
 
@@ -42,14 +32,15 @@ struct DailyFigures {
     private var links: LinkReader
     private var counted: UInt64
     /// The work ends with this entry and this mark. What comes later has its turn next time.
-    private let goal: (index: UInt64, mark: Int64)
+    private var goal: (index: UInt64, mark: Int64)
+    private var handed: FigureHandover.Stretch?
     private var recount: Recount?
     private var entriesAtOnce = UInt64.max
     /// By the text of their reasons' codes. Most payments have one of a few.
     private var knownCodes: [String: (codes: [String], causes: [String])] = [:]
 
     /// Nil before version 0.4, and while the database holds only a part of a snapshot.
-    init?(_ connection: PostgresConnection, _ links: LinkReader) throws(PostgresError) {
+    init?(_ connection: PostgresConnection, _ links: LinkReader, _ handover: FigureHandover) throws(PostgresError) {
         guard try LedgerSchema.foundVersion(connection) >= LedgerSchema.figuresVersion else { return nil }
         try connection.query(LedgerHistory.summarize)
         try connection.query(
@@ -69,14 +60,25 @@ struct DailyFigures {
         self.links = links
         counted = try row.bits(0, 0)
         goal = (try row.bits(0, 1), try row.int8(0, 2))
+        // After the marks, so that no day is counted again before its deleted payments have been added.
+        guard let stretch = handover.take(), stretch.after.rawValue >= counted,
+            // PostgreSQL may have lost its last transactions.
+            try connection.query("SELECT applied_index FROM ledger").index(0, 0) >= stretch.through
+        else { return }
+        handed = stretch
+        goal.index = max(goal.index, stretch.through.rawValue)
     }
 
     /// True if all is done.
     ///
-    /// - Parameter limit: the payments of a stale day to read at once.
+    /// - Parameter limit: the payments to read at once.
     mutating func countNext(_ limit: Int) throws(PostgresError) -> Bool {
         // This table first, as `emptyDerivedTables` locks them.
         try connection.execute("LOCK figures_progress IN ROW EXCLUSIVE MODE")
+        if handed?.after.rawValue == counted, let stretch = handed.take() {
+            try count(stretch, limit: limit)
+            return false
+        }
         if counted < goal.index {
             try countNews()
             return false
@@ -89,6 +91,22 @@ struct DailyFigures {
 
     // MARK: New entries
 
+    /// Revises the next few payments of the stretch, or writes its sums.
+    private mutating func count(_ stretch: consuming FigureHandover.Stretch, limit: Int) throws(PostgresError) {
+        guard !stretch.revised.isEmpty else { return try write(stretch.sums, reaching: stretch.through.rawValue) }
+        let ids = Array(stretch.revised.prefix(limit))
+        stretch.revised.subtract(ids)
+        let revised = """
+            SELECT t.* FROM unnest($1::uuid[]) AS r (id), \(LedgerStore.transaction(withID: "r.id"))
+            WHERE t.log_index <= $2
+            """
+        let parameters: [PostgresParameter] = [.uuidArray(ids.map(\.rawValue)), .bits(stretch.through.rawValue)]
+        try add(revised, parameters, asOf: "$2", to: &stretch.sums)
+        try add(revised, parameters + [.bits(counted)], asOf: "$3::int8", sign: -1, to: &stretch.sums)
+        handed = stretch
+    }
+
+    /// Reads the next entries' payments from their rows.
     private mutating func countNews() throws(PostgresError) {
         let last = try endOfNextStretch()
         let range: [PostgresParameter] = [.bits(counted), .bits(last)]
@@ -99,7 +117,7 @@ struct DailyFigures {
             SELECT t.* FROM (\(inRange("labels", "transaction_id")) UNION \(inRange("outcomes", "transaction_id"))) r,
                 \(LedgerStore.transaction(withID: "r.transaction_id")) WHERE t.log_index <= $1
             """
-        var sums = Sums()
+        var sums = FigureSums()
         try add(inRange("transactions", "*"), range, asOf: "$2", to: &sums)
         try add(revised, range, asOf: "$2", to: &sums)
         try add(revised, range, asOf: "$1", sign: -1, to: &sums)
@@ -111,7 +129,7 @@ struct DailyFigures {
             "SELECT FROM \($0) WHERE log_index > $1 AND log_index <= $2"
         }
         while true {
-            let entries = min(entriesAtOnce, goal.index - counted)
+            let entries = min(entriesAtOnce, (handed?.after.rawValue ?? goal.index) - counted)
             let rows = try connection.query(
                 "SELECT count(*) FROM (\(selections.joined(separator: " UNION ALL ")) LIMIT $3) r",
                 [.bits(counted), .bits(counted + entries), .int8(Int64(Self.newsAtOnce))]
@@ -130,7 +148,7 @@ struct DailyFigures {
         let rows = try connection.query(
             """
             SELECT day, number FROM stale_days
-            WHERE day = (SELECT day FROM stale_days WHERE number <= $1 ORDER BY number LIMIT 1)
+            WHERE number <= $1 AND day = (SELECT day FROM stale_days WHERE number <= $1 ORDER BY number LIMIT 1)
             """, [.int8(goal.mark)])
         guard rows.rowCount > 0 else { return nil }
         return try Recount(
@@ -141,7 +159,7 @@ struct DailyFigures {
     private mutating func count(_ day: inout Recount, limit: Int) throws(PostgresError) -> Bool {
         var range = FilteredQuery()
         range.add("occurred_at >=", .timestamp(day.reached?.occurredAtMicroseconds ?? day.day))
-        range.add("occurred_at <", .timestamp(day.day + Self.dayMicroseconds))
+        range.add("occurred_at <", .timestamp(day.day + FigureSums.dayMicroseconds))
         if let reached = day.reached {
             range.add("(occurred_at, id) >", .timestamp(reached.occurredAtMicroseconds), .uuid(reached.id.rawValue))
         }
@@ -166,7 +184,8 @@ struct DailyFigures {
     /// Adds the selected payments as they were at an entry. Returns their number, and the last by time and id.
     @discardableResult
     private mutating func add(
-        _ selection: String, _ parameters: [PostgresParameter], asOf entry: String, sign: Int64 = 1, to sums: inout Sums
+        _ selection: String, _ parameters: [PostgresParameter], asOf entry: String, sign: Int64 = 1,
+        to sums: inout FigureSums
     ) throws(PostgresError) -> (count: Int, last: TransactionCursor?) {
         let then = "\(entry) + 1, 0"
         let rows = try connection.query(
@@ -180,18 +199,13 @@ struct DailyFigures {
             let place = try (time: rows.timestamp(row, 1), id: rows.id(row, 0))
             if last.map({ $0 < place }) ?? true { last = place }
             let event = try links.event(place.id, rows.bytea(row, 2))
-            guard event.kind.isScored else { continue }
+
             let (codes, causes) = reasons(in: try rows.text(row, 4))
             let measures = try Measures(
                 Ruling(rows.decision(row, 3)) { codes.contains($0.rawValue) },
                 rows.outcome(row, 7, of: place.id)?.outcome ?? event.outcome, rows.optional(row, 5, rows.verdict),
                 source: rows.optional(row, 6, rows.text))
-            let day = place.time - place.time % Self.dayMicroseconds
-            for cause in causes {
-                let key = Row(day: day, kind: event.kind, currency: event.currency, cause: cause, measures: measures)
-                let sum = sums[key] ?? (payments: 0, minorUnits: 0)
-                sums[key] = (sum.payments + sign, sum.minorUnits + Int128(sign * event.amountMinor))
-            }
+            sums.add(event, at: place.time, measures, causes: causes, sign: sign)
         }
         return (rows.rowCount, last.map { TransactionCursor(occurredAtMicroseconds: $0.time, id: $0.id) })
     }
@@ -205,14 +219,14 @@ struct DailyFigures {
         return reasons(in: array)
     }
 
-    private mutating func write(_ sums: Sums, reaching index: UInt64) throws(PostgresError) {
+    private mutating func write(_ sums: FigureSums, reaching index: UInt64) throws(PostgresError) {
         let moved = try connection.query(
             "UPDATE figures_progress SET counted_through = $2 WHERE counted_through = $1",
             [.bits(counted), .bits(index)])
         guard moved.affectedRows == 1 else {
             throw PostgresError(.unexpectedResult, "the content was replaced meanwhile")
         }
-        let rows = Array(sums.filter { $0.value != (0, 0) })
+        let rows = Array(sums.rows.filter { $0.value != (0, 0) })
         try connection.query(
             """
             INSERT INTO daily_figures AS f SELECT * FROM unnest(

@@ -69,8 +69,7 @@ package struct ScenarioRun: Sendable {
         let flood = try scenario.streamedPerSecond.map {
             try StreamFlood(cluster, perSecond: $0, seconds: milliseconds / 1_000 + 1, seed: seed)
         }
-        // A restarted node must gain on the flood, with the part of a core that the others leave it.
-        let calmSeconds = flood == nil ? 60 : 120
+
         let office = scenario.hasOffice ? try await Office(cluster, seed: seed) : nil
         async let working: Void = cluster.client.run { await workload.run() }
         async let paying: Void = cluster.client.run { await checkouts.run(perSecond: scenario.checkoutsPerSecond) }
@@ -78,7 +77,7 @@ package struct ScenarioRun: Sendable {
         async let watching: Void = cluster.client.run { await observer.run() }
         let end = limitMilliseconds.map { recorder.now + Int64($0) * 1_000 } ?? .max
         await FaultRunner(cluster: cluster, recorder: recorder, checkouts: checkouts, seed: seed, say: say)
-            .run(steps, until: end, calmSeconds: calmSeconds)
+            .run(steps, until: end)
         let healed = recorder.now
         if await !cluster.waitUntilReady(cluster.nodes, seconds: 120) {
             recorder.record(.trouble("not all nodes were ready 120 s after the last fault"))
@@ -173,15 +172,15 @@ private struct FaultRunner: Sendable {
 
     /// Returns when all faults have ended. If one takes longer than planned, the later ones are delayed, but not those
     /// that happen during it. None begins after `end`.
-    func run(_ steps: [Scenario.Step], until end: Int64, calmSeconds: Int) async {
+    func run(_ steps: [Scenario.Step], until end: Int64) async {
         let numbered = steps.enumerated().map { (number: $0.offset + 1, step: $0.element) }
         var rest = numbered[...]
         var began = recorder.now
         while recorder.now < end, let first = rest.popFirst() {
             let due = began + Int64(first.step.atMilliseconds) * 1_000
             try? await Task.sleep(for: .microseconds(max(0, due - recorder.now)))
-            guard await cluster.waitUntilCalm(seconds: Double(calmSeconds)) else {
-                recorder.record(.trouble("not all nodes are ready \(calmSeconds) s after the faults before"))
+            guard await cluster.waitUntilCalm(seconds: 60) else {
+                recorder.record(.trouble("not all nodes are ready 60 s after the faults before"))
                 return
             }
             began += max(0, recorder.now - due)

@@ -25,6 +25,24 @@ struct LedgerSink: StreamSink {
         }
     }
 
+    func proposal(of report: RecordReading) -> ProposedReport? {
+        guard coordinator.known(\.clusterVersion) >= .v0_5 else { return nil }
+        switch report {
+        case .outcome(let outcome, let payment):
+            return proposal(.outcome(coordinator.prepared(outcome)), about: payment)
+        case .label(let label, let payment): return proposal(.label(label), about: payment)
+        case .payment, .skipped, .fault: return nil
+        }
+    }
+
+    private func proposal(_ content: ProposedReport.Content, about payment: NamedPayment) -> ProposedReport {
+        switch payment {
+        case .id(let id): ProposedReport(content.about(id))
+        case .references(let texts):
+            ProposedReport(content, references: texts.map { IdempotencyKey(reference: $0, coordinator.blindIndex) })
+        }
+    }
+
     func apply(_ reports: [RecordReading]) async throws -> [TopicReportResult] {
         try await TopicReporter(coordinator: coordinator, author: "redoubt").apply(reports)
     }
@@ -57,7 +75,9 @@ struct LedgerSink: StreamSink {
     private static func outcome(_ result: Result<StreamOutcome, BackendError>) -> BatchOutcome {
         switch result {
         case .success(.taken(let receipt, _)):
-            return .committed(duplicates: receipt.duplicates, deadLetters: receipt.deadLetters)
+            return .committed(
+                duplicates: receipt.duplicates, deadLetters: receipt.deadLetters, settledReports: receipt.settledReports
+            )
         case .success(.refused(let refusal)):
             switch refusal {
             case .offsetConflict, .streamChanged: return .conflict

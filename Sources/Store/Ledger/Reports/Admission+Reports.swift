@@ -1,0 +1,108 @@
+import Basics
+import Detection
+import RecordStore
+
+/// The reports of a group, which the leader looks at after all of its payments.
+///
+/// A report takes effect in its place among them, or right after its payment if that comes later in the group. One from a
+/// stream is *settled* if nothing is left to do for it. Every other one begins to wait, and the reader sends it again as a
+/// request: see `StreamWaits`. That way has the dead letters, and the reviews that close alerts.
+extension Admission {
+    struct AdmittedReports {
+        /// Those that have taken effect, by their indexes in the group.
+        var effective: [(index: Int, content: ProposedReport.Content)] = []
+        var answers: [ReportAnswer] = []
+        /// What is new of them, in the entry's `reports`.
+        var positions = 0..<0
+    }
+
+    /// - Parameter first: the position in the entry of the group's first new payment.
+    /// - Parameter areNew: for each of the group's records.
+    mutating func admitReports(
+        of group: ProposedGroup, at position: Int, from first: Int, _ areNew: some Sequence<Bool>, _ state: LedgerState
+    ) throws(LedgerError) -> AdmittedReports {
+        var admitted = AdmittedReports()
+        guard !group.reports.isEmpty, state.clusterVersion >= .v0_5 else { return admitted }
+        for index in positions.count..<records.count { positions[records[index].id] = index }
+        let places = areNew.reduce(into: [first]) { $0.append($0[$0.count - 1] + ($1 ? 1 : 0)) }
+        var news: [OpenedReport] = []
+        for (index, report) in group.reports.enumerated() {
+            guard let id = report.payment(by: { draft.knownKey($0, in: state) }) else { continue }
+            let content = report.content.about(id)
+            do throws(LedgerError) {
+                let answer = try admit(content, after: places[report.after], at: position, state, to: &news)
+                admitted.answers.append(answer)
+                if answer.hasTakenEffect { admitted.effective.append((index, content)) }
+            } catch {
+                // A body that can't be opened must not stop a stream.
+                if group.stream == nil { throw error }
+            }
+        }
+        admitted.positions = entry.reports.count..<entry.reports.count + news.count
+        // The sort is stable, so the reports about one payment keep their order.
+        entry.reports += news.indices.sorted { news[$0].after < news[$1].after }.map { news[$0] }
+        return admitted
+    }
+
+    private mutating func admit(
+        _ content: ProposedReport.Content, after: Int, at position: Int, _ state: LedgerState,
+        to news: inout [OpenedReport]
+    ) throws(LedgerError) -> ReportAnswer {
+        let own = positions[content.id]
+        if let own, draft.known.payments[content.id] == nil {
+            draft.known.payments[content.id] = KnownPayment(undecided: records[own])
+        }
+        let after = max(after, own.map { $0 + 1 } ?? 0)
+        switch content {
+        case .outcome(let report):
+            let (result, new) = try draft.add(report, at: position, in: state)
+            if let new { news.append(OpenedReport(content: .outcome(new), after: after, undecidedPayment: own)) }
+            return .outcome(result)
+        case .label(let label):
+            let (outcome, rows) = try draft.add(label, at: position, in: state)
+            news += rows.map { OpenedReport(content: .label($0), after: after, undecidedPayment: own) }
+            return .label(outcome)
+        }
+    }
+
+    /// - Parameter decided: the entry's payments.
+    func settled(among reports: AdmittedReports, _ decided: [LedgerRecord]) -> [UInt32] {
+        func hasAlert(_ id: TransactionID) -> Bool {
+            positions[id].map { decided[$0].ruling.isAlert } ?? (draft.known.payments[id]?.alert != nil)
+        }
+        return reports.effective.filter { !$0.content.mayCloseAlert || !hasAlert($0.content.id) }.map {
+            UInt32($0.index)
+        }
+    }
+}
+
+extension ProposedReport {
+    /// Nil if no payment has one of its references.
+    fileprivate func payment(by knownKey: (IdempotencyKey) -> KnownKey?) -> TransactionID? {
+        for reference in references {
+            if let known = knownKey(reference) { return known.first }
+        }
+        return references.isEmpty ? content.id : nil
+    }
+}
+
+extension LedgerState {
+    /// The stored payments that the groups' reports name. `propose` must know them.
+    package mutating func storedPayments(reportedIn groups: [ProposedGroup]) -> [TransactionID] {
+        let reports = groups.flatMap(\.reports)
+        guard !reports.isEmpty, control.clusterVersion >= .v0_5 else { return [] }
+        prefetchPayments(of: groups)
+        var keys: [RecordKey] = []
+        for report in reports {
+            if report.references.isEmpty { keys.append(RecordKey(report.content.id)) }
+            for reference in report.references { keys.append(RecordKey(reference)) }
+        }
+        records.prefetch(keys)
+        var stored: [TransactionID] = []
+        for report in reports {
+            guard let id = report.payment(by: knownKey) else { continue }
+            if !report.references.isEmpty || fingerprint(of: id) != nil { stored.append(id) }
+        }
+        return stored
+    }
+}

@@ -1,0 +1,120 @@
+import Basics
+import Detection
+import Security
+
+/// Finds what is new in the outcomes and labels of one entry. Each meets its payment as those before it have left it.
+///
+/// It only reads the state. A report that throws leaves the draft as it was, and its error names `position`.
+struct ReportDraft {
+    /// A payment that is not here is unknown.
+    var known: KnownPayments
+    /// The ids, references and keys that the entry has so far.
+    var own = KnownDuplicates()
+    private var bodies: BodyReader
+    private var outcomesOfLabels: [UInt64: LabelOutcome] = [:]
+    private let time: Int64
+    private let sealer: Sealer
+    /// The state's. The sealer learns of a new key only when its activation is committed.
+    private let sealingKey: KeyID?
+
+    init(_ known: KnownPayments, in state: LedgerState, at time: Int64, sealer: Sealer) {
+        self.known = state.completing(known)
+        self.time = time
+        self.sealer = sealer
+        bodies = state.bodyReader(sealer, at: time)
+        sealingKey = state.control.rotation?.key
+    }
+
+    func knownKey(_ key: IdempotencyKey, in state: LedgerState) -> KnownKey? {
+        own.keys[key] ?? state.knownKey(key)
+    }
+
+    // MARK: Labels
+
+    /// One that comes again, because an election took the answer away, gets the same answer.
+    mutating func add(
+        _ label: ProposedLabel, at position: Int, in state: LedgerState
+    ) throws(LedgerError) -> (outcome: LabelOutcome, news: [OpenedLabel]) {
+        if let first = outcomesOfLabels[label.number] ?? state.outcome(ofLabel: label.number) { return (first, []) }
+        let (outcome, news) = state.outcome(of: label, known, timeMicroseconds: time)
+        var opened: [OpenedLabel] = []
+        for new in news { opened.append(try bodies.open(new, at: position)) }
+        for new in news {
+            known.note(new)
+            if let number = new.number { outcomesOfLabels[number] = new.outcome }
+        }
+        return (outcome, opened)
+    }
+
+    // MARK: Outcomes
+
+    mutating func add(
+        _ report: OutcomeReport, at position: Int, in state: LedgerState
+    ) throws(LedgerError) -> (result: ReportResult, new: OpenedOutcome?) {
+        guard let payment = known.payments[report.id] else { return (.unknownTransaction, nil) }
+        // Most reports are the first about their payment, and have no details. They need none of its texts.
+        if !report.hasDetails, payment.outcome == nil {
+            let opened = try bodies.open(LedgerOutcome(report, about: payment), at: position)
+            if opened.event.before.event.outcome == nil { return (.accepted, accept(opened, payment)) }
+        }
+        let merged: (result: ReportResult, new: LedgerOutcome?)
+        do {
+            merged = try merge(report, into: payment, state)
+        } catch let error as SecurityError {
+            throw .sealedBody(group: position, id: report.id, cause: error)
+        } catch {
+            throw .malformedBody(group: position, id: report.id, reason: "\(error)")
+        }
+        guard let new = merged.new else { return (merged.result, nil) }
+        return (.accepted, accept(try bodies.open(new, at: position), payment))
+    }
+
+    private mutating func accept(_ opened: OpenedOutcome, _ payment: KnownPayment) -> OpenedOutcome {
+        let id = opened.outcome.report.id
+        known.payments[id]?.outcome = opened.outcome.report
+        if let amendment = opened.outcome.amendment {
+            known.payments[id]?.body = amendment.body
+            if let key = amendment.reference {
+                own.keys[key] = KnownKey(
+                    first: id, count: 1, fingerprint: payment.fingerprint, acceptedAtMicroseconds: 0)
+            }
+        }
+        return opened.decided(as: payment)
+    }
+
+    private func merge(
+        _ report: OutcomeReport, into payment: KnownPayment, _ state: LedgerState
+    ) throws -> (result: ReportResult, new: LedgerOutcome?) {
+        let id = report.id
+        let before = try TransactionBody.open(payment.body, of: id, sealer).with(payment.outcome)
+        var after = before
+        let result = after.add(report)
+        guard result == .accepted else { return (result, nil) }
+        let reference = report.providerReference.flatMap { before.references.contains($0) ? nil : $0 }
+        let key = reference.map { IdempotencyKey(reference: $0, sealer.blindIndex) }
+        if let key, let holder = knownKey(key, in: state)?.first, holder != id {
+            return (.referenceTaken(by: holder), nil)
+        }
+        var new = LedgerOutcome(OutcomeReport(id: id, outcome: report.outcome, code: after.outcomeCode), about: payment)
+        if after.providerReference != before.providerReference || after.fields != before.fields {
+            new.amendment = Amendment(body: try seal(after, of: id), reference: key, fingerprint: payment.fingerprint)
+        }
+        return (.accepted, new)
+    }
+
+    private func seal(_ transaction: Transaction, of id: TransactionID) throws -> [UInt8] {
+        // An invalid body could never be read again.
+        if let fault = transaction.validate().first { throw fault }
+        let body = TransactionBody.seal(TransactionBody.encode(transaction, sealer.blindIndex), of: id, sealer)
+        guard let sealingKey, KeyID(ofSealed: body) != sealingKey else { return body }
+        return try Resealer(sealer, to: sealingKey, from: sealer.ring.keyIDs).body(body, of: id)
+    }
+}
+
+extension LedgerOutcome {
+    fileprivate init(_ report: OutcomeReport, about payment: KnownPayment) {
+        self.init(report, userKey: payment.userKey, ruling: payment.ruling, body: payment.body)
+        earlier = payment.outcome
+        verdict = payment.verdict
+    }
+}
