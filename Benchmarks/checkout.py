@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
-"""A business's checkout beside bare payments: cost, latency, a lost PostgreSQL, overload and background work.
+"""A business's checkout beside bare payments: cost, Kafka, latency, a lost PostgreSQL, overload and background work.
 
 Makes and removes a cluster of three nodes for each kind of payment, and measures them in turns. Prints each round, then
-medians with the lowest and the highest value. Needs PyYAML. Plan 35 GB of disk for a million customers.
+medians with the lowest and the highest value. Needs PyYAML, and confluent-kafka for the part kafka. Plan 20 GB of disk
+for a million customers, and twice that with --against.
 """
 
 from __future__ import annotations
@@ -20,11 +21,15 @@ from functools import partial
 from pathlib import Path
 
 import checkout_parts as parts
+from backlog import backlog
 from decisions import etcd
 from shop_cluster import ShopCluster
-from turns import PROGRAM, order, positive, spread
+from turns import PROGRAM, order, positive, released, spread
 
-PARTS = ("batch", "latency", "postgres", "overload", "background", "failover")
+PARTS = ("batch", "kafka", "latency", "capacity", "postgres", "overload", "background", "failover")
+KINDS = ("business", "bare")
+# Each pair names a measurement and its reference.
+PAIRS = (("business", "bare"), ("business", "other-business"), ("bare", "other-bare"))
 Measurements = dict[str, Callable[[], parts.Figures]]
 
 
@@ -33,13 +38,21 @@ class Benchmark:
 
     def __init__(self, options: argparse.Namespace, folder: Path) -> None:
         self.options = options
-        programs = {"business": PROGRAM, "bare": PROGRAM}
+        programs = dict.fromkeys(KINDS, PROGRAM)
         if options.against:
-            programs["other"] = options.against.resolve()
+            other = Path(options.against).resolve()
+            if not os.access(other, os.X_OK):
+                (folder / "source").mkdir(parents=True, exist_ok=True)
+                other = released(options.against, folder / "source")
+            programs |= {f"other-{kind}": other for kind in KINDS}
         self.shops = {
-            name: ShopCluster(folder / name, program, 10 * number, name != "business", options.customers)
+            name: ShopCluster(folder / name, program, 10 * number, name.endswith("bare"), options.customers)
             for number, (name, program) in enumerate(programs.items())
         }
+        # The business with its reference.
+        self.pair = ("business", "other-business" if options.against else "bare")
+        # Those that take turns in batches and backlogs.
+        self.groups = [(kind, f"other-{kind}") for kind in options.kinds] if options.against else [options.kinds]
 
     def run_only(self, *names: str) -> dict[str, ShopCluster]:
         """Stops the other clusters, which would take memory and processor time."""
@@ -76,24 +89,46 @@ class Benchmark:
                 print(f"{title}, {name}, {figure}: {text}", flush=True)
 
     def batch(self) -> None:
-        shops = self.run_only(*self.shops)
-        turns: Measurements = {name: partial(parts.batch_cost, shops[name], self.options.payments) for name in shops}
-        self.compare("batch", turns, ("business", "bare"), ("bare", "other"))
+        for group in self.groups:
+            shops = self.run_only(*group)
+            payments = self.options.payments
+            self.compare("batch", {name: partial(parts.batch_cost, shops[name], payments) for name in shops}, *PAIRS)
+
+    def kafka(self) -> None:
+        payments = self.options.payments
+        for group in self.groups:
+            with ExitStack() as stack:
+                turns: Measurements = {}
+                for name, shop in self.run_only(*group).items():
+                    topics = stack.enter_context(backlog(shop))
+                    # Warms the caches.
+                    topics.read(min(20_000, payments), has_outcomes=False)
+                    turns[name] = partial(topics.read, payments, has_outcomes=False)
+                    if name == "business":
+                        turns["with outcomes"] = partial(topics.read, payments, has_outcomes=True)
+                self.compare("Kafka", turns, *PAIRS, ("with outcomes", "business"))
+
+    def capacity(self) -> None:
+        def measure(shop: ShopCluster) -> parts.Figures:
+            return {"checkouts a second": parts.capacity(shop, self.options.seconds)}
+
+        shops = self.run_only(*(name for name in self.pair if name != "bare"))
+        self.compare("capacity", {name: partial(measure, shops[name]) for name in shops}, self.pair)
 
     def latency(self) -> None:
-        shops = self.run_only("business", "bare")
+        shops = self.run_only(*self.pair)
         seconds = self.options.seconds
         with ExitStack() as stack:
             members = []
             if shutil.which(self.options.etcd):
-                members = stack.enter_context(etcd(self.options.etcd, str(shops["bare"].folder)))
+                members = stack.enter_context(etcd(self.options.etcd, str(shops["business"].folder)))
             else:
                 print(f"{self.options.etcd} was not found and is left out; install etcd-server, or pass --etcd")
             for rate in self.options.rates:
                 turns: Measurements = {name: partial(parts.latency, shops[name], rate, seconds) for name in shops}
                 if members:
                     turns["etcd"] = partial(parts.etcd_latency, members, rate, seconds)
-                self.compare(f"{rate} a second", turns, ("business", "bare"), ("business", "etcd"))
+                self.compare(f"{rate} a second", turns, self.pair, ("business", "etcd"))
 
     def postgres(self) -> None:
         shop = self.run_only("business")["business"]
@@ -120,8 +155,8 @@ class Benchmark:
         self.compare("background", turns, ("verify", "pause"), ("backtest", "pause"))
 
     def failover(self) -> None:
-        shops = self.run_only("business", "bare")
-        self.compare("failover", {name: partial(parts.failover, shops[name]) for name in shops}, ("business", "bare"))
+        shops = self.run_only(*self.pair)
+        self.compare("failover", {name: partial(parts.failover, shops[name]) for name in shops}, self.pair)
 
 
 def parse_options() -> argparse.Namespace:
@@ -129,19 +164,17 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--parts", nargs="+", choices=PARTS, default=PARTS)
     parser.add_argument("--customers", type=positive, default=1_000_000)
     parser.add_argument("--rounds", type=positive, default=5)
-    parser.add_argument("--against", type=Path, metavar="PROGRAM", help="another build, for bare payments in batches")
+    parser.add_argument("--against", metavar="PROGRAM", help="the reference: another build, or a release such as 0.4.0")
+    parser.add_argument("--kinds", nargs="+", choices=KINDS, default=KINDS, help="of payments in batches and backlogs")
     parser.add_argument("--keep", type=Path, metavar="DIR", help="keeps the clusters' data there for later runs")
-    parser.add_argument("--payments", type=positive, default=100_000, help="in a turn of batches")
+    parser.add_argument("--payments", type=positive, default=100_000, help="in a turn of batches or a backlog")
     parser.add_argument("--rates", type=positive, nargs="+", default=[200, 1_000], help="for the latency")
     parser.add_argument("--seconds", type=positive, default=10, help="at each rate, for latency and capacity")
     parser.add_argument("--away-seconds", type=positive, default=30, help="of a frozen or killed PostgreSQL")
     parser.add_argument("--overload-seconds", type=positive, default=60)
     parser.add_argument("--background-seconds", type=positive, default=20)
     parser.add_argument("--etcd", default="etcd", help="the program")
-    options = parser.parse_args()
-    if options.against and not os.access(options.against, os.X_OK):
-        parser.error(f"--against: {options.against} is not a program")
-    return options
+    return parser.parse_args()
 
 
 def main() -> None:

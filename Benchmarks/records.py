@@ -55,7 +55,7 @@ def cost(shop: ShopCluster, payments: int) -> Figures:
 
     before = seconds()
     began = time.monotonic()
-    shop.pay(random.choices(range(shop.customers), k=payments))
+    shop.pay(random.choices(range(shop.customers), k=payments), is_history=False)
     rate = payments / (time.monotonic() - began)
     memory = shop.own_mebibytes()
     shop.settle()
@@ -78,8 +78,8 @@ def compare(shops: dict[str, ShopCluster], rounds: int, measure: Callable[[ShopC
         for name in order(shops, turn):
             os.sync()
             found[name].append(measure(shops[name]))
-    for figure in found["this"][0]:
-        values, references = ([figures[figure] for figures in found[name]] for name in ("this", "release"))
+    for figure in found["business"][0]:
+        values, references = ([figures[figure] for figures in found[name]] for name in shops)
         print(f"{figure}: {comparison(values, 'the release', references)}", flush=True)
 
 
@@ -97,10 +97,11 @@ def main() -> None:
         if not options.keep:
             stack.callback(shutil.rmtree, folder)
         (folder / "source").mkdir(exist_ok=True)
-        programs = {"release": released("latest", folder / "source"), "this": PROGRAM}
+        # `checkout` keeps its clusters under the same names.
+        programs = {"business": PROGRAM, "other-business": released("latest", folder / "source")}
         shops: dict[str, ShopCluster] = {}
         for name, program in programs.items():
-            shops[name] = ShopCluster(folder / name, program, 10 * len(shops), False, options.customers)
+            shops[name] = ShopCluster(folder / name, program, 20 * len(shops), False, options.customers)
             stack.callback(shops[name].stop, wipes=not options.keep)
             shops[name].start()
             # Warms the caches.

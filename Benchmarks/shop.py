@@ -120,13 +120,14 @@ class Shop:
                 rules.setdefault(section, {}).update(recipe[section])
         self.ask("PUT", "/rules", yaml.safe_dump(rules, sort_keys=False), "application/yaml")
 
-    def pay(self, customers: Iterable[int]) -> None:
-        """In batches. Returns when the first node's PostgreSQL has them."""
+    def pay(self, customers: Iterable[int], is_history: bool = True) -> None:
+        """In batches, as payments of the last months or of now. Returns when the first node's PostgreSQL has them."""
         rest = iter(customers)
 
         def post(_: int) -> None:
             while batch := list(itertools.islice(rest, BATCH)):
-                lines = "\n".join(payment(customer, next(self._clock), self.is_bare) for customer in batch)
+                times = [next(self._clock) if is_history else None for _ in batch]
+                lines = "\n".join(payment(one, at, self.is_bare) for one, at in zip(batch, times, strict=True))
                 self.ask("POST", "/transactions/batch", lines, "application/x-ndjson")
 
         with ThreadPoolExecutor(2) as pool:

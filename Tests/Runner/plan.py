@@ -26,7 +26,8 @@ LONGEST_AREAS = 4
 LONG_AREAS = ("imports", "kubernetes", "security", "backup", "packaging")
 DRILL_AREAS = ("console", "drills", "released")
 LINTS = ("format", "scripts", "python", "node", "warnings", "deployment")
-NAMES = (*AREAS, "unit", "simulator", "faults", "upgrades", "docs", "runner", "lint", "engine", "mutants", "pictures")
+ONLY_FULL = ("engine", "mutants", "allocations")
+NAMES = (*AREAS, "unit", "simulator", "faults", "upgrades", "docs", "runner", "lint", *ONLY_FULL, "pictures")
 # How many seeds the simulators get at each speed.
 SEEDS = {
     "raft": {"quick": 0, "usual": 500, "full": 10_000},
@@ -54,7 +55,7 @@ class Plan:
             return name in ("unit", "simulator", "drills", "docs") or (name == "lint" and self.lints)
         if self.run.speed == "drill":
             return name in DRILL_AREAS
-        if name in ("engine", "mutants"):
+        if name in ONLY_FULL:
             return self.run.speed == "full"
         return self.lints if name == "lint" else name != "pictures"
 
@@ -69,7 +70,8 @@ class Plan:
         is_full = self.run.speed == "full"
         areas = [self._area(name) for name in (*AREAS, "pictures") if self._wants(name)]
         lints = {name: self._lint(name) for name in LINTS if self._wants("lint") and self.run.word in name}
-        tools = ["system"] * (bool(areas) and self.run.speed != "quick") + ["lint"] * bool(lints)
+        tools = ["system"] * (bool(areas) and self.run.speed != "quick" or self._wants("allocations"))
+        tools += ["lint"] * bool(lints)
         tools += ["docs"] * self._wants("docs")
         tools += ["kubernetes"] * (is_full and self._wants("kubernetes") and has_namespaces())
         tools += ["compose"] * (self._wants("compose") and has_namespaces())
@@ -118,6 +120,7 @@ class Plan:
         # A mutant compiles few files, and leaves a core idle. What only calculates takes that time.
         yield [[self._mutants()] * self._wants("mutants"), simulators + [chain[0] for chain in upgrades]], 2
         yield [[step for chain in upgrades for step in chain[1:]]], 1
+        yield [[self._allocations()] * self._wants("allocations")], 1
         yield [[self._engine()] * self._wants("engine")], 1
 
     @property
@@ -215,6 +218,14 @@ class Plan:
         script = 'source Tests/Runner/tools.sh; speed_up_compilers; exec chaos/mutants/run "$@"'
         words = ["--seconds", "900", "--seeds", "1000", *["--only", self.run.word] * bool(self.run.word)]
         return Step("mutants", ["bash", "-euc", script, "bash", *words], limit_minutes=180)
+
+    def _allocations(self) -> Step:
+        environment = self.run.environment() | {
+            "PYTHONPATH": os.environ["REDOUBT_TEST_PACKAGES"],
+            "REDOUBT_PORT_OFFSET": self.run.ports("allocations"),
+        }
+        lack = None if self.run.speed == "full" else "it needs the optimised build of --full"
+        return Step("allocations", [sys.executable, "Benchmarks/allocations.py"], environment, lack=lack)
 
     def _engine(self) -> Step:
         """It runs alone, because its emulated machine takes two cores."""
