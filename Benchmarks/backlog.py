@@ -67,7 +67,7 @@ class Backlog:
             raise SystemExit("the brokers have not acknowledged all records in two minutes")
 
     def _taken(self) -> int:
-        offsets = self._shop.ask("GET", "/pipeline?consistency=local", node=self._shop.leader())["offsets"]
+        offsets = self._shop.ask("GET", "/pipeline", node=self._shop.leader())["offsets"]
         return sum(one["next_offset"] for one in offsets if one["topic"].startswith(self._prefix))
 
 

@@ -52,7 +52,9 @@ struct KeySearch {
 
     /// Goes on with the next older table that may have the key.
     private mutating func search(_ key: StoreKey, at index: Int, below newer: Int) {
-        for number in (0..<newer).reversed() {
+        var number = newer
+        while let next = Self.nextTable(for: key, among: tables[key.partition], below: number) {
+            number = next
             let table = tables[key.partition][number]
             guard let section = table.directory.section(for: key) else { continue }
             let hash = KeyHash(key, seed: table.seed)
@@ -60,6 +62,16 @@ struct KeySearch {
             table.prefetchFilter(for: hash, in: section)
             return atFilter.append(search)
         }
+    }
+
+    /// Most tables are new and small, and lack the key.
+    @inline(never)
+    private static func nextTable(for key: StoreKey, among tables: [Table], below newer: Int) -> Int? {
+        for number in (0..<newer).reversed() {
+            let table = tables[number]
+            if !table.filters.refusesAtOnce(KeyHash(key, seed: table.seed)) { return number }
+        }
+        return nil
     }
 
     private mutating func readFilters() throws {

@@ -6,11 +6,12 @@ import CMappedFile
 /// A look-up reads a filter of every table that it passes. In the mapping nearly each of those lines is on another small
 /// page, and finding a page takes the processor longer than reading the line.
 struct FilterCopy: ~Copyable, @unchecked Sendable {
-    /// That is the filter of 650,000 keys. Larger tables are the oldest few, so copies take at most about 100 MB of any store.
-    private static let maximumBytes = 1 << 20
+    /// That is the filter of 1.3 million keys. Larger tables are the oldest few, so copies take at most about 200 MB of any store.
+    private static let maximumBytes = 2 << 20
 
     private let lines: UnsafeMutablePointer<IndexLine>
     private let count: Int
+    private let isOneFilter: Bool
 
     /// Copies nothing of a large table.
     init(of file: MappedFile, _ directory: TableDirectory, seed: UInt64) throws(FileError) {
@@ -35,11 +36,16 @@ struct FilterCopy: ~Copyable, @unchecked Sendable {
         }
         self.lines = lines
         self.count = count
+        isOneFilter = count > 0 && directory.sections.count == 1
     }
 
     deinit { lines.deallocate() }
 
     var isEmpty: Bool { count == 0 }
+
+    /// Only a table of one section answers at once. Its filter is small enough to stay in the processor's cache.
+    @inline(__always)
+    func refusesAtOnce(_ hash: KeyHash) -> Bool { isOneFilter && !lines[hash.filterLine(of: count)].filterPasses(hash) }
 
     @inline(__always)
     func prefetch(line: Int) { mapped_prefetch(lines + line, IndexLine.byteCount) }

@@ -9,7 +9,7 @@ final class Table: Sendable {
     let seed: UInt64
     let file: MappedFile
     let directory: TableDirectory
-    private let filters: FilterCopy
+    let filters: FilterCopy
     /// The folder must outlast the table.
     private let folder: WorkingFolder
     private let isDurable = Atomic(false)
