@@ -152,7 +152,6 @@ let package = Package(
         .target(
             name: "CRocksDB", path: "Sources/C/CRocksDB", cxxSettings: [.unsafeFlags(["-fno-rtti"])],
             linkerSettings: [.linkedLibrary("rocksdb")]),
-        .shim("CAllocatorOptions"),
         .shim("CChecksum"),
         .shim("CMappedFile"),
         .shim("CScoring"),
@@ -369,7 +368,7 @@ let package = Package(
         .executableTarget(
             name: "redoubt",
             dependencies: [
-                "Commands", "CAllocatorOptions", "CJemalloc", "COpenSSL", arguments,
+                "Commands", "CJemalloc", "COpenSSL", arguments,
                 // Only other packages use these two, but SwiftPM warns of a pin that no target names.
                 .product(name: "AsyncAlgorithms", package: "swift-async-algorithms"),
                 .product(name: "Atomics", package: "swift-atomics"),

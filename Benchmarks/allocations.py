@@ -60,6 +60,7 @@ def count(shop: ShopCluster, title: str, payments: int, work: Callable[[], None]
 def check_out(shop: ShopCluster) -> None:
     """One after the other, so that each payment and each outcome has an entry of its own on any machine."""
     headers = {"Authorization": f"Bearer {shop.environment['REDOUBT_TOKEN']}", "Content-Type": "application/json"}
+    headers["Prefer"] = "wait"
     with connect(shop, 1) as connection:
 
         def post(path: str, body: str) -> None:
@@ -71,7 +72,7 @@ def check_out(shop: ShopCluster) -> None:
 
         for customer in random.choices(range(CUSTOMERS), k=CHECKOUTS):
             line = payment(customer)
-            post("/transactions?wait=true", line)
+            post("/transactions", line)
             post(f"/transactions/{json.loads(line)['reference']}/outcome", '{"outcome": "authorised"}')
 
 

@@ -70,7 +70,7 @@ class Plan:
         is_full = self.run.speed == "full"
         areas = [self._area(name) for name in (*AREAS, "pictures") if self._wants(name)]
         lints = {name: self._lint(name) for name in LINTS if self._wants("lint") and self.run.word in name}
-        tools = ["system"] * (bool(areas) and self.run.speed != "quick" or self._wants("allocations"))
+        tools = ["system"] * ((bool(areas) and self.run.speed != "quick") or self._wants("allocations"))
         tools += ["lint"] * bool(lints)
         tools += ["docs"] * self._wants("docs")
         tools += ["kubernetes"] * (is_full and self._wants("kubernetes") and has_namespaces())

@@ -16,7 +16,8 @@ enum Allocations {
         guard let control, control("epoch", nil, nil, &epoch, MemoryLayout<UInt64>.size) == 0 else { return nil }
         var total: UInt64 = 0
         for size in ["small", "large"] {
-            var (requests, bytes) = (UInt64(0), MemoryLayout<UInt64>.size)
+            var requests: UInt64 = 0
+            var bytes = MemoryLayout<UInt64>.size
             // This number stands for all arenas.
             guard control("stats.arenas.4096.\(size).nrequests", &requests, &bytes, nil, 0) == 0 else { return nil }
             total += requests

@@ -23,7 +23,7 @@ extension LedgerClients {
                 let own = group.records.isEmpty || random.chance(percent: 40) ? nil : random.pick(group.records)
                 let id = own?.id ?? anyID()
                 let details = report(of: id)
-                // The model can't tell whether a deleted payment still holds a reference.
+                // The model does not know whether a deleted payment still holds a reference.
                 let outcome = OutcomeReport(
                     id: id, outcome: details.outcome, code: details.code, fields: details.fields)
                 reports.append(

@@ -5,7 +5,7 @@ internal import Ledger
 
 /// Outcomes and labels that share an entry with payments, in the model.
 extension LedgerModel {
-    /// Those of requests get the answers that they would get in entries of their own.
+    /// The reports of requests get the answers that they would get in entries of their own.
     mutating func follow(
         riders: [ProposedReport], _ outcome: GroupOutcome, _ stored: inout Stored, _ observed: ObservedTake
     ) throws(Violation) {

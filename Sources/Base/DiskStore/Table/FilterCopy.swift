@@ -3,8 +3,8 @@ import CMappedFile
 
 /// The filters of a table, verified and in the process's own memory.
 ///
-/// A look-up reads a filter of every table that it passes. In the mapping nearly each of those lines is on another small
-/// page, and finding a page takes the processor longer than reading the line.
+/// A look-up reads a filter of every table that it passes. A line in the mapping must be copied and verified each time,
+/// which takes longer than the test itself.
 struct FilterCopy: ~Copyable, @unchecked Sendable {
     /// That is the filter of 1.3 million keys. Larger tables are the oldest few, so copies take at most about 200 MB of any store.
     private static let maximumBytes = 2 << 20

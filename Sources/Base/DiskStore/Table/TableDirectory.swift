@@ -7,7 +7,7 @@ struct TableDirectory: Sendable {
         let firstKey: StoreKey
         let records: Range<Int>
         let recordCount: Int
-        /// Those of the sections before it.
+        /// The filter lines of the sections before it.
         var earlierFilterLines = 0
 
         var filterLines: Int { recordCount / IndexLine.keysOfFilter + 1 }

@@ -31,7 +31,7 @@ package struct TimeMerge {
         package let group: ProposedGroup
         /// The lane of each of the group's origins.
         package let lanes: [Int]
-        /// Of the reports that it does not carry.
+        /// The time of the earliest report that it does not carry.
         package let firstReportTime: Int64?
     }
 

@@ -42,7 +42,7 @@ struct Admission {
     private var fates: [GroupFate] = []
     /// It also has the ids, references and keys of the entry so far.
     var draft: ReportDraft
-    /// Those of `records`, as far as reports have needed them.
+    /// The positions of `records`, as far as reports have needed them.
     var positions: [TransactionID: Int] = [:]
     private var movesStreams = false
     /// As the entry so far leaves them.

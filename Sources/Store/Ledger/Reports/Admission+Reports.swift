@@ -9,7 +9,7 @@ import RecordStore
 /// request: see `StreamWaits`. That way has the dead letters, and the reviews that close alerts.
 extension Admission {
     struct AdmittedReports {
-        /// Those that have taken effect, by their indexes in the group.
+        /// The reports that have taken effect, by their indexes in the group.
         var effective: [(index: Int, content: ProposedReport.Content)] = []
         var answers: [ReportAnswer] = []
         /// What is new of them, in the entry's `reports`.

@@ -31,12 +31,14 @@ struct ApplyBatch {
         var imported: LedgerImport? {
             if case .import(_, let batch) = command { batch } else { nil }
         }
-        /// Its outcomes and labels, each with the position of its row.
+        /// The entry's outcomes and labels, each with the position of its row.
         private(set) var outcomes: [(position: Int32, outcome: LedgerOutcome)] = []
         private(set) var labels: [(position: Int32, label: LedgerLabel)] = []
 
         init(index: LogIndex, term: Term, command: Command?) {
-            (self.index, self.term, self.command) = (index, term, command)
+            self.index = index
+            self.term = term
+            self.command = command
             for (place, report) in (command?.reports ?? []).enumerated() {
                 let position = ReportPosition.of(place, after: report.after)
                 switch report.content {
