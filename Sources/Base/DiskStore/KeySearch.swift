@@ -6,13 +6,12 @@ import Basics
 /// place, so each waits for memory or for the disk. A look-up therefore takes one step for a whole group of keys, and
 /// requests what their next step will read. Then the keys wait together instead of one after the other.
 struct KeySearch {
-    /// The search for one key, which goes from the newest table of its partition to the oldest.
+    /// The search for one key in one table.
     private struct Search {
-        let index: Int
-        let key: StoreKey
-        /// The table that is asked, and its place in its partition. `KeySearch.tables` keeps it.
+        /// Its position among the `FilterSearch.candidates`.
+        let candidate: Int
+        /// `KeySearch.tables` keeps it.
         unowned(unsafe) let table: Table
-        let place: Int
         let section: TableDirectory.Section
         let hash: KeyHash
 
@@ -20,98 +19,87 @@ struct KeySearch {
     }
 
     /// The processor's cache keeps what so many keys need. A disk does best with more.
-    private static let keysOfGroup = (warm: 32, cold: 512)
+    private static let keysOfGroup = (warm: 48, cold: 512)
     /// The length of a record is not known before its head is read. Most are shorter than the second number.
-    private static let recordBytes = (prefetched: 384, requested: 1_024)
+    private static let recordBytes = (prefetched: 256, requested: 1_024)
 
     private let tables: TableView.Tables
     /// Whether pages may be missing from memory. To request a page costs a system call, even if it is there.
     private let isCold: Bool
-    private var atFilter: [Search] = []
-    private var atBucket: [Search] = []
+    private var filters = FilterSearch(capacity: 128)
+    private var searches: [Search] = []
+    private var nextReads = PrefetchList(capacity: keysOfGroup.warm)
 
     init(in tables: TableView.Tables, isCold: Bool) {
         self.tables = tables
         self.isCold = isCold
+        searches.reserveCapacity(Self.keysOfGroup.warm)
     }
 
     mutating func read(_ keys: ArraySlice<StoreKey>, found: (Int, UnsafeRawBufferPointer) throws -> Void) throws {
         let groupSize = isCold ? Self.keysOfGroup.cold : Self.keysOfGroup.warm
         for start in stride(from: keys.startIndex, to: keys.endIndex, by: groupSize) {
-            for index in start..<min(start + groupSize, keys.endIndex) {
-                search(keys[index], at: index, below: tables[keys[index].partition].count)
+            try filters.findCandidates(for: keys[start...].prefix(groupSize), in: tables)
+            for candidate in filters.candidates.indices where !hasSameKey(candidate - 1, candidate) {
+                searches.append(search(for: candidate, keys))
             }
             // A filter passes a few keys that its table lacks, and those go on.
-            while !atFilter.isEmpty {
-                try readFilters()
-                try readBuckets()
-                try readRecords(found: found)
+            while !searches.isEmpty {
+                requestBuckets()
+                try requestRecords()
+                try readRecords(of: keys, found: found)
             }
         }
     }
 
-    /// Goes on with the next older table that may have the key.
-    private mutating func search(_ key: StoreKey, at index: Int, below newer: Int) {
-        var number = newer
-        while let next = Self.nextTable(for: key, among: tables[key.partition], below: number) {
-            number = next
-            let table = tables[key.partition][number]
-            guard let section = table.directory.section(for: key) else { continue }
-            let hash = KeyHash(key, seed: table.seed)
-            let search = Search(index: index, key: key, table: table, place: number, section: section, hash: hash)
-            table.prefetchFilter(for: hash, in: section)
-            return atFilter.append(search)
-        }
+    private func hasSameKey(_ candidate: Int, _ next: Int) -> Bool {
+        candidate >= 0 && next < filters.candidates.count
+            && filters.candidates[candidate].key == filters.candidates[next].key
     }
 
-    /// Most tables are new and small, and lack the key.
-    @inline(never)
-    private static func nextTable(for key: StoreKey, among tables: [Table], below newer: Int) -> Int? {
-        for number in (0..<newer).reversed() {
-            let table = tables[number]
-            if !table.filters.refusesAtOnce(KeyHash(key, seed: table.seed)) { return number }
-        }
-        return nil
+    private func search(for position: Int, _ keys: ArraySlice<StoreKey>) -> Search {
+        let candidate = filters.candidates[position]
+        let table = tables[keys[candidate.key].partition][candidate.table]
+        return Search(
+            candidate: position, table: table, section: table.directory.sections[candidate.section],
+            hash: candidate.hash)
     }
 
-    private mutating func readFilters() throws {
-        // A key that its filter refuses comes to the end of the queue, with the next table.
-        var position = 0
-        while position < atFilter.count {
-            let current = atFilter[position]
-            position += 1
-            let table = current.table
-            guard try table.filterPasses(current.hash, in: current.section) else {
-                search(current.key, at: current.index, below: current.place)
-                continue
-            }
-            if isCold { table.file.request(at: current.bucket, count: IndexLine.byteCount) }
-            table.file.prefetch(at: current.bucket, count: IndexLine.byteCount)
-            atBucket.append(current)
+    private mutating func requestBuckets() {
+        for search in searches {
+            if isCold { search.table.file.request(at: search.bucket, count: IndexLine.byteCount) }
+            nextReads.append(search.table.file.address(at: search.bucket))
         }
-        atFilter.removeAll(keepingCapacity: true)
+        nextReads.prefetch(byteCount: IndexLine.byteCount)
     }
 
-    /// Only requests the records. `Table.find` also handles the rare keys that are not the first candidate.
-    private func readBuckets() throws {
-        for current in atBucket {
-            let table = current.table
-            guard let candidate = try table.line(at: current.bucket).candidate(for: current.hash) else { continue }
-            let offset = current.section.records.lowerBound + candidate.offset
+    /// `Table.find` also handles the rare keys that are not the first of their bucket with their tag.
+    private mutating func requestRecords() throws {
+        for search in searches {
+            let table = search.table
+            guard let slot = try table.line(at: search.bucket).candidate(for: search.hash) else { continue }
+            let offset = search.section.records.lowerBound + slot.offset
             if isCold { table.file.request(at: offset, count: Self.recordBytes.requested) }
-            table.file.prefetch(at: offset, count: Self.recordBytes.prefetched)
+            nextReads.append(table.file.address(at: offset))
         }
+        nextReads.prefetch(byteCount: Self.recordBytes.prefetched)
     }
 
-    private mutating func readRecords(found: (Int, UnsafeRawBufferPointer) throws -> Void) throws {
-        for position in atBucket.indices {
-            let current = atBucket[position]
-            let table = current.table
-            let isThere = try table.find(current.key, current.hash, in: current.section) { value in
-                if !value.isEmpty { try found(current.index, value) }
+    /// Leaves the searches that go on in an older table.
+    private mutating func readRecords(
+        of keys: ArraySlice<StoreKey>, found: (Int, UnsafeRawBufferPointer) throws -> Void
+    ) throws {
+        var left = 0
+        for position in searches.indices {
+            let current = searches[position]
+            let index = filters.candidates[current.candidate].key
+            let isThere = try current.table.find(keys[index], current.hash, in: current.section) { value in
+                if !value.isEmpty { try found(index, value) }
             }
-            if !isThere { search(current.key, at: current.index, below: current.place) }
+            guard !isThere, hasSameKey(current.candidate, current.candidate + 1) else { continue }
+            searches[left] = search(for: current.candidate + 1, keys)
+            left += 1
         }
-        atBucket.removeAll(keepingCapacity: true)
+        searches.removeLast(searches.count - left)
     }
 }

@@ -5,12 +5,12 @@
 /// at most half of a partition is values that newer ones have replaced.
 enum MergePolicy {
     /// So many tables of one size are merged.
-    private static let fanIn = 6
+    private static let fanIn = 10
     /// Smaller tables count as this large.
     private static let smallestBytes = 64 << 10
 
     /// From so many tables on, merges neither pause nor keep within a quarter of the store.
-    static let urgentCount = 16
+    static let urgentCount = 32
     /// From so many tables on, a write waits for the merges that are under way.
     static let waitingCount = 48
     /// From so many tables on, a write is refused.

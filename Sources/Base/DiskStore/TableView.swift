@@ -12,9 +12,6 @@ final class TableView: KeyValueView {
     /// No disk answers sooner.
     private static let diskNanoseconds: Int64 = 20_000
 
-    /// To request the pages of so many keys costs as much as to wait for one page alone.
-    private static let keysOfColdPage = 25
-
     let tables: Mutex<Tables>
     private let disk: DiskReads
 
@@ -25,14 +22,14 @@ final class TableView: KeyValueView {
 
     func read(_ keys: ArraySlice<StoreKey>, found: (Int, UnsafeRawBufferPointer) throws -> Void) throws {
         let start = monotonicNanoseconds()
-        let isCold = keys.count > 1 && disk.isCold.load(ordering: .relaxed)
+        let isCold = keys.count > 1 && disk.isCold
         var search = KeySearch(in: tables.withLock { $0 }, isCold: isCold)
         try search.read(keys, found: found)
 
         let nanoseconds = monotonicNanoseconds() - start
         let pages = nanoseconds > Self.diskNanoseconds ? thread_pages_read() : 0
         if pages > 0 { disk.waitNanoseconds.add(nanoseconds, ordering: .relaxed) }
-        if keys.count > 1 { disk.isCold.store(pages * Self.keysOfColdPage > keys.count, ordering: .relaxed) }
+        if keys.count > 1 { disk.note(pages: pages, forKeys: keys.count) }
     }
 
     func scan(_ keys: ClosedRange<StoreKey>, next: (StoreKey, UnsafeRawBufferPointer) throws -> Bool) throws {
@@ -43,11 +40,4 @@ final class TableView: KeyValueView {
             guard goesOn else { return }
         }
     }
-}
-
-/// What the look-ups of one store have needed of the disk.
-final class DiskReads: Sendable {
-    /// Whether the last look-up of several keys has read much from the disk. The next one probably will too.
-    let isCold = Atomic(false)
-    let waitNanoseconds = Atomic<Int64>(0)
 }

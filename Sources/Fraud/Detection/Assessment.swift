@@ -67,15 +67,16 @@ extension Assessment {
                 $0.field("code", reason.code)
                 $0.field("text", reason.text)
                 $0.name("points")
-                $0.json(Array(Self.thousandths(reason.points).utf8))
+                $0.json(Self.thousandths[Int((min(max(reason.points, 0), 1) * 1000).rounded())])
             }
         }
         return json.bytes
     }
 
+    private static let thousandths: [[UInt8]] = (0...1000).map { Array(text(ofThousandths: $0).utf8) }
+
     /// Up to three decimals without trailing zeros: "0.4", "0", "1".
-    private static func thousandths(_ points: Double) -> String {
-        let count = Int((min(max(points, 0), 1) * 1000).rounded())
+    private static func text(ofThousandths count: Int) -> String {
         if count.isMultiple(of: 1000) { return "\(count / 1000)" }
         if count.isMultiple(of: 100) { return "0.\(count / 100)" }
         if count.isMultiple(of: 10) { return count < 100 ? "0.0\(count / 10)" : "0.\(count / 10)" }

@@ -9,8 +9,9 @@ public struct EventPreparer: Sendable {
     /// - Parameter keys: further records to fetch.
     public func prepare(_ events: [PaymentEvent], with keys: [RecordKey]) -> PreparedEvents {
         let planned = events.map(plan.planned)
-        return PreparedEvents(
-            planned: planned, records: FetchedRecords(keys + plan.keys(of: planned), from: stored), plan: plan)
+        // Merchants are few and their records are large. Most are in memory, in a later form than the store has.
+        let wanted = keys + plan.keys(of: planned).filter { $0.kind != .merchant }
+        return PreparedEvents(planned: planned, records: FetchedRecords(wanted, from: stored), plan: plan)
     }
 }
 

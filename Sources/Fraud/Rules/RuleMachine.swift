@@ -9,9 +9,12 @@ struct RuleMachine {
     let stack: UnsafeMutablePointer<Double>
 
     /// The value of the expression from `start` to `end`; NaN if unknown.
+    ///
+    /// - Parameter lists: the context's, or those that a counter is bound to.
     @inline(__always)
     func value(
-        from start: Int, to end: Int, _ code: RunnableCode, _ context: borrowing RuleContext
+        from start: Int, to end: Int, _ code: RunnableCode, _ context: borrowing RuleContext,
+        _ lists: borrowing ValueLists
     ) -> Double {
         var top = stack - 1
         var place = start
@@ -37,11 +40,11 @@ struct RuleMachine {
                 top.pointee = code.amount(inTable: Int(step.index), for: context.event.currency)
             case .listed:
                 top += 1
-                top.pointee = Self.listed(code.lists[Int(step.index)], context)
+                top.pointee = Self.listed(code.lists[Int(step.index)], context, lists)
             case .listedCode:
                 let list = code.lists[Int(step.index)]
                 guard !top.pointee.isNaN else { break }
-                top.pointee = context.lists.contains(UInt64(top.pointee), in: list.identifier, list.kind) ? 1 : 0
+                top.pointee = lists.contains(UInt64(top.pointee), in: list.identifier, list.kind) ? 1 : 0
             case .counter:
                 top += 1
                 if step.small == 0 {
@@ -51,13 +54,13 @@ struct RuleMachine {
                 }
             case .text:
                 top += 1
-                top.pointee = code.tests[Int(step.index)].value(context.event.texts, context.lists)
+                top.pointee = code.tests[Int(step.index)].value(context.event.texts, lists)
             case .convert:
                 let source = step.index == 0 ? context.event.currency : CurrencyTag(rawValue: step.index)
                 let target = step.target == 0 ? context.event.currency : CurrencyTag(rawValue: step.target)
                 guard source != target else { break }
                 let value = top - Int(step.small)
-                value.pointee = context.lists.rates.convert(value.pointee, from: source, to: target)
+                value.pointee = lists.rates.convert(value.pointee, from: source, to: target)
             case .localHour, .localWeekday:
                 top += 1
                 top.pointee = code.zones[Int(step.index)].value(
@@ -173,12 +176,14 @@ struct RuleMachine {
 
     private static func score(_ score: Float?) -> Double { finite(Double(score ?? .nan)) }
 
-    private static func listed(_ list: RuleCode.ListReference, _ context: borrowing RuleContext) -> Double {
+    private static func listed(
+        _ list: RuleCode.ListReference, _ context: borrowing RuleContext, _ lists: borrowing ValueLists
+    ) -> Double {
         let (key, name) = (context.event.key(list.kind), context.event.merchantNameKey)
         // A guest is on no list, so a rule that exempts trusted customers holds for guests.
         guard key != 0 else { return list.kind == .device ? .nan : 0 }
-        if list.kind == .merchant, name != 0, context.lists.contains(name, in: list.identifier, .merchant) { return 1 }
-        return context.lists.contains(key, in: list.identifier, list.kind) ? 1 : 0
+        if list.kind == .merchant, name != 0, lists.contains(name, in: list.identifier, .merchant) { return 1 }
+        return lists.contains(key, in: list.identifier, list.kind) ? 1 : 0
     }
 }
 

@@ -272,9 +272,10 @@ extension RuleProgram {
         context.features.withUnsafeValues { features in
             runnable.withMachine(features) { machine in
                 compiled.withUnsafeBufferPointer { rules in
-                    for position in range
-                    where machine.value(from: rules[position].start, to: rules[position].end, runnable, context) == 1 {
-                        note(rules[position], machine, context, &outcome)
+                    for position in range {
+                        let rule = rules[position]
+                        let truth = machine.value(from: rule.start, to: rule.end, runnable, context, context.lists)
+                        if truth == 1 { note(rule, machine, context, &outcome) }
                     }
                 }
             }
@@ -316,7 +317,7 @@ extension RuleProgram {
             switch part {
             case .text(let literal): text += literal
             case .value(let start, let end, let format):
-                let value = machine.value(from: start, to: end, runnable, context)
+                let value = machine.value(from: start, to: end, runnable, context, context.lists)
                 text += ReasonTemplate.text(value, format, context.event, context.lists.rates)
             }
         }

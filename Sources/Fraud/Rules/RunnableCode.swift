@@ -25,9 +25,9 @@ final class RunnableCode: Sendable {
 
     /// For an expression that reads no feature.
     @inline(never)
-    func value(of expression: Range<Int>, _ context: borrowing RuleContext) -> Double {
+    func value(of expression: Range<Int>, _ context: borrowing RuleContext, _ lists: borrowing ValueLists) -> Double {
         withMachine(UnsafeBufferPointer(start: nil, count: 0)) {
-            $0.value(from: expression.lowerBound, to: expression.upperBound, self, context)
+            $0.value(from: expression.lowerBound, to: expression.upperBound, self, context, lists)
         }
     }
 

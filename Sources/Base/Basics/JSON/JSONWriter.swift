@@ -67,20 +67,29 @@ package struct JSONWriter {
     package mutating func string(_ value: String) {
         separate()
         bytes.append(UInt8(ascii: "\""))
-        for byte in value.utf8 {
-            switch byte {
-            case UInt8(ascii: "\""), UInt8(ascii: "\\"):
-                bytes.append(UInt8(ascii: "\\"))
-                bytes.append(byte)
-            case 0..<0x20:
-                append("\\u00")
-                bytes.append(Self.hexadecimalDigit(byte >> 4))
-                bytes.append(Self.hexadecimalDigit(byte & 15))
-            default: bytes.append(byte)
+        var value = value
+        value.withUTF8 { text in
+            var plainFrom = 0
+            for position in text.indices where Self.needsEscape(text[position]) {
+                bytes.append(contentsOf: UnsafeBufferPointer(rebasing: text[plainFrom..<position]))
+                appendEscape(of: text[position])
+                plainFrom = position + 1
             }
+            bytes.append(contentsOf: UnsafeBufferPointer(rebasing: text[plainFrom...]))
         }
         bytes.append(UInt8(ascii: "\""))
         needsComma = true
+    }
+
+    private static func needsEscape(_ byte: UInt8) -> Bool {
+        byte < 0x20 || byte == UInt8(ascii: "\"") || byte == UInt8(ascii: "\\")
+    }
+
+    private mutating func appendEscape(of byte: UInt8) {
+        guard byte < 0x20 else { return bytes += [UInt8(ascii: "\\"), byte] }
+        append("\\u00")
+        bytes.append(Self.hexadecimalDigit(byte >> 4))
+        bytes.append(Self.hexadecimalDigit(byte & 15))
     }
 
     /// Inserts existing JSON.

@@ -1,5 +1,4 @@
 import Basics
-import CMappedFile
 
 /// The filters of a table, verified and in the process's own memory.
 ///
@@ -11,7 +10,6 @@ struct FilterCopy: ~Copyable, @unchecked Sendable {
 
     private let lines: UnsafeMutablePointer<IndexLine>
     private let count: Int
-    private let isOneFilter: Bool
 
     /// Copies nothing of a large table.
     init(of file: MappedFile, _ directory: TableDirectory, seed: UInt64) throws(FileError) {
@@ -36,23 +34,15 @@ struct FilterCopy: ~Copyable, @unchecked Sendable {
         }
         self.lines = lines
         self.count = count
-        isOneFilter = count > 0 && directory.sections.count == 1
     }
 
     deinit { lines.deallocate() }
 
     var isEmpty: Bool { count == 0 }
 
-    /// Only a table of one section answers at once. Its filter is small enough to stay in the processor's cache.
     @inline(__always)
-    func refusesAtOnce(_ hash: KeyHash) -> Bool { isOneFilter && !lines[hash.filterLine(of: count)].filterPasses(hash) }
-
-    @inline(__always)
-    func prefetch(line: Int) { mapped_prefetch(lines + line, IndexLine.byteCount) }
-
-    @inline(__always)
-    func passes(_ hash: KeyHash, line: Int) -> Bool {
+    func address(ofLine line: Int) -> UnsafeRawPointer {
         precondition(0..<count ~= line, "a line of the filters")
-        return lines[line].filterPasses(hash)
+        return UnsafeRawPointer(lines + line)
     }
 }

@@ -52,9 +52,9 @@ struct MappedFile: @unchecked Sendable {
         return line
     }
 
-    /// Has the processor fetch bytes that are in memory.
+    /// Only for a `PrefetchList`.
     @inline(__always)
-    func prefetch(at offset: Int, count: Int) { mapped_prefetch(start + offset, count) }
+    func address(at offset: Int) -> UnsafeRawPointer { UnsafeRawPointer(start + offset) }
 
     /// Has the kernel begin to read bytes that may not be in memory. It does not wait for them.
     func request(at offset: Int, count: Int) {

@@ -9,7 +9,7 @@ final class Table: Sendable {
     let seed: UInt64
     let file: MappedFile
     let directory: TableDirectory
-    let filters: FilterCopy
+    private let filters: FilterCopy
     /// The folder must outlast the table.
     private let folder: WorkingFolder
     private let isDurable = Atomic(false)
@@ -67,18 +67,22 @@ final class Table: Sendable {
     @inline(__always)
     func line(at offset: Int) throws(FileError) -> IndexLine { try file.line(at: offset, seed: seed) }
 
-    /// All keys read the filters, so those in the mapping stay in memory too.
+    /// Where the line of the filter is that may have the key. Nil if the key is before all of the table.
+    ///
+    /// All keys read the filters, so those in the mapping stay in memory too. Only a copy may be read at its address.
     @inline(__always)
-    func prefetchFilter(for hash: KeyHash, in section: TableDirectory.Section) {
+    func filterPlace(of key: StoreKey) -> (section: Int, hash: KeyHash, address: UnsafeRawPointer, isCopy: Bool)? {
+        guard let index = directory.indexOfSection(for: key) else { return nil }
+        let section = directory.sections[index]
+        let hash = KeyHash(key, seed: seed)
         let line = hash.filterLine(of: section.filterLines)
-        guard filters.isEmpty else { return filters.prefetch(line: section.earlierFilterLines + line) }
-        file.prefetch(at: section.offset(ofFilterLine: line), count: IndexLine.byteCount)
+        if filters.isEmpty { return (index, hash, file.address(at: section.offset(ofFilterLine: line)), false) }
+        return (index, hash, filters.address(ofLine: section.earlierFilterLines + line), true)
     }
 
-    @inline(__always)
-    func filterPasses(_ hash: KeyHash, in section: TableDirectory.Section) throws(FileError) -> Bool {
+    func mappedFilterPasses(_ hash: KeyHash, inSection index: Int) throws(FileError) -> Bool {
+        let section = directory.sections[index]
         let number = hash.filterLine(of: section.filterLines)
-        guard filters.isEmpty else { return filters.passes(hash, line: section.earlierFilterLines + number) }
         return try line(at: section.offset(ofFilterLine: number)).filterPasses(hash)
     }
 

@@ -30,17 +30,33 @@ struct TableDirectory: Sendable {
 
     var sections: [Section] = []
     var blocks: [Block] = []
+    /// `StoreKey.front` of each section's first key, once the directory is read.
+    private var fronts: [UInt64] = []
 
     var filterLines: Int { sections.last.map { $0.earlierFilterLines + $0.filterLines } ?? 0 }
 
-    /// The only section that may have the key.
-    func section(for key: StoreKey) -> Section? {
-        let count = sections.countOfFirst { $0.firstKey <= key }
-        return count == 0 ? nil : sections[count - 1]
+    /// The only section that may have the key. Keys are random, so the search has no branch that depends on them.
+    @inline(__always)
+    func indexOfSection(for key: StoreKey) -> Int? {
+        var index = 0
+        var count = fronts.count
+        while count > 1 {
+            let half = count / 2
+            index &+= half & (fronts[index &+ half] <= key.front ? -1 : 0)
+            count &-= half
+        }
+        guard count > 0 else { return nil }
+        if fronts[index] < key.front { return index }
+        return sections[...index].lastIndex { $0.firstKey <= key }
     }
 
     /// The index of the block in which a scan from this key begins.
     func firstBlock(from key: StoreKey) -> Int { max(0, blocks.countOfFirst { $0.firstKey <= key } - 1) }
+}
+
+extension StoreKey {
+    /// The first 64 bits.
+    fileprivate var front: UInt64 { UInt64(prefix) << 48 | high >> 16 }
 }
 
 /// Two arrays. A block is its first key, the offset of its records (8 bytes) and their length (8 bytes). A section also
@@ -70,6 +86,7 @@ extension TableDirectory {
                 throw MalformedBytes(offset: reader.offset, reason: "an index beyond the end")
             }
             sections.append(section)
+            fronts.append(section.firstKey.front)
         }
         for _ in 0..<(try reader.readCount(elementsOfAtLeast: 34)) {
             blocks.append(try Self.readBlock(from: &reader, end: end))

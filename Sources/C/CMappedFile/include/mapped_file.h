@@ -10,10 +10,8 @@ void mapped_prepare(void);
 /// Copies from a mapped file. False if a page can't be read, which the kernel reports as SIGBUS.
 bool mapped_copy(void *target, const void *source, size_t count);
 
-/// Has the processor fetch these bytes. It reads no page from the disk, and never faults.
-static inline void mapped_prefetch(const void *start, size_t count) {
-    for (size_t offset = 0; offset < count; offset += 64) __builtin_prefetch((const char *)start + offset);
-}
+/// Has the processor fetch the cache line with this byte. It reads no page from the disk, and never faults.
+static inline void mapped_prefetch(const void *address) { __builtin_prefetch(address); }
 
 /// About how many pages this thread has read from a disk since it last asked.
 long thread_pages_read(void);

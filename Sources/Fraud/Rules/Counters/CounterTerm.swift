@@ -22,6 +22,7 @@ package final class CounterTerm: Sendable {
     /// The first that has the term.
     private let definition: CounterDefinition
     private let code: RunnableCode
+    private let lists: ValueLists
 
     package init(_ role: Role, _ expression: CounterDefinition.Expression, of definition: CounterDefinition) {
         var identity = Identity(role: role, meaning: expression.meaning)
@@ -37,6 +38,7 @@ package final class CounterTerm: Sendable {
         self.expression = expression
         self.definition = definition
         code = RunnableCode(definition.code)
+        lists = definition.binding.lists
     }
 
     /// A keyed hash, or the bits of a number. Nil if that is unknown, and for a condition that does not hold.
@@ -51,15 +53,8 @@ package final class CounterTerm: Sendable {
 
     @inline(__always)
     private func evaluate(_ context: borrowing RuleContext) -> Double {
-        guard let plain = expression.plain else { return runMachine(context) }
-        return plain.value(context, definition.binding.lists.rates)
-    }
-
-    private func runMachine(_ context: borrowing RuleContext) -> Double {
-        guard definition.binding.readsRegistry else { return code.value(of: expression.code, context) }
-        var bound = copy context
-        bound.lists = definition.binding.lists
-        return code.value(of: expression.code, bound)
+        guard let plain = expression.plain else { return code.value(of: expression.code, context, lists) }
+        return plain.value(context, lists.rates)
     }
 
     private func storedNumber(_ context: borrowing RuleContext) -> Double? {

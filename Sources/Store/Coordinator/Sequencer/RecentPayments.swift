@@ -127,6 +127,7 @@ package final class RecentPayments: Sendable {
             var page = Page()
             page.payments.reserveCapacity(pages.first?.payments.count ?? 0)
             page.positions.reserveCapacity(page.payments.capacity)
+            page.references.reserveCapacity(pages.first?.references.count ?? 0)
             pages.prepend(page)
         }
         Self.add(payment, to: &pages[0])

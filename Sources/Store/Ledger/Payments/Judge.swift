@@ -20,7 +20,14 @@ public final class Judge {
     /// Which models judge. A model that this program can't use does not, and rules alone decide.
     public private(set) var models = JudgingModels.none
     /// How often each rule fired since rules or models changed or the thread began to judge.
-    public private(set) var hits: [RuleHitKey: UInt64] = [:]
+    public var hits: [RuleHitKey: UInt64] {
+        hitCounts.indices.filter { hitCounts[$0] > 0 }.reduce(into: [:]) { hits, position in
+            let rule = live.rules.rules[position]
+            hits[RuleHitKey(rule: rule.id, isShadow: rule.mode == .shadow)] = hitCounts[position]
+        }
+    }
+    /// By the rules' positions.
+    private var hitCounts = [UInt64](repeating: 0, count: RuleProgram.maximumRules)
     /// Hears what could not be used of the registry, in words.
     private let onFault: (String) -> Void
     /// Most payments fire nothing: they share these bytes.
@@ -57,7 +64,7 @@ public final class Judge {
             return
         }
         adopted = content
-        hits = [:]
+        hitCounts = hitCounts.map { _ in 0 }
         let rules = trial?.extended(by: registry.modelInputs.carried) ?? rules(of: registry)
         let active = registry.activeModel.flatMap { model($0, registry) }
         let inShadow = registry.shadowModel.flatMap { model($0, registry) }
@@ -115,8 +122,8 @@ public final class Judge {
 
     /// What is judged within counts as no hit of a rule.
     func withoutHits<Value>(_ work: () -> Value) -> Value {
-        let before = hits
-        defer { hits = before }
+        let before = hitCounts
+        defer { hitCounts = before }
         return work()
     }
 
@@ -129,11 +136,8 @@ public final class Judge {
     }
 
     private func count(_ assessment: Assessment) {
-        for reason in assessment.reasons where !reason.code.hasPrefix("no_") && !reason.code.hasPrefix("model_") {
-            if reason.isOfBlock || Ruling.Note(rawValue: reason.code) != nil { continue }
-            hits[RuleHitKey(rule: reason.code, isShadow: false), default: 0] += 1
-        }
-        for hit in assessment.shadowHits { hits[RuleHitKey(rule: hit.rule, isShadow: true), default: 0] += 1 }
+        var fired = assessment.fired
+        while let position = fired.popFirst() { hitCounts[position] += 1 }
     }
 
     /// Why the change can't be made by this program, whatever the registry holds, or by the cluster's version.

@@ -19,6 +19,7 @@ extension ApplyBatch {
         }
         var writer = try LinkWriter.continuing(connection)
         var alerts: [SearchableAlert] = []
+        var sums = NewPaymentSums()
         for entry in entries {
             var (position, alertPosition): (Int32, Int32) = (0, 0)
             let opened = reader.handover.take(at: entry.index)
@@ -29,7 +30,7 @@ extension ApplyBatch {
                         writer.add(
                             record.id, at: entry.index, position, keys, record.decision,
                             occurredAtMicroseconds: record.occurredAtMicroseconds)
-                        figures.add(new: record, event)
+                        sums.add(record, event)
                         if record.ruling.isAlert, entry.imported == nil {
                             alerts.append(SearchableAlert(record, in: entry, alertPosition, keys, event))
                         }
@@ -39,6 +40,7 @@ extension ApplyBatch {
                 }
             }
         }
+        figures.add(sums)
         try writer.write(connection)
         try connection.insert(alerts)
     }

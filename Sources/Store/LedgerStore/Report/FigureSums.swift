@@ -17,11 +17,11 @@ struct FigureSums: Sendable {
     static let dayMicroseconds: Int64 = 86_400_000_000
 
     private(set) var rows: [Row: Sum] = [:]
-    /// Most payments have the reasons of the one before.
-    private var last: (reasons: [UInt8], causes: [String]) = ([], [FigureCause.any])
 
     /// - Parameter sign: -1 takes the payment out.
-    mutating func add(_ event: PaymentEvent, at time: Int64, _ measures: Measures, causes: [String], sign: Int64 = 1) {
+    mutating func add(
+        _ event: PaymentEvent, at time: Int64, _ measures: Measures, causes: some Sequence<String>, sign: Int64 = 1
+    ) {
         guard event.kind.isScored else { return }
         let day = time - time % Self.dayMicroseconds
         for cause in causes {
@@ -30,13 +30,14 @@ struct FigureSums: Sendable {
         }
     }
 
-    /// Adds a payment as it is stored, before any report.
-    mutating func add(new record: LedgerRecord, _ event: PaymentEvent) {
-        if record.reasons != last.reasons {
-            last = (record.reasons, FigureCause.all(among: Self.codes(in: record.reasons)))
+    mutating func add(_ new: NewPaymentSums) {
+        for (row, sum) in new.byCodes.rows {
+            for cause in FigureCause.all(among: row.cause.split(separator: " ").map(String.init)) {
+                add(
+                    sum,
+                    to: Row(day: row.day, kind: row.kind, currency: row.currency, cause: cause, measures: row.measures))
+            }
         }
-        let measures = Measures(record.ruling, event.outcome, nil, source: nil)
-        add(event, at: record.occurredAtMicroseconds, measures, causes: last.causes)
     }
 
     mutating func add(_ other: FigureSums) {
@@ -47,12 +48,31 @@ struct FigureSums: Sendable {
         func add(to total: inout Sum) { total = (total.payments + sum.payments, total.minorUnits + sum.minorUnits) }
         add(to: &rows[row, default: (0, 0)])
     }
+}
 
-    /// A reason's text can't imitate a code, because its quotes are escaped. No code has a character that JSON escapes.
-    private static func codes(in reasons: [UInt8]) -> [String] {
+/// The sums of payments as they are stored, before any report.
+///
+/// Many payments have the same codes in their reasons. So each adds to one sum, and `FigureSums` finds the causes among the
+/// codes once for all of them.
+struct NewPaymentSums {
+    /// The cause of each row is all its codes, with a space after each.
+    fileprivate var byCodes = FigureSums()
+    private var codes: [UInt8] = []
+
+    mutating func add(_ record: LedgerRecord, _ event: PaymentEvent) {
+        findCodes(in: record.reasons)
+        let measures = Measures(record.ruling, event.outcome, nil, source: nil)
+        byCodes.add(
+            event, at: record.occurredAtMicroseconds, measures,
+            causes: CollectionOfOne(String(decoding: codes, as: UTF8.self)))
+    }
+
+    /// A reason's text can't imitate a code, because its quotes are escaped. No code has a space, or a character that JSON
+    /// escapes.
+    private mutating func findCodes(in reasons: [UInt8]) {
         let name: StaticString = #""code":""#
-        return reasons.withUnsafeBytes { json in
-            var codes: [String] = []
+        codes.removeAll(keepingCapacity: true)
+        reasons.withUnsafeBytes { json in
             var next = 0
             while let start = json.baseAddress,
                 let found = memchr(start + next, Int32(UInt8(ascii: "{")), json.count - next)
@@ -60,10 +80,10 @@ struct FigureSums: Sendable {
                 next = UnsafeRawPointer(found) - start + 1
                 let length = name.utf8CodeUnitCount
                 guard next + length <= json.count, memcmp(start + next, name.utf8Start, length) == 0 else { continue }
-                codes.append(
-                    String(decoding: json[(next + length)...].prefix { $0 != UInt8(ascii: "\"") }, as: UTF8.self))
+                let code = json[(next + length)...].prefix { $0 != UInt8(ascii: "\"") }
+                codes.append(contentsOf: UnsafeRawBufferPointer(rebasing: code))
+                codes.append(UInt8(ascii: " "))
             }
-            return codes
         }
     }
 }
