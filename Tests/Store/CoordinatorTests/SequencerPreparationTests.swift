@@ -45,7 +45,7 @@ import Testing
     }
 
     @Test(arguments: [11, 12])
-    func `batches within the bound read nothing in their turn`(recordsPrepared: Int) throws {
+    func `batches within the bound read only their merchant in their turn`(recordsPrepared: Int) throws {
         let node = leader(recordsPrepared: recordsPrepared)
         node.pay(1)
         for first in [100, 200] {
@@ -56,7 +56,7 @@ import Testing
             node.sequencer.submit(.groups([batch(from: first)])) { _ in }
             view.keysRead.withLock { $0 = 0 }
             node.work()
-            #expect(view.keysRead.withLock { $0 == 0 } == (recordsPrepared == 12))
+            #expect(view.keysRead.withLock { $0 == 1 } == (recordsPrepared == 12))
         }
         expectFollowerAgrees(with: node, payments: 25)
     }
