@@ -56,8 +56,8 @@ public enum CompactionProgress: Sendable {
 public struct StoreStatus: Sendable {
     /// The size of the files that have the present content.
     public var diskBytes: Int
-    /// How much more the disk must have free for the store's merges. It is above zero some time before they stop.
-    public var missingBytes: Int
+    /// What the disk has free beyond the needs of the store's merges. It is below zero some time before they stop.
+    public var surplusBytes: Int
     /// Why the store's own work has last failed.
     public var failure: FileError?
     /// The time of all reads that needed the disk.
@@ -65,9 +65,11 @@ public struct StoreStatus: Sendable {
     /// The time for which writes have waited for merges.
     public var mergeWait = Duration.zero
 
-    public init(diskBytes: Int = 0, missingBytes: Int = 0) {
+    public var missingBytes: Int { max(0, -surplusBytes) }
+
+    public init(diskBytes: Int = 0, surplusBytes: Int = .max) {
         self.diskBytes = diskBytes
-        self.missingBytes = missingBytes
+        self.surplusBytes = surplusBytes
     }
 }
 

@@ -14,8 +14,8 @@ struct StoreRoom {
     /// What is free once the retired tables are gone, without the room for two writes.
     private var spareBytes: Int { freeBytes + retiredBytes - 2 * writeBytes }
 
-    /// Zero while the disk has room for a quarter of the store. Merges go on until half of that is left.
-    var missingBytes: Int { max(0, max(storeBytes / 4, 2 * (partitionBytes.max() ?? 0)) - spareBytes) }
+    /// Negative unless the disk has room for a quarter of the store. Merges go on until half of that is left.
+    var surplusBytes: Int { spareBytes - max(storeBytes / 4, 2 * (partitionBytes.max() ?? 0)) }
 
     /// Merges take at most half of the spare room, because the log and often a database are on the same disk.
     func fits(mergeOf bytes: Int) -> Bool { retiredBytes + bytes <= spareBytes / 2 }

@@ -39,7 +39,7 @@ final class TableStore: KeyValueStore {
 
     func status() -> StoreStatus {
         let room = tableSet.room()
-        var status = StoreStatus(diskBytes: room.storeBytes, missingBytes: room.missingBytes)
+        var status = StoreStatus(diskBytes: room.storeBytes, surplusBytes: room.surplusBytes)
         status.failure = merger.failure
         status.diskWait = .nanoseconds(tableSet.disk.waitNanoseconds.load(ordering: .relaxed))
         status.mergeWait = .nanoseconds(mergeWaitNanoseconds.load(ordering: .relaxed))

@@ -98,6 +98,13 @@ package struct DataDirectory: Sendable {
 
     var hasLog: Bool { !((try? FileManager.default.contentsOfDirectory(atPath: log)) ?? []).isEmpty }
 
+    var hasLogOnStatesDisk: Bool { Self.device(of: log) == Self.device(of: Self.state(in: path)) }
+
+    private static func device(of path: String) -> dev_t? {
+        var status = stat()
+        return stat(path, &status) == 0 ? status.st_dev : nil
+    }
+
     /// Why the node must begin a new life; nil if it continues this one.
     var givenUpReason: String? {
         FileManager.default.contents(atPath: givenUp).map { String(decoding: $0, as: UTF8.self) }

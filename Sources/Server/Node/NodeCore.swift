@@ -30,6 +30,8 @@ final class NodeCore: Sendable {
     let ipDatabases: IPDatabaseWatch
     /// If it is set, the sequencer must be stopped before the replica starts.
     let lostState: LostState?
+    /// What the log takes of the state's disk during an erasure: it begins a segment before it can remove the old ones.
+    let logReserveBytes: Int
     let log: RaftLog
     private let end: ProcessEnd
 
@@ -46,6 +48,7 @@ final class NodeCore: Sendable {
             logger.warning("an installation was cut short, and is done again", metadata: ["snapshot": "\(path)"])
         }
         let logOptions = directory.logOptions(as: identity)
+        logReserveBytes = directory.hasLogOnStatesDisk ? logOptions.segmentBytes : 0
         let snapshotPath = try installation.resume(checkpoints: directory.checkpoints, log: logOptions)
         let listener = DurabilityListener()
         let (log, recovered) = try RaftLog.open(
@@ -113,9 +116,7 @@ final class NodeCore: Sendable {
     /// Begins a new life, which gets the state from the leader. Does nothing unless the state is lost.
     func giveUpLostState() {
         guard lostState != nil else { return }
-        // The damaged records would take the room that the new ones need.
-        try? LedgerCheckpoint.removeUnusedFolders(in: directory.checkpoints)
-        end.beginNewLife(because: "its state is lost, and the other members are well")
+        end.giveUpState(because: "its state is lost, and the other members are well")
     }
 
     static func check(_ recovered: RecoveredLog, against checkpoint: LogIndex, _ logger: Logger) throws {

@@ -20,7 +20,8 @@ enum NodeFault: Error, CustomStringConvertible {
         switch self {
         case .checkpointMissing(let base, let checkpoint):
             "the log starts after \(base), but the newest readable checkpoint is at \(checkpoint): "
-                + "the checkpoint files of this node's data directory are damaged or missing"
+                + "the checkpoint files of this node's data directory are damaged or missing. "
+                + "If no other node has the data, restore a backup"
         case .logBehindCheckpoint(let last, let checkpoint):
             "the log ends at \(last), but a checkpoint was written at \(checkpoint): "
                 + "the log of this node's data directory was lost or replaced by an older copy"

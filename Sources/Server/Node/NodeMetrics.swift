@@ -44,7 +44,7 @@ enum NodeMetrics {
         registry.describe("redoubt_job_failing_seconds", "Time for which a job of the leader has failed, or 0.")
         registry.describe("redoubt_state_records", "Records in the state's store: one for each key and each id.")
         registry.describe("redoubt_state_disk_bytes", "Size of the files of the state's store.")
-        registry.describe("redoubt_state_missing_bytes", "Free space that the state's disk lacks for merges, or 0.")
+        registry.describe("redoubt_state_missing_bytes", "Free space that the state's disk lacks for its work, or 0.")
         registry.describe("redoubt_state_wait_seconds_total", "Time that this node has waited for the state's store.")
         registry.describe("redoubt_state_cached_bytes", "Memory that the state's cached records take.")
         backend.scheduler?.registerMetrics(in: registry)

@@ -2,10 +2,13 @@
 
 import json
 import re
+import shutil
+import unittest
 from contextlib import suppress
 
 from clusters import NODES, ClusterTest
-from programs import only_full
+from programs import only_full, run
+from skips import NEEDS_ROOT, has_namespaces
 from waiting import eventually
 
 
@@ -114,6 +117,38 @@ class State(ClusterTest):
         eventually("the second node", lambda: is_ready(self.nodes, 2))
         eventually("the new node", lambda: is_ready(self.nodes, 3))
         self.assertEqual(self.known_payments("ada", 3), 4)
+
+    def test_a_node_whose_only_checkpoint_has_a_damaged_head_gets_a_copy(self):
+        self.nodes.redoubt("users", "erase", "grace")
+        self.nodes.shell("stop_node 3")
+        for head in self.nodes.home.glob("node-3/data/checkpoints/*.checkpoint"):
+            head.write_bytes(head.read_bytes()[:-1])
+        self.nodes.shell("start_node 3")
+        eventually("the new node", lambda: is_ready(self.nodes, 3))
+        self.assertEqual(self.known_payments("ada", 3), 3)
+
+    def missing_bytes(self):
+        return int(self.nodes.metric("redoubt_state_missing_bytes", node=3))
+
+    @unittest.skipUnless(has_namespaces(), NEEDS_ROOT)
+    def test_the_room_that_the_status_asks_for_is_enough_for_an_erasure(self):
+        data = self.nodes.home / "node-3/data"
+        self.nodes.shell("stop_node 3")
+        before = data.rename(data.with_name("before"))
+        data.mkdir()
+        run("mount", "--no-mtab", "-t", "tmpfs", "-o", "size=300m,mode=700", "tmpfs", data)
+        self.addCleanup(run, "umount", "--no-mtab", "--lazy", data)
+        run("cp", "--archive", f"{before}/.", data)
+        self.nodes.shell("start_node 3")
+        eventually("the node", lambda: is_ready(self.nodes, 3))
+
+        size = shutil.disk_usage(data).used + (40 << 20)
+        run("mount", "--no-mtab", "-o", f"remount,size={size}", data)
+        eventually("the warning", lambda: self.missing_bytes() > 0)
+        self.assertTrue(is_ready(self.nodes, 3))
+        run("mount", "--no-mtab", "-o", f"remount,size={size + self.missing_bytes() + (4 << 20)}", data)
+        self.assertTrue(self.nodes.redoubt("users", "erase", "grace")["complete"])
+        self.assertTrue(is_ready(self.nodes, 3))
 
     @only_full
     def test_a_leader_that_cannot_write_its_state_says_so_and_goes_on_later(self):

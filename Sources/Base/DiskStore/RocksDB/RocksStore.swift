@@ -37,7 +37,7 @@ final class RocksStore: KeyValueStore, @unchecked Sendable {
         let names = (try? FolderTree.children(of: path)) ?? []
         let diskBytes = names.reduce(0) { $0 + (FolderTree.size(ofFile: "\(path)/\($1)") ?? 0) }
         let neededBytes = diskBytes + diskBytes / 4
-        return StoreStatus(diskBytes: diskBytes, missingBytes: max(0, neededBytes - FolderTree.freeBytes(at: path)))
+        return StoreStatus(diskBytes: diskBytes, surplusBytes: FolderTree.freeBytes(at: path) - neededBytes)
     }
 
     func view() -> any KeyValueView { RocksView(of: self, afterWrite: writeCount.load(ordering: .acquiring)) }

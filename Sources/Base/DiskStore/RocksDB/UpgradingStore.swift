@@ -44,7 +44,7 @@ final class UpgradingStore: KeyValueStore {
         let stores = stores.withLock { $0 }
         var status = stores.current.status()
         if let copy = stores.copy, stores.isCopying {
-            status.missingBytes = max(0, status.missingBytes - copy.status().diskBytes)
+            status.surplusBytes += copy.status().diskBytes
         }
         status.failure = status.failure ?? stores.failure?.error
         return status

@@ -24,7 +24,8 @@ final class StateWatch: NodePart {
     /// To be called once a second. A node that can't write stops folding when its cache is full, so it must not lead.
     func tick() async {
         let store = coordinator.sequencer.recordStore
-        let latest = (try? await onOwnThread("state watch") { store?.status() }) ?? StoreStatus()
+        var latest = (try? await onOwnThread("state watch") { store?.status() }) ?? StoreStatus()
+        latest.surplusBytes -= core.logReserveBytes
         report(latest, after: status.withLock { exchange(&$0, with: latest) })
         // A checkpoint notices a file that has vanished, which an open store goes on reading.
         for error in [coordinator.checkpoints.failure?.error, latest.failure] {
@@ -40,7 +41,7 @@ final class StateWatch: NodePart {
         if status.missingBytes > 0 {
             let mebibytes = (status.missingBytes + (1 << 20) - 1) >> 20
             detail =
-                "the data directory's disk needs \(mebibytes) MiB more free space for the state's files. "
+                "the data directory's disk needs \(mebibytes) MiB more free space for the state and the log. "
                 + "Without it erasures will wait, and later payments too"
         } else if let failure = status.failure {
             detail = "the state's files can't be merged: \(failure)"

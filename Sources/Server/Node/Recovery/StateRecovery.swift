@@ -13,7 +13,8 @@ import Raft
 /// with the store, and may have the same damage. That start therefore reads each checkpoint's records whole before it
 /// uses one. If the log reaches back to none that is sound, the state is lost. The node then only votes and replicates: its
 /// log is whole, and the others may need it for their majority. Once the leader says that they don't, it begins a new life, and
-/// gets the state with a snapshot.
+/// gets the state with a snapshot. Without a checkpoint's head it can't vote, because that has the members. So it begins the new
+/// life at once.
 struct StateRecovery {
     private static let isEnding = DispatchSemaphore(value: 1)
 
@@ -76,21 +77,32 @@ struct StateRecovery {
     ///
     /// - Parameter logBase: the index before the log's first entry.
     func finish(with fold: CommittedFold, logBase: LogIndex, history: History) throws -> LostState? {
-        guard let damage = directory.stateDamage else { return nil }
         guard logBase > fold.index else {
+            guard let damage = directory.stateDamage else { return nil }
             history.record(
                 .content, term: .zero, index: nil, "the state is rebuilt after entry \(fold.index): \(damage)")
             try directory.setStateDamage(nil)
             return nil
         }
+        guard directory.knownMembers.voters.count > 1 else { return nil }
         let heads = try FileSystem.names(in: directory.checkpoints).filter { $0.hasSuffix(".damaged") }.sorted()
             .compactMap { try? LedgerCheckpoint.load(path: "\(directory.checkpoints)/\($0)", clusterID: clusterID) }
-        guard let head = heads.last, directory.knownMembers.voters.count > 1 else { return nil }
+        guard let damage = directory.stateDamage, let head = heads.last, head.index >= logBase else {
+            end.giveUpState(because: "its log starts after entry \(logBase), and no checkpoint since can be read")
+        }
         let problem =
             "this node's state is lost. It only votes until the others are well, and then gets a copy. \(damage)"
         end.logger.critical("the state can't be rebuilt", metadata: ["reason": "\(problem)"])
         history.record(.content, term: .zero, index: nil, problem)
         return LostState(problem: problem, index: head.index, membership: head.membership)
+    }
+}
+
+extension ProcessEnd {
+    func giveUpState(because reason: String) -> Never {
+        // The damaged records would take the room that the new ones need.
+        try? LedgerCheckpoint.removeUnusedFolders(in: directory.checkpoints)
+        beginNewLife(because: reason)
     }
 }
 
