@@ -254,7 +254,8 @@ private final class Log: Sendable {
         let worker = try brokers.makeWorker(ledger)
         try await eventually { ledger.count == 50 }
         #expect(Set(ledger.ids(KafkaPartition(topic: "payments", number: 0))).isSuperset(of: items.map(\.id)))
-        #expect(producer.report.replacements == 1)
+        // The old client may get its answers before the new one is made.
+        try await eventually { producer.report.replacements == 1 }
         await worker.stop()
         await producer.close(flushMilliseconds: 1_000)
     }
