@@ -8,7 +8,7 @@ import Basics
 struct KeySearch {
     /// The search for one key in one table.
     private struct Search {
-        /// Its position among the `FilterSearch.candidates`.
+        /// The position of the key and the table among the `FilterSearch.candidates`.
         let candidate: Int
         /// `KeySearch.tables` keeps it.
         unowned(unsafe) let table: Table
