@@ -1,4 +1,5 @@
 import Basics
+import CMappedFile
 
 /// The first step of a `KeySearch`: it asks the filters which tables may have some keys.
 ///
@@ -12,47 +13,50 @@ struct FilterSearch {
         let table: Int
         let section: Int
         let hash: KeyHash
-        /// Nil if the table has no `FilterCopy`.
-        fileprivate let copiedLine: UnsafePointer<IndexLine>?
     }
 
     /// By key, and for each from the newest table to the oldest.
     private(set) var candidates: [Candidate] = []
-    private var lines: PrefetchList
+    private let keySeed: UInt64
 
-    init(capacity: Int) {
+    init(keySeed: UInt64, capacity: Int) {
+        self.keySeed = keySeed
         candidates.reserveCapacity(capacity)
-        lines = PrefetchList(capacity: capacity)
     }
 
     mutating func findCandidates(for keys: ArraySlice<StoreKey>, in tables: TableView.Tables) throws(FileError) {
         candidates.removeAll(keepingCapacity: true)
-        for index in keys.indices { add(keys[index], at: index, in: tables[keys[index].partition]) }
-        lines.prefetch(byteCount: IndexLine.byteCount)
-
-        var passed = 0
-        for position in candidates.indices {
-            let candidate = candidates[position]
-            if let line = candidate.copiedLine {
-                guard line.pointee.filterPasses(candidate.hash) else { continue }
-            } else {
-                let table = tables[keys[candidate.key].partition][candidate.table]
-                guard try table.mappedFilterPasses(candidate.hash, inSection: candidate.section) else { continue }
-            }
-            candidates[passed] = candidate
-            passed += 1
-        }
-        candidates.removeLast(candidates.count - passed)
+        for key in keys { requestLines(of: key, in: tables[key.partition]) }
+        for index in keys.indices { try askFilters(for: keys[index], at: index, in: tables[keys[index].partition]) }
     }
 
-    private mutating func add(_ key: StoreKey, at index: Int, in tables: [Table]) {
+    private func requestLines(of key: StoreKey, in partition: [Table]) {
+        let tables = partition.span
+        let hash = KeyHash(key, seed: keySeed)
+        var requested: SharedFilter.Slots?
+        for number in tables.indices {
+            if let member = tables[number].member {
+                if member.slots != requested { mapped_prefetch(member.slots.address(of: hash)) }
+                requested = member.slots
+            } else if let line = tables[number].filterAddress(of: key, hash) {
+                mapped_prefetch(line.address)
+            }
+        }
+    }
+
+    private mutating func askFilters(for key: StoreKey, at index: Int, in partition: [Table]) throws(FileError) {
+        let tables = partition.span
+        let hash = KeyHash(key, seed: keySeed)
+        var asked: SharedFilter.Slots?
+        var members: UInt8 = 0
         for number in tables.indices.reversed() {
-            guard let place = tables[number].filterPlace(of: key) else { continue }
-            lines.append(place.address)
-            candidates.append(
-                Candidate(
-                    key: index, table: number, section: place.section, hash: place.hash,
-                    copiedLine: place.isCopy ? place.address.assumingMemoryBound(to: IndexLine.self) : nil))
+            if let member = tables[number].member {
+                if member.slots != asked { members = member.slots.members(with: hash) }
+                asked = member.slots
+                guard members & member.bit != 0 else { continue }
+            }
+            guard let section = try tables[number].section(thatMayHave: key, hash) else { continue }
+            candidates.append(Candidate(key: index, table: number, section: section, hash: hash))
         }
     }
 }

@@ -26,13 +26,14 @@ struct KeySearch {
     private let tables: TableView.Tables
     /// Whether pages may be missing from memory. To request a page costs a system call, even if it is there.
     private let isCold: Bool
-    private var filters = FilterSearch(capacity: 128)
+    private var filters: FilterSearch
     private var searches: [Search] = []
     private var nextReads = PrefetchList(capacity: keysOfGroup.warm)
 
-    init(in tables: TableView.Tables, isCold: Bool) {
+    init(in tables: TableView.Tables, keySeed: UInt64, isCold: Bool) {
         self.tables = tables
         self.isCold = isCold
+        filters = FilterSearch(keySeed: keySeed, capacity: Self.keysOfGroup.warm)
         searches.reserveCapacity(Self.keysOfGroup.warm)
     }
 

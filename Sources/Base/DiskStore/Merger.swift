@@ -144,7 +144,8 @@ final class Merger: Sendable {
     private func mergedTable(of inputs: ArraySlice<Table>, givesWay: Bool) throws -> Table {
         let newest = inputs[inputs.endIndex - 1].name
         var writer = try TableWriter(
-            TableName(partition: newest.partition, lastWrite: newest.lastWrite), in: tableSet.folder)
+            TableName(partition: newest.partition, lastWrite: newest.lastWrite), keySeed: tableSet.keySeed,
+            in: tableSet.folder)
         let keepsRemovals = inputs.startIndex > 0
         var count = 0
         _ = try Array(inputs).scan(from: StoreKey(prefix: 0)) { key, value in

@@ -3,16 +3,19 @@ import Basics
 /// Makes the tables of one write: one for each partition that gets a key.
 struct TableBatch: ~Copyable {
     private let folder: WorkingFolder
+    private let keySeed: UInt64
     private let number: UInt64
-    private let hasTables: [Bool]
+    /// By partition.
+    private let newestTables: [Table?]
     private var written: [Table] = []
     private var writer: TableWriter?
     private var lastKey: StoreKey?
 
     init(for tableSet: TableSet) {
         folder = tableSet.folder
+        keySeed = tableSet.keySeed
         number = tableSet.lastWrite + 1
-        hasTables = tableSet.tables.map { !$0.isEmpty }
+        newestTables = tableSet.tables.map(\.last)
     }
 
     mutating func put(_ key: StoreKey, _ value: UnsafeRawBufferPointer) throws(FileError) {
@@ -22,11 +25,12 @@ struct TableBatch: ~Copyable {
         if key.partition != lastKey?.partition { try beginTable(partition: key.partition) }
         lastKey = key
         // A base has no removals, so a partition with one table keeps nothing that was removed.
-        if !value.isEmpty || hasTables[key.partition] { try writer?.append(key, value) }
+        if !value.isEmpty || newestTables[key.partition] != nil { try writer?.append(key, value) }
     }
 
     mutating func finish() throws(FileError) -> [Table] {
-        if let table = try writer?.finish() { written.append(table) }
+        let previous = lastKey.flatMap { newestTables[$0.partition] }
+        if let table = try writer?.finish(after: previous) { written.append(table) }
         writer = nil
         return written
     }
@@ -35,6 +39,6 @@ struct TableBatch: ~Copyable {
     private mutating func beginTable(partition: Int) throws(FileError) {
         let expectedBytes = try finish().byteCount / max(1, partition) * (StoreKey.partitionCount - partition)
         guard expectedBytes <= FolderTree.freeBytes(at: folder.path) else { throw .noRoom(folder.path, "write") }
-        writer = try TableWriter(TableName(partition: partition, lastWrite: number), in: folder)
+        writer = try TableWriter(TableName(partition: partition, lastWrite: number), keySeed: keySeed, in: folder)
     }
 }

@@ -16,6 +16,8 @@ final class TableSet: Sendable {
     }
 
     let folder: WorkingFolder
+    /// For `KeyHash`.
+    let keySeed: UInt64
     let disk = DiskReads()
     private let content: Mutex<Content>
 
@@ -28,10 +30,15 @@ final class TableSet: Sendable {
         for name in names.sorted(by: { $0.lastWrite < $1.lastWrite }) {
             tables[name.partition].append(try Table(name, in: folder))
         }
+        let seeds = Set(tables.joined().map(\.directory.keySeed))
+        guard seeds.count <= 1 else {
+            throw .damaged(path: saved ?? folder.path, reason: "it has another store's table")
+        }
+        keySeed = seeds.first ?? .random(in: 0 ... .max)
         self.folder = folder
         content = Mutex(
             Content(
-                view: TableView(tables, disk: disk), lastWrite: names.map(\.lastWrite).max() ?? 0,
+                view: TableView(tables, keySeed: keySeed, disk: disk), lastWrite: names.map(\.lastWrite).max() ?? 0,
                 savedFolders: saved.map { [$0] } ?? []))
     }
 
@@ -46,7 +53,7 @@ final class TableSet: Sendable {
         content.withLock { content in
             var tables = content.view.tables.withLock { $0 }
             for table in written { tables[table.name.partition].append(table) }
-            content.view = TableView(tables, disk: disk)
+            content.view = TableView(tables, keySeed: keySeed, disk: disk)
             content.lastWrite += 1
             content.lastWriteBytes = written.byteCount
         }

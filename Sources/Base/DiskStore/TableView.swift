@@ -13,17 +13,19 @@ final class TableView: KeyValueView {
     private static let diskNanoseconds: Int64 = 20_000
 
     let tables: Mutex<Tables>
+    private let keySeed: UInt64
     private let disk: DiskReads
 
-    init(_ tables: Tables, disk: DiskReads) {
+    init(_ tables: Tables, keySeed: UInt64, disk: DiskReads) {
         self.tables = Mutex(tables)
+        self.keySeed = keySeed
         self.disk = disk
     }
 
     func read(_ keys: ArraySlice<StoreKey>, found: (Int, UnsafeRawBufferPointer) throws -> Void) throws {
         let start = monotonicNanoseconds()
         let isCold = keys.count > 1 && disk.isCold
-        var search = KeySearch(in: tables.withLock { $0 }, isCold: isCold)
+        var search = KeySearch(in: tables.withLock { $0 }, keySeed: keySeed, isCold: isCold)
         try search.read(keys, found: found)
 
         let nanoseconds = monotonicNanoseconds() - start

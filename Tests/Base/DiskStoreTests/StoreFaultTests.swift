@@ -88,12 +88,15 @@ struct StoreFaultTests {
     }
 
     /// A look-up notices damage only in what it reads, so damage shows how little that is.
-    @Test func aLookUpReadsLittleOfATable() throws {
+    @Test(arguments: [false, true]) func aLookUpReadsLittleOfATable(isReopened: Bool) throws {
         let keys = (0..<4_000).map { StoreKey(prefix: 1, high: 2 * UInt64($0)) }
-        let store = try directory.store()
+        var store = try directory.store()
         try store.set(keys, to: Array(repeating: 1, count: 6))
-        let folder = try directory.storeFolder()
-        let file = try #require(FileHandle(forWritingAtPath: "\(folder)/\(names(in: folder)[0])"))
+        try store.save(to: directory.saved)
+        if isReopened { store = try directory.store(copying: directory.saved) }
+        // The saved table is a link to the store's.
+        let table = try #require(try names(in: directory.saved).first { $0.hasSuffix(".sst") })
+        let file = try #require(FileHandle(forWritingAtPath: "\(directory.saved)/\(table)"))
         func failures(of keys: [StoreKey], afterClearingBuckets count: Int) throws -> Int {
             // The buckets follow records of 32 bytes, and 101 lines of the filter.
             try file.seek(toOffset: UInt64(4_000 * 32 + 101 * 64))
@@ -102,7 +105,22 @@ struct StoreFaultTests {
         }
         #expect(try failures(of: keys, afterClearingBuckets: 4) < 200)
         let absent = keys.map { StoreKey(prefix: 1, high: $0.high + 1) }
-        #expect(try 1..<100 ~= failures(of: absent, afterClearingBuckets: 364))
+        // A new table has a shared filter, which is still nearly empty and may pass no key.
+        #expect(try (isReopened ? 1 : 0)..<100 ~= failures(of: absent, afterClearingBuckets: 364))
+    }
+
+    /// A table is written in chunks of 256 KiB, which records may span and exceed.
+    @Test func recordsOfAnySizeComeBack() throws {
+        var random = SeededRandom(seed: 1)
+        let sizes = [262_118, 1, 300_000, 70_000, 70_000, 70_000, 70_000, 900_000, 9, 327_000, 5]
+        var content: [StoreKey: [UInt8]] = [:]
+        for (number, size) in sizes.enumerated() {
+            content[StoreKey(prefix: 1, high: UInt64(number))] = random.bytes(size)
+        }
+        let store = try directory.store()
+        try store.set(content)
+        #expect(try store.view().content() == content)
+        #expect(try store.view().content(of: content.keys.sorted()[...]) == content)
     }
 
     @Test func aMissingSaveIsDamage() { expectDamage { _ = try directory.store(copying: directory.saved) } }

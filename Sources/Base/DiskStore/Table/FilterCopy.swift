@@ -11,6 +11,12 @@ struct FilterCopy: ~Copyable, @unchecked Sendable {
     private let lines: UnsafeMutablePointer<IndexLine>
     private let count: Int
 
+    /// Has no lines.
+    init() {
+        lines = .allocate(capacity: 0)
+        count = 0
+    }
+
     /// Copies nothing of a large table.
     init(of file: MappedFile, _ directory: TableDirectory, seed: UInt64) throws(FileError) {
         let count = directory.filterLines * IndexLine.byteCount <= Self.maximumBytes ? directory.filterLines : 0

@@ -1,8 +1,8 @@
 import Basics
 
-/// Says where a key is in the filter and in the hash table of one table.
+/// Says where a key is in filters and hash tables.
 ///
-/// Clients choose some keys. Each table has a random seed, so they can't choose keys that collide.
+/// Clients choose some keys. Each store has a random seed, so they can't choose keys that collide.
 struct KeyHash {
     fileprivate let bits: UInt64
 
@@ -18,6 +18,9 @@ struct KeyHash {
 
     /// Ten bits that are never all zero.
     fileprivate var tag: UInt32 { max(1, UInt32(truncatingIfNeeded: bits >> 32) & 0x3FF) }
+
+    /// Eight bits, for a `SharedFilter`.
+    var shortTag: UInt16 { UInt16(truncatingIfNeeded: bits >> 42) & 0xFF }
 }
 
 /// One cache line of a section's filter or hash table, with its checksum. A look-up reads one line of each.
@@ -55,6 +58,8 @@ struct IndexLine {
 
     @inline(__always)
     func filterPasses(_ hash: KeyHash) -> Bool {
+        // The compiler would copy the whole array to read one word.
+        let words = words.span
         var missing: UInt32 = 0
         Self.forEachProbe(of: hash) { word, bit in missing |= bit & ~words[word] }
         return missing == 0
@@ -74,6 +79,7 @@ struct IndexLine {
 
     /// The next record that may have the key: its offset within the section, and its slot.
     func candidate(for hash: KeyHash, from firstSlot: Int = 0) -> (offset: Int, slot: Int)? {
+        let words = words.span
         for slot in firstSlot..<Self.wordCount where words[slot] >> Self.offsetBits == hash.tag {
             return (Int(words[slot] & (1 << Self.offsetBits - 1)), slot)
         }

@@ -9,16 +9,21 @@ final class Table: Sendable {
     let seed: UInt64
     let file: MappedFile
     let directory: TableDirectory
+    /// Nil unless a shared filter answers instead of the table's own.
+    let sharedFilter: SharedFilter?
+    let member: SharedFilter.Member?
     private let filters: FilterCopy
     /// The folder must outlast the table.
     private let folder: WorkingFolder
     private let isDurable = Atomic(false)
 
-    init(_ name: TableName, in folder: WorkingFolder) throws(FileError) {
+    init(
+        _ name: TableName, in folder: WorkingFolder, shared: (filter: SharedFilter, member: SharedFilter.Member)? = nil
+    ) throws(FileError) {
         let file = try MappedFile(path: "\(folder.path)/\(name)")
         do {
             let directory = try Self.readDirectory(of: file, seed: name.seed)
-            filters = try FilterCopy(of: file, directory, seed: name.seed)
+            filters = try shared == nil ? FilterCopy(of: file, directory, seed: name.seed) : FilterCopy()
             self.directory = directory
         } catch {
             file.unmap()
@@ -28,6 +33,8 @@ final class Table: Sendable {
         self.file = file
         self.folder = folder
         seed = name.seed
+        sharedFilter = shared?.filter
+        member = shared?.member
     }
 
     deinit {
@@ -67,23 +74,28 @@ final class Table: Sendable {
     @inline(__always)
     func line(at offset: Int) throws(FileError) -> IndexLine { try file.line(at: offset, seed: seed) }
 
-    /// Where the line of the filter is that may have the key. Nil if the key is before all of the table.
+    /// Where the line of its own filter is that may have the key. Nil if the key is before all of the table.
     ///
     /// All keys read the filters, so those in the mapping stay in memory too. Only a copy may be read at its address.
     @inline(__always)
-    func filterPlace(of key: StoreKey) -> (section: Int, hash: KeyHash, address: UnsafeRawPointer, isCopy: Bool)? {
+    func filterAddress(of key: StoreKey, _ hash: KeyHash) -> (section: Int, address: UnsafeRawPointer)? {
         guard let index = directory.indexOfSection(for: key) else { return nil }
         let section = directory.sections[index]
-        let hash = KeyHash(key, seed: seed)
         let line = hash.filterLine(of: section.filterLines)
-        if filters.isEmpty { return (index, hash, file.address(at: section.offset(ofFilterLine: line)), false) }
-        return (index, hash, filters.address(ofLine: section.earlierFilterLines + line), true)
+        if filters.isEmpty { return (index, file.address(at: section.offset(ofFilterLine: line))) }
+        return (index, filters.address(ofLine: section.earlierFilterLines + line))
     }
 
-    func mappedFilterPasses(_ hash: KeyHash, inSection index: Int) throws(FileError) -> Bool {
+    /// Nil if the table certainly lacks the key. The caller has asked the shared filter, if there is one.
+    func section(thatMayHave key: StoreKey, _ hash: KeyHash) throws(FileError) -> Int? {
+        guard member == nil else { return directory.indexOfSection(for: key) }
+        guard let (index, address) = filterAddress(of: key, hash) else { return nil }
+        guard filters.isEmpty else {
+            return address.assumingMemoryBound(to: IndexLine.self).pointee.filterPasses(hash) ? index : nil
+        }
         let section = directory.sections[index]
         let number = hash.filterLine(of: section.filterLines)
-        return try line(at: section.offset(ofFilterLine: number)).filterPasses(hash)
+        return try line(at: section.offset(ofFilterLine: number)).filterPasses(hash) ? index : nil
     }
 
     /// Shows the key's value, which is empty for a removal. False if the section lacks the key.

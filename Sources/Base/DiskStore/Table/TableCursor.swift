@@ -75,18 +75,22 @@ extension [Table] {
     @inline(__always)
     func scan(from first: StoreKey, next: (StoreKey, UnsafeRawBufferPointer) throws -> Bool) throws -> Bool {
         let cursors = try map { try TableCursor($0, from: first) }
-        var keys = cursors.map(\.record?.key)
-        while true {
-            var least: (key: StoreKey, cursor: Int)?
-            for cursor in keys.indices {
-                if let key = keys[cursor], key <= least?.key ?? key { least = (key, cursor) }
-            }
-            guard let (key, newest) = least, let record = cursors[newest].record else { return true }
+        // The cursors that have a record, by falling key. Among equal keys the newest table comes last.
+        var order: [(key: StoreKey, cursor: Int)] = []
+        func insert(_ cursor: Int) {
+            guard let key = cursors[cursor].record?.key else { return }
+            let before = order.lastIndex { $0.key > key || $0.key == key && $0.cursor < cursor }
+            order.insert((key, cursor), at: before.map { $0 + 1 } ?? 0)
+        }
+        cursors.indices.forEach(insert)
+        while let (key, newest) = order.last, let record = cursors[newest].record {
             guard try next(key, record.value) else { return false }
-            for cursor in 0...newest where keys[cursor] == key {
+            while order.last?.key == key {
+                let cursor = order.removeLast().cursor
                 try cursors[cursor].advance()
-                keys[cursor] = cursors[cursor].record?.key
+                insert(cursor)
             }
         }
+        return true
     }
 }

@@ -28,10 +28,14 @@ struct TableDirectory: Sendable {
         let records: Range<Int>
     }
 
+    /// For `KeyHash`.
+    let keySeed: UInt64
     var sections: [Section] = []
     var blocks: [Block] = []
     /// `StoreKey.front` of each section's first key, once the directory is read.
     private var fronts: [UInt64] = []
+
+    init(keySeed: UInt64) { self.keySeed = keySeed }
 
     var filterLines: Int { sections.last.map { $0.earlierFilterLines + $0.filterLines } ?? 0 }
 
@@ -59,13 +63,14 @@ extension StoreKey {
     fileprivate var front: UInt64 { UInt64(prefix) << 48 | high >> 16 }
 }
 
-/// Two arrays. A block is its first key, the offset of its records (8 bytes) and their length (8 bytes). A section also
-/// has the number of its records (4 bytes).
+/// The seed (8 bytes) and two arrays. A block is its first key, the offset of its records (8 bytes) and their length (8
+/// bytes). A section also has the number of its records (4 bytes).
 extension TableDirectory {
     func encode(into writer: inout ByteWriter) {
         func write(_ key: StoreKey, _ records: Range<Int>) {
             writer.put(key.prefix, key.high, key.low, UInt64(records.lowerBound), UInt64(records.count))
         }
+        writer.write(keySeed)
         writer.write(UInt32(sections.count))
         for section in sections {
             write(section.firstKey, section.records)
@@ -77,6 +82,7 @@ extension TableDirectory {
 
     /// - Parameter end: the directory's offset. All parts must lie before it.
     init(from reader: inout ByteReader, end: Int) throws(MalformedBytes) {
+        keySeed = try reader.read()
         for _ in 0..<(try reader.readCount(elementsOfAtLeast: 38)) {
             let part = try Self.readBlock(from: &reader, end: end)
             let section = Section(

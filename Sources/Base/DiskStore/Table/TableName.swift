@@ -29,7 +29,7 @@ struct TableName: Sendable, Equatable, CustomStringConvertible {
 
     var description: String { "\(partition)-\(lastWrite)-\(String(random, radix: 16))\(Self.suffix)" }
 
-    /// For the table's checksums and hashes. So a file under another name is damaged.
+    /// For the table's checksums. So a file under another name is damaged.
     var seed: UInt64 { TableLayout.mixed(TableLayout.mixed(random ^ lastWrite) ^ UInt64(partition)) }
 }
 

@@ -13,19 +13,22 @@ struct TableWriter: ~Copyable {
     private let seed: UInt64
     private let folder: WorkingFolder
     private var output: TableOutput
-    private var directory = TableDirectory()
+    private var directory: TableDirectory
     private var lastKey: StoreKey?
     /// Where the unfinished section and block begin.
     private var section: (key: StoreKey, offset: Int)?
     private var block: (key: StoreKey, offset: Int)?
     /// The records of the unfinished section, with their offsets in it.
     private var entries: [(hash: KeyHash, offset: Int)] = []
+    /// The keys of the finished sections. Nil once they are too many for a `SharedFilter`.
+    private var hashes: [KeyHash]? = []
 
-    init(_ name: TableName, in folder: WorkingFolder) throws(FileError) {
+    init(_ name: TableName, keySeed: UInt64, in folder: WorkingFolder) throws(FileError) {
         output = try TableOutput(path: "\(folder.path)/\(name)")
         self.name = name
         self.folder = folder
         seed = name.seed
+        directory = TableDirectory(keySeed: keySeed)
     }
 
     /// Keys must ascend. An empty value is a removal.
@@ -38,13 +41,29 @@ struct TableWriter: ~Copyable {
         let start = section ?? (key, offset)
         section = start
         if block == nil { block = (key, offset) }
-        entries.append((KeyHash(key, seed: seed), offset - start.offset))
+        entries.append((KeyHash(key, seed: directory.keySeed), offset - start.offset))
         let room = try output.room(for: TableLayout.recordHeadBytes + value.count)
         TableRecord.write(key, value, into: room, at: offset, seed: seed)
     }
 
     /// The table is not durable yet: see `Table.makeDurable`.
     mutating func finish() throws(FileError) -> Table {
+        try endFile()
+        return try open(shared: nil)
+    }
+
+    /// The same for the table of a write, which shares a filter with the tables before it if it is small.
+    ///
+    /// - Parameter previous: the partition's newest table.
+    mutating func finish(after previous: Table?) throws(FileError) -> Table {
+        try endFile()
+        guard let hashes else { return try open(shared: nil) }
+        let begun = previous?.sharedFilter.flatMap { $0.hasRoom(forKeys: hashes.count) ? $0 : nil }
+        let filter = begun ?? SharedFilter(keysOfTable: hashes.count)
+        return try open(shared: (filter, filter.add(hashes)))
+    }
+
+    private mutating func endFile() throws(FileError) {
         try endSection()
         var writer = ByteWriter()
         directory.encode(into: &writer)
@@ -52,7 +71,11 @@ struct TableWriter: ~Copyable {
         writer.put(UInt32(writer.count), checksum)
         try output.room(for: writer.count).copyBytes(from: writer.bytes)
         try output.flush()
-        let table = try Table(name, in: folder)
+    }
+
+    private mutating func open(shared: (filter: SharedFilter, member: SharedFilter.Member)?) throws(FileError) -> Table
+    {
+        let table = try Table(name, in: folder, shared: shared)
         output.isKept = true
         return table
     }
@@ -76,6 +99,8 @@ struct TableWriter: ~Copyable {
             while lines[section.filterLines + bucket].isFull { bucket = (bucket + 1) % section.buckets }
             lines[section.filterLines + bucket].addToBucket(hash, offset: offset)
         }
+        if let count = hashes?.count, count + entries.count > SharedFilter.maximumKeysOfTable { hashes = nil }
+        hashes?.append(contentsOf: entries.lazy.map(\.hash))
         entries.removeAll(keepingCapacity: true)
         for line in lines.indices { lines[line].setChecksum(at: section.offset(ofFilterLine: line), seed: seed) }
 
@@ -87,8 +112,11 @@ struct TableWriter: ~Copyable {
 }
 
 /// A new file with a buffer.
+///
+/// It writes whole chunks at multiples of their size. The kernel can then keep a chunk as one unit of its page cache, which
+/// makes the first reads of the mapping cheaper.
 private struct TableOutput: ~Copyable {
-    private static let bufferBytes = 256 << 10
+    private static let chunkBytes = 256 << 10
 
     /// False deletes the file at the end.
     var isKept = false
@@ -106,7 +134,7 @@ private struct TableOutput: ~Copyable {
         guard descriptor >= 0 else { throw .lastSystemError(path, "create") }
         self.path = path
         self.descriptor = descriptor
-        buffer = .allocate(byteCount: Self.bufferBytes, alignment: 1)
+        buffer = .allocate(byteCount: Self.chunkBytes + Self.chunkBytes / 4, alignment: 1)
     }
 
     deinit {
@@ -127,15 +155,21 @@ private struct TableOutput: ~Copyable {
     }
 
     private mutating func makeRoom(for count: Int) throws(FileError) {
-        try flush()
-        guard count > buffer.count else { return }
+        try write(buffered - buffered % Self.chunkBytes)
+        guard buffered + count > buffer.count else { return }
+        let larger = UnsafeMutableRawBufferPointer.allocate(byteCount: Self.chunkBytes + count, alignment: 1)
+        larger.copyMemory(from: UnsafeRawBufferPointer(rebasing: buffer[..<buffered]))
         buffer.deallocate()
-        buffer = .allocate(byteCount: count, alignment: 1)
+        buffer = larger
     }
 
-    mutating func flush() throws(FileError) {
-        try FileSystem.write(UnsafeRawBufferPointer(rebasing: buffer[..<buffered]), to: descriptor, path)
-        buffered = 0
+    mutating func flush() throws(FileError) { try write(buffered) }
+
+    /// Writes the first bytes of the buffer, and moves the others to its front.
+    private mutating func write(_ count: Int) throws(FileError) {
+        try FileSystem.write(UnsafeRawBufferPointer(rebasing: buffer[..<count]), to: descriptor, path)
+        buffer.copyMemory(from: UnsafeRawBufferPointer(rebasing: buffer[count..<buffered]))
+        buffered -= count
         // If all pages went to the disk at the next save, the flushes of the Raft log would wait behind them.
         guard offset - writtenBack >= FileSystem.pieceBytes else { return }
         guard file_write_back(descriptor) else { throw .lastSystemError(path, "write") }
