@@ -77,6 +77,7 @@ public struct RuleOutcome: Sendable, Equatable {
         all.version = max(version, later.version)
         all.highestPriorities = pointwiseMax(highestPriorities, later.highestPriorities)
         let laterDecides = all.add(later.decision, priority: later.priority)
+        guard !later.reasons.isEmpty || !later.shadowHits.isEmpty else { return all }
         all.reasons = Array(
             (laterDecides ? later.reasons + reasons : reasons + later.reasons).prefix(Self.maximumReasons))
         all.shadowHits = Array((shadowHits + later.shadowHits).prefix(Self.maximumReasons))

@@ -85,6 +85,7 @@ public final class RuleProgram: Sendable {
     private let cappedFeatures: [(feature: Feature, most: Float)]
     /// Sorted by phase, then by falling priority, then as in the text.
     let compiled: [CompiledRule]
+    private let conjuncts: [Conjunct]
     let templates: [ReasonTemplate]
     /// The number of rules in the first phase.
     let countBeforeModel: Int
@@ -92,6 +93,8 @@ public final class RuleProgram: Sendable {
     struct CompiledRule: Sendable {
         let start: Int
         let end: Int
+        /// Where the same condition is in `conjuncts`.
+        let conjuncts: Range<Int>
         /// The position in `rules` and `templates`.
         let position: Int
     }
@@ -127,6 +130,7 @@ public final class RuleProgram: Sendable {
         blockPoints = document.blockPoints
         code = compiler.code
         runnable = RunnableCode(code)
+        conjuncts = compiler.conjuncts
         templates = compiler.templates
         let rules = compiler.descriptions
         let inOrder = compiler.compiled.sorted {
@@ -159,6 +163,7 @@ public final class RuleProgram: Sendable {
         convertedFeatures = original.convertedFeatures
         cappedFeatures = original.cappedFeatures
         compiled = original.compiled
+        conjuncts = original.conjuncts
         templates = original.templates
         countBeforeModel = original.countBeforeModel
     }
@@ -271,12 +276,11 @@ extension RuleProgram {
         var outcome = RuleOutcome.none
         context.features.withUnsafeValues { features in
             runnable.withMachine(features) { machine in
-                compiled.withUnsafeBufferPointer { rules in
-                    for position in range {
-                        let rule = rules[position]
-                        let truth = machine.value(from: rule.start, to: rule.end, runnable, context, context.lists)
-                        if truth == 1 { note(rule, machine, context, &outcome) }
+                nextRule: for rule in compiled[range] {
+                    for conjunct in rule.conjuncts {
+                        guard conjuncts[conjunct].isTrue(machine, runnable, context) else { continue nextRule }
                     }
+                    note(rule, machine, context, &outcome)
                 }
             }
         }

@@ -3,6 +3,8 @@ import Events
 /// What the `RuleMachine` needs of a `RuleCode` that is complete. It is an object, because a call would otherwise copy the
 /// code's dozen references for each expression.
 final class RunnableCode: Sendable {
+    private static var usualStackDepth: Int { 64 }
+
     let lists: [RuleCode.ListReference]
     let tests: [TextTest]
     let zones: [RuleTimeZone]
@@ -32,14 +34,19 @@ final class RunnableCode: Sendable {
     }
 
     /// The machine uses the thread's stack.
+    ///
+    /// Only for a stack of constant size does the compiler inline `body`. Otherwise it copies all that `body` uses, such as
+    /// a context with its features.
+    @inline(__always)
     func withMachine<Result>(_ features: UnsafeBufferPointer<Float>, _ body: (RuleMachine) -> Result) -> Result {
-        instructions.withUnsafeBufferPointer { instructions in
-            constants.withUnsafeBufferPointer { constants in
-                withUnsafeTemporaryAllocation(of: Double.self, capacity: stackDepth + 1) { stack in
+        withUnsafeTemporaryAllocation(of: Double.self, capacity: Self.usualStackDepth) { usual in
+            let isDeep = stackDepth >= usual.count
+            let stack = isDeep ? .allocate(capacity: stackDepth + 1) : usual.baseAddress!
+            defer { if isDeep { stack.deallocate() } }
+            return instructions.withUnsafeBufferPointer { instructions in
+                constants.withUnsafeBufferPointer { constants in
                     body(
-                        RuleMachine(
-                            instructions: instructions, constants: constants, features: features,
-                            stack: stack.baseAddress!))
+                        RuleMachine(instructions: instructions, constants: constants, features: features, stack: stack))
                 }
             }
         }

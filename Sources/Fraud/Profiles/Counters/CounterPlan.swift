@@ -94,7 +94,8 @@ struct CounterPlan: Sendable {
     func evaluate(_ context: borrowing RuleContext) -> EventTerms {
         var results: [UInt64?] = []
         results.reserveCapacity(terms.count)
-        for term in terms { results.append(term.result(context)) }
+        let terms = terms.span
+        for term in terms.indices { results.append(terms[term].result(context)) }
         return EventTerms(timeMicroseconds: context.event.occurredAtMicroseconds, results: results)
     }
 

@@ -41,7 +41,7 @@ public struct Counters: Sendable {
     private var plannedNumbers: [UInt32] = []
     private(set) var plan = CounterPlan([])
     /// The keys of the counters that read the decision. Nil if a key itself may depend on it.
-    private(set) var decisionKeys: [CounterPlan.Step]?
+    private(set) var decisionKeys: [CounterPlan.Step]? = []
 
     public init() {}
 
@@ -84,8 +84,10 @@ public struct Counters: Sendable {
     }
 
     mutating func run(_ definitions: [CounterDefinition], _ entries: [Entry]) {
-        self.definitions = definitions
         self.entries = entries
+        // Every change of the ledger comes here. With a new plan, the events that were planned ahead would be planned again.
+        guard !definitions.elementsEqual(self.definitions, by: ===) else { return }
+        self.definitions = definitions
         plan = CounterPlan(definitions)
         let deciding = definitions.filter { $0.reads.contains(.decision) }
         readDecisions = !deciding.isEmpty

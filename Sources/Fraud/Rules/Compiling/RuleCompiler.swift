@@ -6,6 +6,7 @@ struct RuleCompiler {
     private(set) var descriptions: [RuleDescription] = []
     private(set) var templates: [ReasonTemplate] = []
     private(set) var compiled: [RuleProgram.CompiledRule] = []
+    private(set) var conjuncts: [Conjunct] = []
 
     /// Each definition once.
     private(set) var counters: [CounterDefinition] = []
@@ -82,7 +83,11 @@ struct RuleCompiler {
         let end = code.end
         let template = try compileReason(rule, &readsModel)
         if rule.mode != .off {
-            compiled.append(RuleProgram.CompiledRule(start: start, end: end, position: descriptions.count))
+            let first = conjuncts.count
+            conjuncts += Conjunct.all(of: start..<end, in: code)
+            compiled.append(
+                RuleProgram.CompiledRule(
+                    start: start, end: end, conjuncts: first..<conjuncts.count, position: descriptions.count))
         }
         templates.append(template)
         descriptions.append(

@@ -30,8 +30,9 @@ public final class Judge {
     private var hitCounts = [UInt64](repeating: 0, count: RuleProgram.maximumRules)
     /// Hears what could not be used of the registry, in words.
     private let onFault: (String) -> Void
-    /// Most payments fire nothing: they share these bytes.
-    private var quiet: (reasons: [Reason], json: [UInt8]) = ([], [])
+    /// Most payments have the same reasons as one of the last few, and share their bytes. The newest come first.
+    private var recentReasons: [(reasons: [Reason], json: [UInt8])] = []
+    private static let recentReasonsKept = 4
 
     /// - Parameters:
     ///   - cacheCapacity: users whose recent payments the transformer remembers; about 8 KB each and model.
@@ -128,10 +129,12 @@ public final class Judge {
     }
 
     private func json(of assessment: Assessment) -> [UInt8] {
-        // Comparing an array with itself looks no further than at its address.
-        if assessment.reasons == quiet.reasons { return quiet.json }
+        if let known = recentReasons.firstIndex(where: { $0.reasons == assessment.reasons }) {
+            return recentReasons[known].json
+        }
         let json = assessment.reasonsJSON
-        if assessment.reasons.allSatisfy({ $0.points == 0 }) { quiet = (assessment.reasons, json) }
+        if recentReasons.count == Self.recentReasonsKept { recentReasons.removeLast() }
+        recentReasons.insert((assessment.reasons, json), at: 0)
         return json
     }
 
