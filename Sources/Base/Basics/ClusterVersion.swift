@@ -40,7 +40,8 @@ public enum ClusterVersion: UInt8, ByteCodable, CaseIterable, Comparable, Sendab
         // The tables have amendments and imports.
         case .v0_4: [.log: 5, .state: 5, .snapshot: 6, .schema: 6, .backup: 2, .model: 3]
         // Entries of payments may have outcomes and labels. The state has the bookmarks of jobs.
-        case .v0_5: [.log: 6, .state: 6]
+        // Only the state finds a payment by its reference.
+        case .v0_5: [.log: 6, .state: 6, .schema: 7]
         }
     }
 

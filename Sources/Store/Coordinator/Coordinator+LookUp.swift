@@ -24,19 +24,21 @@ extension Coordinator {
         sequencer.recentPayments.holder(ofReference: IdempotencyKey(reference: reference.inNormalForm, blindIndex))
     }
 
-    func knownKeys(
+    package func knownKeys(
         among keys: [IdempotencyKey], _ consistency: ReadConsistency
     ) async throws(BackendError) -> [IdempotencyKey: KnownKey] {
-        var found: [IdempotencyKey: KnownKey] = [:]
-        let rest = try await readIndex(keys, consistency, into: &found) { [sequencer] key, state in
+        var indexed: [IdempotencyKey: (known: KnownKey, isStored: Bool)] = [:]
+        _ = try await readIndex(keys, consistency, into: &indexed) { [sequencer] key, state in
             guard let known = state.knownKey(key) else { return .absent }
             // The index keeps a deleted payment's reference for a while.
-            let isStored = state.control.privacy.deletions == 0 || sequencer.recentPayments[known.first] != nil
-            return isStored ? .found(known) : .unknown
+            return .found((known, state.control.privacy.deletions == 0 || sequencer.recentPayments[known.first] != nil))
         }
-        guard !rest.isEmpty else { return found }
+        let found = indexed.filter(\.value.isStored).mapValues(\.known)
+        let doubtful = indexed.filter { !$0.value.isStored }.mapValues(\.known.first)
+        guard !doubtful.isEmpty else { return found }
         let stored = try await query(consistency) {
-            try await $0.lookUp(ids: [], keys: rest, atLeast: $1, deadline: $2)
+            try await $0.lookUp(
+                ids: [], keys: Array(doubtful.keys), holders: Array(doubtful.values), atLeast: $1, deadline: $2)
         }
         return found.merging(stored.keys) { $1 }
     }

@@ -28,6 +28,8 @@ package enum LedgerSchema {
     static let amendmentsVersion = 6
     /// The version that brought `imports` and the daily figures.
     static let figuresVersion = 6
+    /// The version from which `payment_references` has no index by their keys.
+    static let unindexedReferencesVersion = 7
 
     package static let migrations: [Migration] = [
         Migration(
@@ -409,6 +411,8 @@ package enum LedgerSchema {
                 CREATE INDEX stale_days_day ON stale_days (day);
                 END $$
                 """),
+        // It has only a `TableChange`.
+        Migration(version: 7, script: ""),
     ]
 
     /// It can't come `ahead`: version 0.3 counts alerts by all values of the type, and would fail at this one.
@@ -512,7 +516,7 @@ package enum LedgerSchema {
         _ migrations: ArraySlice<Migration>, _ connection: PostgresConnection
     ) throws(PostgresError) {
         for migration in migrations {
-            try connection.execute(migration.script)
+            if !migration.script.isEmpty { try connection.execute(migration.script) }
             try connection.query(
                 "INSERT INTO schema_migrations (version) VALUES ($1)", [.int4(Int32(migration.version))])
         }

@@ -18,6 +18,7 @@ struct TableChange {
         if try verdict.bool(0, 0) {
             changes.append(TableChange(table: .labels, statement: "ALTER TABLE labels ALTER verdict DROP NOT NULL"))
         }
+        if let change = try ofReferences(connection) { changes.append(change) }
         guard try connection.hasPieces() else { return changes }
         let rows = try connection.query(
             "SELECT tgrelid::regclass::text FROM pg_trigger WHERE tgname = 'pieces_updated'")
@@ -27,6 +28,17 @@ struct TableChange {
             if !triggers.isEmpty { changes.append(TableChange(table: table, statement: triggers)) }
         }
         return changes
+    }
+
+    /// Drops the index by the references' keys. It comes back if a restore has taken the schema back.
+    private static func ofReferences(_ connection: PostgresConnection) throws(PostgresError) -> TableChange? {
+        let needsIndex = try LedgerSchema.foundVersion(connection) < LedgerSchema.unindexedReferencesVersion
+        let hasIndex = try connection.query("SELECT to_regclass('payment_references_pkey') IS NOT NULL").bool(0, 0)
+        guard needsIndex != hasIndex else { return nil }
+        // Without an identity, PostgreSQL refuses to delete from a table that a publication has.
+        let action =
+            needsIndex ? "ADD PRIMARY KEY (key)" : "DROP CONSTRAINT payment_references_pkey, REPLICA IDENTITY FULL"
+        return TableChange(table: .references, statement: "ALTER TABLE payment_references \(action)")
     }
 
     /// Makes the changes whose tables are free. To be called between transactions. Returns what the first of the others

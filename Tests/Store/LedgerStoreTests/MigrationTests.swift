@@ -53,7 +53,7 @@ import struct Security.SHA256Digest
         let entry = log.finishUpgrade()
         log.append(payments.command(10))
         try await store.applyAll(log)
-        #expect(try schemaVersion(database) == 6)
+        #expect(try schemaVersion(database) == 7)
         let through = try connect(database).query("SELECT through FROM background_steps").int8(0, 0)
         #expect(LogIndex(UInt64(through)) == entry)
         try await awaitMigration(database)
@@ -233,7 +233,7 @@ import struct Security.SHA256Digest
         log.finishUpgrade()
         log.append(payments.command(300))
         try await store.applyAll(log)
-        #expect(try schemaVersion(database) == 6)
+        #expect(try schemaVersion(database) == 7)
         server.kill()
         store.close()
         try server.start()
@@ -260,7 +260,7 @@ import struct Security.SHA256Digest
         try await giver.applyAll(log)
         let receipt = try await giver.exportSnapshot(
             to: directory.file(), checkpoint: TestSnapshots.checkpoint(at: LogIndex(1)), id: 1)
-        #expect(receipt.header.schemaVersion == (isGiverUpgraded ? 6 : 3))
+        #expect(receipt.header.schemaVersion == (isGiverUpgraded ? 7 : 3))
 
         // The other one has what the giver lacks.
         let database = try SharedPostgres.get().makeDatabase()
@@ -271,7 +271,7 @@ import struct Security.SHA256Digest
         let before = try openStore(database, other)
         try await before.applyAll(other)
         before.close()
-        #expect(try schemaVersion(database) == (isGiverUpgraded ? 3 : 6))
+        #expect(try schemaVersion(database) == (isGiverUpgraded ? 3 : 7))
 
         let taker = try openStore(database, log)
         defer { taker.close() }

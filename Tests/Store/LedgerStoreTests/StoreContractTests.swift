@@ -81,7 +81,8 @@ import class Security.Sealer
             }
             try #require(real.ids == own.ids && live(real) == live(own) && real.through == own.through)
             try #require(try await store.payments(ids, atLeast: entry.index, deadline: soon) == standIn.payments(ids))
-            try #require(try await store.lookUp(ids: [], keys: references) == standIn.lookUp(ids: [], keys: references))
+            let held = try await store.lookUp(ids: [], keys: references, holders: ids)
+            try #require(held == standIn.lookUp(ids: [], keys: references))
             try #require(try admin.query("TABLE dead_letters").rowCount == standIn.deadLetterCount)
         }
         #expect(!entries.isEmpty)

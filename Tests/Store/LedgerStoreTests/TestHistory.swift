@@ -16,11 +16,15 @@ final class TestHistory {
     let configuration = LedgerConfiguration(
         transactionIDs: 4_000, idempotencyKeys: 20, users: 12, merchants: 10, labels: 20)
     private(set) var state: LedgerState
+    private(set) var lastCommand: Command?
     private let judge = Judge()
+    /// Payment 1 has the reference `order-1`.
+    private let hasReferences: Bool
     /// What the leader said, by id, in the order of the log.
     private(set) var judged: [(id: TransactionID, decision: Decision, score: Float)] = []
 
-    init(version: ClusterVersion = .latest, timeline: UInt64 = 1) {
+    init(version: ClusterVersion = .latest, timeline: UInt64 = 1, hasReferences: Bool = false) {
+        self.hasReferences = hasReferences
         sealer = Sealer(key: testKey)
         blindIndex = BlindIndex(key: testKey)
         state = LedgerState(configuration: configuration, version: .initial)
@@ -31,6 +35,7 @@ final class TestHistory {
 
     private func append(_ command: Command?) {
         guard let command else { return }
+        lastCommand = command
         let index = log.append(command)
         state.confirm(at: index)
     }
@@ -66,6 +71,21 @@ final class TestHistory {
         }
         let time = TestCommands.start + 10_000_000_000
         append(try state.propose([group], nowMicroseconds: time, sealer: sealer, judge: judge).command)
+    }
+
+    /// Takes these records as dead letters, as a stream's first stretch.
+    func stream(_ records: [DeadLetterContent]) throws {
+        let partition = StreamPartition(topic: "payments", number: 0)
+        let range = StreamRange(
+            partition: partition, clusterID: "kafka", expectedOffset: 0, firstOffset: 0,
+            lastOffset: Int64(records.count - 1))
+        let letters = zip(Int64(0)..., records).map { offset, record in
+            DeadLetter(
+                offset: offset, reason: "invalid", detail: "", content: record.seal(at: offset, of: partition, sealer))
+        }
+        let origin = StreamOrigin(range: range, offsets: [], deadLetters: letters)
+        let group = ProposedGroup(stream: origin, records: [], mayBeKnown: false)
+        append(try state.propose([group], nowMicroseconds: 0, sealer: sealer, judge: judge).command)
     }
 
     func label(_ numbers: [Int], _ verdict: Verdict?, source: String = "test", known: KnownPayments) throws
@@ -105,20 +125,23 @@ final class TestHistory {
     }
 
     private func record(_ number: Int) -> ProposedRecord {
-        let transaction = Transaction(
+        var transaction = Transaction(
             userID: "u\(number % 17)",
             amount: Amount(minorUnits: Int64(100 + number * 7_919 % 90_000), currency: Currency("EUR")!)!,
             merchant: "m\(number % 13)", location: number % 5 == 0 ? "Paris, FR" : "Berlin, DE",
             occurredAtMicroseconds: TestCommands.start + Int64(number) * 45_000_000)
+        if hasReferences { transaction.reference = "order-\(number)" }
         let id = TestCommands.id(number)
         let body = TransactionBody.encode(transaction, blindIndex)
         let sealed = body.withUnsafeBytes { plain in
             id.withBigEndianBytes { sealer.seal(plain, associatedData: $0) }
         }
-        return ProposedRecord(
+        var record = ProposedRecord(
             id: id, fingerprint: blindIndex.fingerprint(of: body),
             userKey: blindIndex.index(transaction.userID, in: .user),
             occurredAtMicroseconds: transaction.occurredAtMicroseconds, body: sealed)
+        record.references = ReferenceKeys(of: transaction, blindIndex)
+        return record
     }
 
     func user(_ number: Int) -> ListedValue {

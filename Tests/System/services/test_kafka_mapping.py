@@ -154,5 +154,13 @@ class MappingTest(ClusterTest):
         self.send(event("placed", order="o-2", buyer="bob", cents=100, status="paid"))
         self.send(*(event("settled", order=order, status="failed", clerk="ada") for order in ("o-1", "o-2")))
         eventually("the letters of both outcomes", lambda: sorted(self.letters()) == [3, 5, 6])
+        exported = nodes.ask("GET", "/users/ada/export")["dead_letters"]
+        self.assertEqual(sorted(letter["offset"] for letter in exported), [3, 5])
         nodes.ask("POST", "/users/ada/erasure")
         eventually("only the other customer's letter", lambda: self.letters() == [6])
+
+        def found(query):
+            return [payment["reference"] for payment in nodes.ask("GET", f"/transactions?{query}")["transactions"]]
+
+        self.assertEqual(found("reference=o-2"), ["o-2"])
+        self.assertEqual(found("reference=o-1") + found("reference=o-3") + found("reference=o-2&user_id=eve"), [])

@@ -177,9 +177,13 @@ extension Responder {
         filter.merchant = try query.text(.merchant)
         filter.deviceID = try query.text(.deviceID)
         filter.ip = try query.address()
-        filter.reference = try query.text(.reference)
-        let wanted: TransactionQuery = try query.page(filter) { try TransactionCursor($0) }
+        let reference = try query.text(.reference)
+        var wanted: TransactionQuery = try query.page(filter) { try TransactionCursor($0) }
         try await checkSearchByMerchant(request)
+        if let reference {
+            let ids = try await services.payments.ids(ofReferences: [reference], consistency: wanted.consistency)
+            wanted.filter.ids = ids.compactMap(\.self)
+        }
         guard let sieve = try request.sieve() else {
             return paymentPage(try await services.payments.transactions(wanted), scanned: nil, request)
         }

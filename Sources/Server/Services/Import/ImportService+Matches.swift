@@ -34,26 +34,26 @@ public struct ImportCandidate: Sendable, Equatable {
 }
 
 extension ImportService {
-    /// Takes one query, and a second one if some rows are found only by their references, or bring a new one.
+    /// Takes one query, and another one if some rows are found only by their references, or bring a new one.
     public func matches(of rows: [ImportCandidate]) async throws(BackendError) -> ImportMatches {
         let references: [IdempotencyKey?] = rows.map { row in
             row.reference.map { IdempotencyKey(reference: $0, blindIndex) }
         }
         let ids: [TransactionID] = rows.flatMap(\.ids)
-        let keys: [IdempotencyKey] = references.compactMap { $0 }
+        let holders = try await coordinator.knownKeys(among: references.compactMap { $0 }, .linearizable)
         let stored = try await coordinator.query(.linearizable) {
-            try await $0.lookUp(ids: ids, keys: keys, atLeast: $1, deadline: $2)
+            try await $0.lookUp(ids: ids, keys: [], atLeast: $1, deadline: $2)
         }
         var matches = ImportMatches()
         var named: [(row: ImportCandidate, id: TransactionID, isFree: Bool)] = []
         for (row, reference) in zip(rows, references) {
             if let id = row.ids.first(where: { stored.ids[$0] != nil }) {
-                if let reference, stored.keys[reference] == nil {
+                if let reference, holders[reference] == nil {
                     named.append((row, id, true))
                 } else {
                     matches.known.append(ImportMatches.Known(line: row.line, transactionID: id.description))
                 }
-            } else if let reference, let key = stored.keys[reference] {
+            } else if let reference, let key = holders[reference] {
                 named.append((row, key.first, false))
             }
         }

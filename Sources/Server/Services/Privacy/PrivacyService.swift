@@ -239,7 +239,11 @@ public struct PrivacyService: LedgerService {
             let page = try await coordinator.query(.linearizable) {
                 try await $0.deadLetters(of: keys, after: position, atLeast: $1, deadline: $2)
             }
-            for letter in page.letters { export.deadLetters.append(try coordinator.kafka.view(letter)) }
+            for letter in page.letters {
+                let holders = try await coordinator.ids(ofReferences: letter.foreignReferences)
+                guard holders.allSatisfy({ $0 == nil }) else { continue }
+                export.deadLetters.append(try coordinator.kafka.view(letter.stored))
+            }
             guard let next = page.next else { return export }
             position = next
         } while export.deadLetters.isEmpty && .now < end

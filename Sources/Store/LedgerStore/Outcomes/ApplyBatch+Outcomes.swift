@@ -35,7 +35,7 @@ extension ApplyBatch {
     }
 
     /// The references that outcomes bring.
-    var lateReferences: [(key: IdempotencyKey, id: TransactionID, fingerprint: UInt64)] {
+    var lateReferences: [ReferenceRow] {
         entries.flatMap(\.outcomes).compactMap { _, outcome in
             guard let amendment = outcome.amendment, let key = amendment.reference else { return nil }
             return (key, outcome.report.id, amendment.fingerprint)

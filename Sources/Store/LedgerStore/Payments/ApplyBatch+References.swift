@@ -1,40 +1,48 @@
 import Ledger
 import Postgres
 
+/// The table `payment_references` has the references of each payment. Only the state finds a payment by its reference, and
+/// keeps references unique: in an index by their keyed hashes, each payment would change another page.
 extension ApplyBatch {
-    /// A reference that is there already stays with its payment, on every node alike: the copy fails, and staging follows.
+    typealias ReferenceRow = (key: IdempotencyKey, id: TransactionID, fingerprint: UInt64)
+
     func insertReferences(_ way: Way, _ connection: PostgresConnection) throws(PostgresError) {
-        var (keys, ids, fingerprints) = ([UInt128](), [UInt128](), [Int64]())
+        var rows: [ReferenceRow] = []
         for group in entries.lazy.flatMap(\.groups) {
-            for place in group.records.indices {
-                for reference in group.records[place].references {
-                    keys.append(reference.digest)
-                    ids.append(group.records[place].id.rawValue)
-                    fingerprints.append(Int64(bitPattern: group.records[place].fingerprint))
+            let records = group.records
+            for place in records.indices {
+                for key in records[place].references {
+                    rows.append((key, records[place].id, records[place].fingerprint))
                 }
             }
         }
-        guard !keys.isEmpty else { return }
-        guard way == .staging else {
-            // The index takes keys faster in their order.
-            var rest = ArraySlice(keys.indices.sorted { keys[$0] < keys[$1] })
-            try connection.copyIn("COPY payment_references FROM STDIN (FORMAT binary)") { encoder in
-                guard let row = rest.popFirst() else { return false }
-                encoder.beginRow(fields: 3)
-                encoder.appendUUID(keys[row])
-                encoder.appendUUID(ids[row])
-                encoder.append(fingerprints[row])
-                return true
-            }
-            return
+        guard !rows.isEmpty else { return }
+        guard way == .copy else { return try insert(missing: rows, connection) }
+        var rest = rows.makeIterator()
+        try connection.copyIn("COPY payment_references FROM STDIN (FORMAT binary)") { encoder in
+            guard let row = rest.next() else { return false }
+            encoder.beginRow(fields: 3)
+            encoder.appendUUID(row.key.digest)
+            encoder.appendUUID(row.id.rawValue)
+            encoder.append(bits: row.fingerprint)
+            return true
         }
-        // Staging may have left a payment out.
+    }
+
+    /// Leaves out the rows that are there already, and those of payments that staging has left out. Before schema 7 a
+    /// reference that another payment has also stays with that.
+    private func insert(missing rows: [ReferenceRow], _ connection: PostgresConnection) throws(PostgresError) {
         try connection.query(
             """
-            INSERT INTO payment_references SELECT r.key, r.id, r.fingerprint
+            INSERT INTO payment_references SELECT DISTINCT ON (r.key) r.key, r.id, r.fingerprint
             FROM unnest($1::uuid[], $2::uuid[], $3::int8[]) WITH ORDINALITY AS r (key, id, fingerprint, place)
             WHERE EXISTS (SELECT FROM transactions t WHERE (t.id, t.fingerprint) = (r.id, r.fingerprint))
+                AND NOT EXISTS (SELECT FROM payment_references p WHERE (p.transaction_id, p.key) = (r.id, r.key) OFFSET 0)
             ORDER BY r.key, r.place ON CONFLICT DO NOTHING
-            """, [.uuidArray(keys), .uuidArray(ids), .int8Array(fingerprints)])
+            """,
+            [
+                .uuidArray(rows.map(\.key.digest)), .uuidArray(rows.map(\.id.rawValue)),
+                .int8Array(rows.map { Int64(bitPattern: $0.fingerprint) }),
+            ])
     }
 }

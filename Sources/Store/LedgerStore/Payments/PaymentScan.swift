@@ -29,7 +29,7 @@ extension LedgerStore {
     ) async throws -> (found: [StoredTransaction], next: TransactionCursor?, scanned: ScanProgress) {
         try check(limit, Self.pageLimits)
         let end = ContinuousClock.now + time
-        let isIndexed = !filter.userKeys.isEmpty || filter.reference != nil || filter.search(links.blindIndex) != nil
+        let isIndexed = !filter.userKeys.isEmpty || filter.ids != nil || filter.search(links.blindIndex) != nil
         var (found, next, count) = ([StoredTransaction](), cursor, 0)
         repeat {
             let began = ContinuousClock.now

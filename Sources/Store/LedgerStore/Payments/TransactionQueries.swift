@@ -64,12 +64,13 @@ public struct StoredLabel: Equatable, Sendable {
 public struct TransactionFilter: Equatable, Sendable {
     /// Those of one user, spelled in several ways; empty: any user.
     public var userKeys: [UInt64]
-    /// In plain text, like the four that follow.
+    /// In plain text, like the three that follow.
     public var merchantID: String?
     public var merchant: String?
     public var deviceID: String?
     public var ip: String?
-    public var reference: String?
+    /// One of these few; nil: any payment.
+    public var ids: [TransactionID]?
     public var decision: Decision?
     /// Not before; microseconds since 1970 UTC.
     public var fromMicroseconds: Int64?
@@ -201,8 +202,8 @@ extension LedgerStore {
         return try await read(atLeast: atLeast, deadline: deadline) { [links] connection in
             let found =
                 // One more than wanted: it shows whether there is a next page.
-                if let reference = filter.reference {
-                    try connection.transactions(withReference: reference, search, links, filter, after: cursor)
+                if let ids = filter.ids {
+                    try connection.transactions(withIDs: ids, search, links, filter, after: cursor)
                 } else if let search {
                     try connection.linkedTransactions(search, links, filter, limit: limit + 1, after: cursor)
                 } else {
@@ -218,8 +219,10 @@ extension LedgerStore {
     }
 
     /// What the database knows of these ids and keys, and the index at which it knew it (`through`).
+    ///
+    /// - Parameter holders: a reference is found only if one of these payments has it. The state knows which that is.
     public func lookUp(
-        ids: [TransactionID], keys: [IdempotencyKey], atLeast: LogIndex = .zero,
+        ids: [TransactionID], keys: [IdempotencyKey], holders: [TransactionID] = [], atLeast: LogIndex = .zero,
         deadline: ContinuousClock.Instant = .now + .seconds(1)
     ) async throws -> KnownDuplicates {
         try await read(atLeast: atLeast, deadline: deadline) { connection in
@@ -230,8 +233,9 @@ extension LedgerStore {
                 UNION ALL SELECT 2, key, first_id, fingerprint, count, accepted_at FROM idempotency_keys
                     WHERE key = ANY($2)
                 UNION ALL SELECT 2, key, transaction_id, fingerprint, 1, 'epoch' FROM payment_references
-                    WHERE key = ANY($2)
-                """, [.uuidArray(ids.map(\.rawValue)), .uuidArray(keys.map(\.digest))])
+                    WHERE transaction_id = ANY($3) AND key = ANY($2)
+                """,
+                [.uuidArray(ids.map(\.rawValue)), .uuidArray(keys.map(\.digest)), .uuidArray(holders.map(\.rawValue))])
             var known = KnownDuplicates()
             for row in 0..<result.rowCount {
                 let number = try result.bits(row, 3)
@@ -305,17 +309,12 @@ extension LedgerStore {
 }
 
 extension PostgresConnection {
-    /// One at most.
     fileprivate func transactions(
-        withReference reference: String, _ search: LinkSearch?, _ reader: LinkReader, _ filter: TransactionFilter,
+        withIDs ids: [TransactionID], _ search: LinkSearch?, _ reader: LinkReader, _ filter: TransactionFilter,
         after cursor: TransactionCursor?
     ) throws -> (transactions: [StoredTransaction], applied: LogIndex) {
-        let named = try query(
-            "SELECT applied_index, (SELECT transaction_id FROM payment_references WHERE key = $1) FROM ledger",
-            [.uuid(IdempotencyKey(reference: reference.inNormalForm, reader.blindIndex).digest)])
-        guard !named.isNull(0, 1) else { return ([], try named.index(0, 0)) }
         var reader = reader
-        let found = try transactions(filter, among: [named.uuid(0, 1)], limit: 1, after: cursor)
+        let found = try transactions(filter, among: ids.map(\.rawValue), limit: ids.count, after: cursor)
         return (
             try found.transactions.filter { try search?.matches(reader.keys($0.id, $0.body)) ?? true }, found.applied
         )

@@ -35,17 +35,6 @@ extension LedgerStore {
             return (labels, applied)
         }
     }
-
-    /// The user's dead letters among the next 100 after a position, and where to go on.
-    public func deadLetters(
-        of userKeys: [UInt64], after position: EntryPosition, atLeast: LogIndex = .zero,
-        deadline: ContinuousClock.Instant = .now
-    ) async throws -> (letters: [StoredDeadLetter], next: EntryPosition?) {
-        try await read(atLeast: atLeast, deadline: deadline) { [links] connection in
-            let applied = try connection.query("SELECT applied_index FROM ledger").index(0, 0)
-            return (try connection.deadLetters(of: userKeys, after: position, links), applied)
-        }
-    }
 }
 
 extension PostgresConnection {
@@ -61,39 +50,6 @@ extension PostgresConnection {
             : "SELECT * FROM transactions \(query.condition) \(end)"
     }
 
-    fileprivate func deadLetters(
-        of userKeys: [UInt64], after position: EntryPosition, _ links: LinkReader, readsUTF16: Bool = true
-    ) throws(PostgresError) -> (letters: [StoredDeadLetter], next: EntryPosition?) {
-        let page = try deadLetters(after: position, limit: LedgerStore.deadLetterPageLimits.upperBound)
-        let names = page.letters.map { $0.letter.paymentNames(in: $0.partition, links.sealer) }
-        let owners = try users(ofPaymentsNamed: Array(names.joined()), links.blindIndex)
-        let letters = zip(page.letters, names).filter { stored, names in
-            // A stored payment is better evidence than a word that may be an id.
-            if let owner = names.compactMap({ owners[$0] }).first { return userKeys.contains(owner) }
-            return stored.letter.concerns(
-                userKeys, in: stored.partition, links.sealer, links.blindIndex, readsUTF16: readsUTF16)
-        }
-        return (letters.map { stored, _ in stored }, page.hasMore ? page.letters.last?.position : nil)
-    }
-
-    /// The user's key for each of these ids and references that a stored payment has.
-    private func users(ofPaymentsNamed names: [String], _ blindIndex: BlindIndex) throws(PostgresError) -> [String:
-        UInt64]
-    {
-        guard !names.isEmpty else { return [:] }
-        let keys = names.map { TransactionID($0)?.rawValue ?? IdempotencyKey(reference: $0, blindIndex).digest }
-        let rows = try query(
-            """
-            SELECT n.number, t.user_key FROM unnest($1::uuid[]) WITH ORDINALITY AS n (key, number),
-                LATERAL (SELECT coalesce((SELECT transaction_id FROM payment_references r WHERE r.key = n.key), n.key))
-                    AS w (wanted),
-                \(LedgerStore.transaction(withID: "wanted"))
-            """, [.uuidArray(keys)])
-        var users: [String: UInt64] = [:]
-        for row in 0..<rows.rowCount { users[names[Int(try rows.int8(row, 0)) - 1]] = try rows.bits(row, 1) }
-        return users
-    }
-
     /// In the applier's transaction. Returns the number of deleted payments.
     ///
     /// - Parameter isFirstForm: see `PrivacyChange.erase`.
@@ -101,12 +57,8 @@ extension PostgresConnection {
         _ userKeys: [UInt64], inFirstForm isFirstForm: Bool, _ links: inout LinkReader
     ) throws(PostgresError) -> Int {
         // Dead letters come first, because some name only a payment.
-        var position: EntryPosition? = .start
-        while let after = position {
-            let page = try deadLetters(of: userKeys, after: after, links, readsUTF16: !isFirstForm)
-            try deleteDeadLetters(at: page.letters.map(\.position))
-            position = page.next
-        }
+        var letters = UserLetters(of: userKeys, readsUTF16: !isFirstForm, links, self)
+        try letters.deleteAll()
         var deleted = 0
         while true {
             var user = FilteredQuery()
