@@ -116,20 +116,33 @@ def database_away(
 
 
 def capacity(shop: ShopCluster, seconds: int) -> float:
-    """The most whole checkouts a second. The rate rises until the cluster completes less than 0.9 of it."""
-    best = 0.0
-    rate = 500
-    while True:
+    """The most whole checkouts a second.
+
+    The rate rises until the cluster completes less than 0.9 of it. Two more turns then halve the last step.
+    """
+    completed: list[float] = []
+
+    def keeps_up(rate: int) -> bool:
         _, phase = shop.checkouts(Phase(rate, WARM_UP_SECONDS), Phase(rate, seconds))
         shop.settle()
-        completed = phase["outcomes"]["taken"]["count"] / seconds
-        print(f"    {completed:.0f} of {rate} checkouts a second", flush=True)
-        best = max(best, completed)
-        if not best:
-            raise SystemExit(f"no checkout is completed at {rate} a second")
-        if completed < 0.9 * rate:
-            return best
-        rate = round(rate * 1.3)
+        completed.append(phase["outcomes"]["taken"]["count"] / seconds)
+        print(f"    {completed[-1]:.0f} of {rate} checkouts a second", flush=True)
+        return completed[-1] >= 0.9 * rate
+
+    low = 0
+    high = 500
+    while keeps_up(high):
+        low = high
+        high = round(high * 1.5)
+    for _ in range(2):
+        middle = (low + high) // 2
+        if keeps_up(middle):
+            low = middle
+        else:
+            high = middle
+    if not max(completed):
+        raise SystemExit("no checkout is completed")
+    return max(completed)
 
 
 def seconds_until_normal(before: Any, after: Any) -> float:
