@@ -227,7 +227,8 @@ import struct Security.SHA256Digest
         let writer = try connection.query("SELECT pid FROM pg_stat_activity WHERE backend_type = 'walwriter'")
         kill(try writer.int4(0, 0), SIGSTOP)
         // The steps in the background wait for this snapshot. A later one drops an index, which writes the log too.
-        try connection.execute("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1")
+        // So would the change of this table.
+        try connection.execute("BEGIN ISOLATION LEVEL REPEATABLE READ; TABLE payment_references")
         defer { withExtendedLifetime(connection) {} }
         let flushed = log.last
         log.finishUpgrade()
