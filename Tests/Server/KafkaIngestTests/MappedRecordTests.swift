@@ -161,8 +161,26 @@ import Testing
         }
         let text = #"{"user_id":"clerk","buyer":{"id":"ada"}}"#
         #expect(users(text, try source()) == ["ada"])
+        #expect(users(text, try source(.payments, nil)) == ["clerk"])
+        #expect(users(#"{"event":\#(text)}"#, try source(.payments, nil, root: "event")) == ["clerk"])
         #expect(users(text, try source(root: "wrong")) == ["ada", "clerk", "k-1"])
         #expect(users(#"{"payload":"{\"buyer\":\"ada\"}"}"#, try source()) == ["ada", "k-1"])
+    }
+
+    @Test(arguments: [String.Encoding.utf16, .utf16LittleEndian, .utf16BigEndian])
+    func `may be in UTF-16`(encoding: String.Encoding) throws {
+        let decoder = decoder(try source())
+        let wide = KafkaReceivedRecord(
+            offset: 3, timestampMilliseconds: 1_700_000_000_000, key: nil,
+            value: Array(try #require(Self.order.data(using: encoding))), headers: [])
+        guard case .payment(let submitted) = try read(wide, decoder).get() else {
+            throw RecordFault(.invalidFields, "no payment")
+        }
+        #expect(try submitted.transaction == payment(Self.order, decoder))
+        let letter = decoder.deadLetter(wide, of: Self.partition, RecordFault(.invalidFields, ""))
+        let content = try DeadLetterContent(
+            opening: letter.content, at: 3, of: StreamPartition(Self.partition), sealer)
+        #expect(content.notes?.customer == "ada" && content.notes?.paymentNames == ["7"])
     }
 
     @Test func `has notes in its dead letter , within the limit`() throws {

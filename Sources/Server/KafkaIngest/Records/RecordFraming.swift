@@ -1,8 +1,20 @@
+import Coordinator
 import Kafka
 
 /// What serializers put around a value. Those of a schema registry begin with a zero and the schema's id in four bytes.
 enum RecordFraming {
     private static let headerBytes = 5
+
+    /// Shows the value without a registry's header, in UTF-8.
+    static func withJSON<Result, Failure: Error>(
+        in value: [UInt8], _ body: (UnsafeBufferPointer<UInt8>) throws(Failure) -> Result
+    ) throws(Failure) -> Result {
+        try value.withUnsafeBufferPointer { value throws(Failure) in
+            try JSONEncoding.withUTF8(UnsafeRawBufferPointer(content(of: value))) { json throws(Failure) in
+                try body(json.assumingMemoryBound(to: UInt8.self))
+            }
+        }
+    }
 
     /// The value without a registry's header.
     static func content(of value: UnsafeBufferPointer<UInt8>) -> UnsafeBufferPointer<UInt8> {

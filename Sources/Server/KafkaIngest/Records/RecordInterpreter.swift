@@ -36,8 +36,7 @@ package final class RecordInterpreter: Sendable {
         }
         let time = RecordDecoder.time(of: record, readAt: now) ?? now
         do {
-            return try value.withUnsafeBufferPointer { value throws(RecordFault) in
-                let json = RecordFraming.content(of: value)
+            return try RecordFraming.withJSON(in: value) { json throws(RecordFault) in
                 guard isMapped else { return try payment(json, recordTime: time, now: now) }
                 return try readers.withLock { readers throws(RecordFault) in
                     try event(of: record, json, readers[topic] ?? [], recordTime: time, now: now)
@@ -50,16 +49,16 @@ package final class RecordInterpreter: Sendable {
 
     /// Nil if the record does not get as far as a source's root.
     package func match(_ record: KafkaReceivedRecord, in topic: String) -> Match? {
-        record.value?.withUnsafeBufferPointer { value in
-            let json = RecordFraming.content(of: value)
-            return readers.withLock { readers in
+        guard let value = record.value else { return nil }
+        return RecordFraming.withJSON(in: value) { json in
+            readers.withLock { readers in
                 guard let reader = try? readers[topic]?.first(where: { try $0.matches(record, json) }) else {
                     return nil
                 }
                 return try? reader.withRoot(record, json) { _ in
                     Match(
                         source: reader.source, keys: reader.presentKeys(of: record),
-                        customer: reader.ids(at: reader.source.mapping?.customerKeys ?? [], of: record).first,
+                        customer: reader.customer(of: record),
                         paymentNames: reader.ids(at: reader.source.mapping?.paymentKeys ?? [], of: record))
                 }
             }

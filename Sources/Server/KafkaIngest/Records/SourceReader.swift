@@ -49,6 +49,8 @@ final class SourceReader: @unchecked Sendable {
     private var schemaSlot = 0
     /// Debezium's flattened records mark a deleted row there.
     private var deleted = Place.key
+    /// Without a mapping a record has the form of the API, and its customer there.
+    private var userID: Place?
 
     init(_ source: TopicSource) {
         self.source = source
@@ -60,6 +62,7 @@ final class SourceReader: @unchecked Sendable {
         rootSlot = source.root.map { top.add($0) }
         schemaSlot = top.add("schema")
         deleted = place(of: "__deleted", inRoot: source.root != nil)
+        if table == nil { userID = place(of: "user_id", inRoot: source.root != nil) }
         columns = keys.map { place(of: $0, inRoot: source.root != nil) }
         conditions = source.filter.map { key, values in
             Condition(place: place(of: key, inRoot: false), values: values.map { Array($0.utf8) })
@@ -127,6 +130,13 @@ final class SourceReader: @unchecked Sendable {
             let hint = error.reason.contains("is no number") ? "; a decimal in base64 needs the setting decimals" : ""
             throw RecordFault(.invalidFields, error.reason + hint)
         }
+    }
+
+    /// Also in a record with faults.
+    func customer(of record: KafkaReceivedRecord) -> String? {
+        guard let userID else { return ids(at: source.mapping?.customerKeys ?? [], of: record).first }
+        let text = withValue(at: userID, record) { $0.isString || $0.kind == .number ? $0.text : "" }
+        return text.flatMap { $0.isEmpty ? nil : $0 }
     }
 
     /// The ids that these keys of the mapping have, also in a record with faults.

@@ -1,8 +1,8 @@
 import Basics
 
-enum JSONEncoding {
+package enum JSONEncoding {
     /// Gives the document in UTF-8: some senders write UTF-16.
-    static func withUTF8<Value, Failure: Error>(
+    package static func withUTF8<Value, Failure: Error>(
         _ document: UnsafeRawBufferPointer, _ body: (UnsafeRawBufferPointer) throws(Failure) -> Value
     ) throws(Failure) -> Value {
         guard document.count >= 2, isUTF16(document[0], document[1]),
