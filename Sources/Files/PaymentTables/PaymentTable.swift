@@ -154,7 +154,9 @@ public final class PaymentTable {
         payment.microseconds = attempt { () throws(TableError) in try time(row) } ?? 0
         (payment.id, payment.userID) = (text(.id, row), text(.userID, row))
         // At banks it is the text of a transfer.
-        payment.reference = value(.reference, row, "looks like words, not like an id") {
+        payment.reference = value(
+            .reference, row, "looks like words, not like an id (if it is one, name it with --column)"
+        ) {
             isGuessed(.reference) && !table.isExact && !reader.hasObjects && Self.looksLikeWords($0) ? nil : $0
         }
         (payment.merchantID, payment.merchant) = (text(.merchantID, row), text(.merchant, row))

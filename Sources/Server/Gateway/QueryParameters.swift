@@ -66,7 +66,7 @@ struct QueryParameters: Sendable {
 
     func text(_ name: String, atMost limit: Int) throws(Problem) -> String? {
         try value(name, "must have 1 to \(limit) characters") {
-            !$0.isEmpty && $0.hasAtMost(characters: limit) ? $0 : nil
+            !$0.isEmpty && ($0.hasAtMost(characters: limit) || $0.inNormalForm.hasAtMost(characters: limit)) ? $0 : nil
         }
     }
 

@@ -164,3 +164,4 @@ class MappingTest(ClusterTest):
 
         self.assertEqual(found("reference=o-2"), ["o-2"])
         self.assertEqual(found("reference=o-1") + found("reference=o-3") + found("reference=o-2&user_id=eve"), [])
+        self.assertEqual(found("reference=" + "e%CC%81" * 128), [], "the length counts in the normal form")
