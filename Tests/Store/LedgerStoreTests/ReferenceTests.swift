@@ -70,7 +70,8 @@ import Testing
     }
 
     @Test func `say whose dead letters an erasure deletes`() async throws {
-        let (own, other) = (TestCommands.id(1).description, TestCommands.id(2).description)
+        let own = TestCommands.id(1).description
+        let other = TestCommands.id(2).description
         // The payment with the reference `order-1` is u1's, and that with `order-2` is u2's.
         let letters: [(names: [String], text: String, isErased: Bool)] = [
             (["order-1"], "", true), (["order-2"], "", false), (["unknown"], "", false),
