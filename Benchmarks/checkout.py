@@ -2,7 +2,7 @@
 """A business's checkout beside bare payments: cost, Kafka, latency, a lost PostgreSQL, overload and background work.
 
 Makes and removes a cluster of three nodes for each kind of payment, and measures them in turns. Prints each round, then
-medians with the lowest and the highest value. Needs PyYAML, and confluent-kafka for the part kafka. Plan 20 GB of disk
+medians with the lowest and the highest value. Needs PyYAML, and confluent-kafka for the part kafka. Plan 45 GB of disk
 for a million customers, and twice that with --against.
 """
 

@@ -12,7 +12,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from load import wait_until_applied
+from load import NODES, wait_until_applied
 from shop import SETTINGS, Shop
 from turns import PROGRAM, REPOSITORY
 
@@ -77,15 +77,21 @@ class ShopCluster(Shop):
         wait_until_applied(lambda node: self.ask("GET", "/cluster", node=node))
 
     def settle(self) -> None:
-        """Waits for the work that a load leaves behind, such as merging the store's files."""
+        """Waits for the work that a load leaves behind, such as merging the store's files.
+
+        A node counts the daily figures 15 s after the payments, which would be in another cluster's turn. A report has it
+        count them now.
+        """
         self.wait_until_applied()
         self.shell("wait_ready 1 2 3")
+        for node in NODES:
+            self.ask("GET", "/report", node=node)
         for _ in range(30):
-            before = self.node_seconds()
+            before = self.node_seconds() + self.database_seconds()
             time.sleep(1)
-            if self.node_seconds() < before + 0.25:
+            if self.node_seconds() + self.database_seconds() < before + 0.3:
                 return
-        print(f"  {self.folder.name}: the nodes are still busy 30 s after the load", flush=True)
+        print(f"  {self.folder.name}: the cluster is still busy 30 s after the load", flush=True)
 
     def bench(self, *words: object) -> Any:
         """Failed requests are part of the result."""
