@@ -79,8 +79,8 @@ class ShopCluster(Shop):
     def settle(self) -> None:
         """Waits for the work that a load leaves behind, such as merging the store's files.
 
-        A node counts the daily figures 15 s after the payments, which would be in another cluster's turn. A report has it
-        count them now.
+        A node counts the daily figures 15 s after the payments, which would be in another cluster's turn. A report
+        has it count them now.
         """
         self.wait_until_applied()
         self.shell("wait_ready 1 2 3")
