@@ -55,6 +55,21 @@ struct StoreFaultTests {
         #expect(try names(in: directory.working).isEmpty)
     }
 
+    @Test func `a table of another store is damage`() throws {
+        var random = SeededRandom(seed: 1)
+        let content = random.records(200)
+        let other = directory.saved + "-other"
+        for folder in [directory.saved, other] {
+            let store = try directory.store()
+            try store.set(content)
+            try store.save(to: folder)
+        }
+        let table = try #require(try files(in: other).first { $0.key.hasSuffix(".sst") })
+        try table.value.write(to: URL(filePath: "\(directory.saved)/\(table.key)"))
+        let error = #expect(throws: FileError.self) { _ = try directory.store(copying: directory.saved) }
+        #expect("\(String(describing: error))".contains("another store's table"))
+    }
+
     @Test func noWrongByteOfATableGivesAWrongAnswer() throws {
         var random = SeededRandom(seed: 1)
         let content = random.records(2)

@@ -1,4 +1,5 @@
 import Detection
+import Ledger
 import Postgres
 import Raft
 
@@ -21,11 +22,13 @@ extension PostgresConnection {
         var count = 1
         while true {
             let blocks = try query("FETCH \(count) FROM blocks")
-            var ids: [UInt128] = []
-            for row in 0..<blocks.rowCount { ids += search.candidates(in: try blocks.bytea(row, 1)).map { $0.id } }
+            var ids: [TransactionID] = []
+            for row in 0..<blocks.rowCount {
+                ids += search.candidates(in: try blocks.bytea(row, 1)).map { TransactionID(rawValue: $0.id) }
+            }
             if !ids.isEmpty {
                 let earlier = Set(found.map(\.id))
-                for transaction in try transactions(filter, among: ids, limit: ids.count, after: cursor).transactions {
+                for transaction in try transactions(filter.only(ids), limit: ids.count, after: cursor).transactions {
                     // A payment that was deleted and stored again may be in two blocks.
                     guard !earlier.contains(transaction.id) else { continue }
                     if search.matches(try reader.keys(transaction.id, transaction.body)) { found.append(transaction) }

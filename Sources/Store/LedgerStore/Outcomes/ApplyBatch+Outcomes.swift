@@ -47,9 +47,6 @@ extension ApplyBatch {
         guard !rows.isEmpty else { return }
         try connection.query(
             "INSERT INTO payment_references SELECT * FROM unnest($1::uuid[], $2::uuid[], $3::int8[]) ON CONFLICT DO NOTHING",
-            [
-                .uuidArray(rows.map(\.key.digest)), .uuidArray(rows.map(\.id.rawValue)),
-                .int8Array(rows.map { Int64(bitPattern: $0.fingerprint) }),
-            ])
+            Self.columns(of: rows))
     }
 }

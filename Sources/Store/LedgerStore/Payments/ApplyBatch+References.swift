@@ -39,10 +39,14 @@ extension ApplyBatch {
             WHERE EXISTS (SELECT FROM transactions t WHERE (t.id, t.fingerprint) = (r.id, r.fingerprint))
                 AND NOT EXISTS (SELECT FROM payment_references p WHERE (p.transaction_id, p.key) = (r.id, r.key) OFFSET 0)
             ORDER BY r.key, r.place ON CONFLICT DO NOTHING
-            """,
-            [
-                .uuidArray(rows.map(\.key.digest)), .uuidArray(rows.map(\.id.rawValue)),
-                .int8Array(rows.map { Int64(bitPattern: $0.fingerprint) }),
-            ])
+            """, Self.columns(of: rows))
+    }
+
+    /// The parameters of `unnest($1::uuid[], $2::uuid[], $3::int8[])`.
+    static func columns(of rows: [ReferenceRow]) -> [PostgresParameter] {
+        [
+            .uuidArray(rows.map(\.key.digest)), .uuidArray(rows.map(\.id.rawValue)),
+            .int8Array(rows.map { Int64(bitPattern: $0.fingerprint) }),
+        ]
     }
 }

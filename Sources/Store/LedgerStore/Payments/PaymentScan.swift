@@ -38,21 +38,21 @@ extension LedgerStore {
                 page = try await transactions(
                     filter, limit: Glance.stretch, after: next, atLeast: atLeast, deadline: deadline)
             }
-            let (ids, start, room) = (page?.transactions.map(\.id.rawValue), next, limit - found.count)
+            let (ids, start, room) = (page?.transactions.map(\.id), next, limit - found.count)
             if ids?.isEmpty == true { return (found, nil, ScanProgress(count, next: nil)) }
             let sifted: Sifted = try await read(atLeast: atLeast, deadline: deadline) { [links] connection in
                 let (glances, applied) = try connection.glances(
-                    filter, among: ids, after: start, withLabels: sieve.label != nil, reason: sieve.rule, links)
-                var (result, passed) = (Sifted(), [UInt128]())
+                    filter.only(ids), after: start, withLabels: sieve.label != nil, reason: sieve.rule, links)
+                var (result, passed) = (Sifted(), [TransactionID]())
                 for glance in glances where passed.count < room {
-                    if sieve.passes(glance) { passed.append(glance.place.id.rawValue) }
+                    if sieve.passes(glance) { passed.append(glance.place.id) }
                     result.count += 1
                 }
                 if result.count < glances.count || glances.count == Glance.stretch {
                     result.next = glances[result.count - 1].place
                 }
                 if !passed.isEmpty {
-                    result.found = try connection.transactions(filter, among: passed, limit: room, after: nil)
+                    result.found = try connection.transactions(filter.only(passed), limit: room, after: nil)
                         .transactions
                 }
                 return (result, applied)
@@ -79,9 +79,9 @@ extension ScanProgress {
 }
 
 extension PostgresConnection {
-    /// The next stretch, newest first, and the last entry in the database. Only the filter's times and decision count.
+    /// The next stretch, newest first, and the last entry in the database. Only the filter's times, ids and decision count.
     func glances(
-        _ filter: TransactionFilter, among ids: [UInt128]? = nil, after cursor: TransactionCursor?, withLabels: Bool,
+        _ filter: TransactionFilter, after cursor: TransactionCursor?, withLabels: Bool,
         reason: String?, _ reader: LinkReader
     ) throws(PostgresError) -> (glances: [Glance], applied: LogIndex) {
         var query = FilteredQuery()
@@ -92,7 +92,7 @@ extension PostgresConnection {
         } else if let to = filter.toMicroseconds {
             query.add("occurred_at <", .timestamp(to))
         }
-        if let ids { query.conditions.append("id = ANY(\(query.place(.uuidArray(ids))))") }
+        if let ids = filter.ids { query.conditions.append("id = ANY(\(query.place(.uuidArray(ids.map(\.rawValue)))))") }
         if let decision = filter.decision { query.conditions.append("decision = '\(decision.name)'") }
         var hasReason = "false"
         if let reason {
@@ -102,7 +102,7 @@ extension PostgresConnection {
         let (verdict, label) = withLabels ? ("n.verdict", LedgerStore.newestLabel) : ("NULL::verdict", "")
         try beginReading("transactions")
         // Statistics lack the newest payments, so the planner would sort all of them for each stretch.
-        if ids == nil { try execute("SET LOCAL enable_sort = off") }
+        if filter.ids == nil { try execute("SET LOCAL enable_sort = off") }
         let result = try self.query(
             """
             SELECT l.applied_index, t.id, t.occurred_at, \(LaterFacts.body()), \(LedgerStore.ruling), \(verdict),

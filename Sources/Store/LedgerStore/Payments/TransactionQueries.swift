@@ -86,6 +86,13 @@ public struct TransactionFilter: Equatable, Sendable {
         self.toMicroseconds = toMicroseconds
     }
 
+    /// The same filter for these payments alone.
+    func only(_ ids: [TransactionID]?) -> TransactionFilter {
+        var narrowed = self
+        narrowed.ids = ids
+        return narrowed
+    }
+
     /// What payments must share; nil if that is the user at most.
     func search(_ blindIndex: BlindIndex) -> LinkSearch? {
         guard merchantID != nil || merchant != nil || deviceID != nil || ip != nil else { return nil }
@@ -314,22 +321,20 @@ extension PostgresConnection {
         after cursor: TransactionCursor?
     ) throws -> (transactions: [StoredTransaction], applied: LogIndex) {
         var reader = reader
-        let found = try transactions(filter, among: ids.map(\.rawValue), limit: ids.count, after: cursor)
+        let found = try transactions(filter, limit: ids.count, after: cursor)
         return (
             try found.transactions.filter { try search?.matches(reader.keys($0.id, $0.body)) ?? true }, found.applied
         )
     }
 
     /// The newest transactions that pass the filter, and the last entry in the database.
-    ///
-    /// - Parameter ids: if given, only these are looked at.
     func transactions(
-        _ filter: TransactionFilter, among ids: [UInt128]? = nil, limit: Int, after cursor: TransactionCursor?
+        _ filter: TransactionFilter, limit: Int, after cursor: TransactionCursor?
     ) throws(PostgresError) -> (transactions: [StoredTransaction], applied: LogIndex) {
         var query = FilteredQuery()
         if let from = filter.fromMicroseconds { query.add("occurred_at >=", .timestamp(from)) }
         if let to = filter.toMicroseconds { query.add("occurred_at <", .timestamp(to)) }
-        let isByDay = ids == nil && !filter.userKeys.isEmpty ? try UserIndex.isBuilt(self) : false
+        let isByDay = filter.ids == nil && !filter.userKeys.isEmpty ? try UserIndex.isBuilt(self) : false
         var days: [String] = []
         if isByDay {
             if let from = filter.fromMicroseconds {
@@ -340,7 +345,7 @@ extension PostgresConnection {
             }
             if let cursor { query.add("occurred_at <=", .timestamp(cursor.occurredAtMicroseconds)) }
         }
-        if let ids { query.conditions.append("id = ANY(\(query.place(.uuidArray(ids))))") }
+        if let ids = filter.ids { query.conditions.append("id = ANY(\(query.place(.uuidArray(ids.map(\.rawValue)))))") }
         query.add("user_key", among: filter.userKeys)
         if let decision = filter.decision { query.conditions.append("decision = '\(decision.name)'") }
         if let cursor {
