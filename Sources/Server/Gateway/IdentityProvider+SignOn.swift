@@ -95,13 +95,13 @@ extension IdentityProvider {
 
     /// Returns refusals too. Throws if a later attempt may succeed.
     private func ask(
-        _ purpose: String, _ fields: [String: String?], hiding token: String, within allowance: Allowance,
+        _ purpose: String, _ fields: [String: String?], hiding token: String, within quota: Quota,
         at endpoint: (Endpoints) -> String?
     ) async throws -> ProviderAnswer {
         guard let console = settings.console else {
             throw Problem.unauthorized("this node knows no provider for the console")
         }
-        guard allowance.take() else {
+        guard quota.take() else {
             throw Problem(.overloaded, "too many \(purpose)s at this node", retryAfterSeconds: 5)
         }
         let answer: ProviderAnswer

@@ -36,12 +36,12 @@ public final class IdentityProvider: Sendable {
     let logger: Logger
     private let state: Mutex<State>
     /// Anybody can send a code, and each one is a request to the provider.
-    let redemptions = Allowance(50, per: .seconds(5))
+    let redemptions = Quota(50, per: .seconds(5))
     let signOns = Atomic<Int>(0)
     /// For people who are logged in, so that strangers cannot use it up.
-    let renewals = Allowance(200, per: .seconds(5))
+    let renewals = Quota(200, per: .seconds(5))
     /// Apart from these, because a login that has ended or is revoked can still log out.
-    let logouts = Allowance(50, per: .seconds(5))
+    let logouts = Quota(50, per: .seconds(5))
     /// The provider has last accepted the client's secret by HTTP Basic.
     let prefersBasic = Atomic<Bool>(false)
 

@@ -21,7 +21,7 @@ final class Responder: Sendable {
     let connections: Connections
     let date = DateField()
     /// Audit records of forbidden requests and of the console's sessions. Further ones are only counted.
-    let recordsWithoutRole = Allowance(100, per: .seconds(60))
+    let recordsWithoutRole = Quota(100, per: .seconds(60))
     let exportsInFlight = Atomic<Int>(0)
     let isReadingFile = Atomic<Bool>(false)
     let verifier: TokenVerifier

@@ -1,7 +1,7 @@
 import Synchronization
 
 /// Bounds what clients without a role can make a node do: so many times in each period.
-final class Allowance: Sendable {
+final class Quota: Sendable {
     private let count: Int
     private let period: Duration
     private let state = Mutex((end: ContinuousClock.now, used: 0))
