@@ -187,29 +187,41 @@ rules:
     reason: "{merchant_frauds_28d|number} frauds known at the merchant, {merchant_fraud_share_7d|percent} of its payments of a week"
 
   - id: user_had_fraud
-    when: user_frauds_28d >= 1 and ratio_to_mean >= 3 and kind == payment
-    points: 0.4
-    reason: "{amount} is {ratio_to_mean|times} this customer's usual amount, and the customer had known fraud within 28 days"
+    description: The victim of a takeover is spared. A verdict of legitimate ends it.
+    when: user_own_frauds >= 1 and kind == payment
+    decision: review
+    reason: "known frauds of this customer: {user_own_frauds|number}"
 
-  - id: tiny_first_payments
+  - id: refund_beyond_paid
+    description: What a guest has paid may be unknown.
     when: >-
-      amount_rank >= 0.97 and amount <= 5 EUR and merchant_amount_z <= -2.5 and user_payments == 0
-      and (device_surge >= 12 or ip_surge >= 20 and ip_stranger_share >= 0.9) and kind == payment
-    decision: block
-    reason: "{amount}, one of many tiny first payments from the same device or IP address"
+      kind == refund
+      and (refund_excess > min(0.1 * feature.amount, 10) or not known(refund_excess) and amount > 10_000 EUR)
+    decision: review
+    reason: "a refund of {amount}, more than this customer is known to have paid and not got back"
 
   - id: card_test
     description: Strangers who pay tiny amounts, or are declined one after another. Blocked attempts lower the share of declines.
     when: >-
       user_payments == 0 and kind == payment
       and (amount_rank >= 0.9 and merchant_amount_z <= -2 and amount <= 10 EUR
-      and (device_surge >= 9 or network_surge >= 9 and network_stranger_share >= 0.9)
+      and (device_surge >= 9 or network_surge >= 9 and network_stranger_share >= 0.9
+      or ip_surge >= 20 and ip_stranger_share >= 0.9)
       or device_decline_share >= 0.7 and (device_users >= 6 or device_strangers_of_day >= 13)
       or fallback(device_payments, 0) == 0 and network_decline_share * network_payments >= 9
       and (network_decline_share >= 0.75 and network_strangers_of_day >= 13
-      or network_decline_share >= 0.3 and network_surge >= 12 and network_stranger_share >= 0.95))
+      or network_decline_share >= 0.3 and network_surge >= 12 and network_stranger_share >= 0.95
+      and merchant_newcomer_decline_share >= 0.6))
     decision: block
     reason: "{amount}, one of many tiny or declined first payments from the same device or network"
+
+  - id: card_test_on_merchant
+    description: The same through proxies. A sale has few declines, and those of an outage don't count.
+    when: >-
+      merchant_newcomer_decline_share >= 0.5 and merchant_newcomer_surge >= 5 and merchant_newcomers >= 8
+      and amount <= 10 EUR and user_payments == 0 and kind == payment
+    decision: block
+    reason: "{amount}, one of many small first payments at this merchant, most of them declined"
 
   - id: many_declines
     description: One account that tries out cards. Honest customers give up sooner.
@@ -224,17 +236,25 @@ rules:
     reason: "about {device_strangers - device_strangers % 1|number} new customers on this device within an hour"
 
   - id: crowd_on_network
-    description: The same from changing devices. A class on one Wi-Fi network pays ordinary amounts.
+    description: The same from changing devices. Students on one campus pay ordinary amounts, and most go through.
     when: >-
       ((ip_surge >= 8 or network_surge >= 8)
-      and (amount_rank >= 0.97 and amount <= 5 EUR and merchant_amount_z <= -2 or network_surge >= 40)
+      and amount_rank >= 0.97 and amount <= 5 EUR and merchant_amount_z <= -2
+      or network_surge >= 4 and device_is_new
       or network_surge >= 3 and user_payments == 0
-      and (network_users >= 4 and (amount_rank >= 0.95 and merchant_amount_z <= -1.5 or network_decline_share >= 0.7)
-      or network_strangers_of_day >= 35 and network_stranger_share >= 0.99 and network_known_hours < 48))
+      and network_users >= 4 and (amount_rank >= 0.95 and merchant_amount_z <= -1.5 or network_decline_share >= 0.7))
       and network_stranger_share >= 0.8
       and (device_is_new or not known(device_is_new)) and kind == payment
     points: 0.9
     reason: "about {network_strangers - network_strangers % 1|number} new customers or devices on this network within an hour"
+
+  - id: crowd_on_merchant
+    description: Card testing through proxies, with any amounts. An alert closes when its payment is declined.
+    when: >-
+      merchant_newcomer_decline_share >= 0.5 and merchant_newcomer_surge >= 4 and merchant_newcomers >= 8
+      and kind == payment
+    decision: review
+    reason: "about {merchant_newcomers - merchant_newcomers % 1|number} first-time customers within an hour, most of them declined"
 
   - id: ring_on_device
     when: >-
@@ -264,23 +284,34 @@ rules:
     points: 0.75
     reason: "{amount} from a device and a country that are both new to the customer"
 
+  - id: crowd_on_detail
+    description: A ring before its first label. A family has fewer accounts, and one verdict clears an office.
+    when: (card_surge >= 5.5 or email_surge >= 4.5 or address_surge >= 7.5) and kind == payment
+    decision: review
+    reason: many new customers with this card, e-mail address or delivery address within about a day
+
+  - id: many_cards
+    when: user_cards_7d >= 5 and (fallback(user_age_days, 0) < 30 or device_age_hours < 168) and kind == payment
+    decision: review
+    reason: "{user_cards_7d|number} different cards of this customer within 7 days"
+
   - id: fraud_on_card
-    when: card_frauds >= 1 and card_users <= 1 + 30 * card_frauds and kind in [payment, payout, incoming]
+    when: card_fraud_share >= 0.033 and kind in [payment, payout, incoming]
     decision: review
     reason: "known frauds of other customers with this card: {card_frauds|number}"
 
   - id: fraud_on_email
-    when: email_frauds >= 1 and email_users <= 1 + 30 * email_frauds and kind in [payment, payout]
+    when: email_fraud_share >= 0.033 and kind in [payment, payout]
     decision: review
     reason: "known frauds of other customers with this e-mail address: {email_frauds|number}"
 
   - id: fraud_on_address
-    when: address_frauds >= 1 and address_users <= 1 + 8 * address_frauds and kind == payment
+    when: address_fraud_share >= 0.125 and kind == payment
     decision: review
     reason: "known frauds of other customers with this delivery address: {address_frauds|number}"
 
   - id: fraud_on_payee
-    when: payee_frauds >= 1 and payee_users <= 1 + 8 * payee_frauds and kind == payout
+    when: payee_fraud_share >= 0.125 and kind == payout
     decision: review
     reason: "known frauds among the payouts to this payee: {payee_frauds|number}"
 

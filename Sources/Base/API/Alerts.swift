@@ -39,6 +39,8 @@ public struct ReviewAnswer: Codable, Equatable, Sendable {
     public var repeated: Bool
     /// The effect of the verdict as a label; nil without a verdict or for a repeated request.
     @Nullable public var label: LabelAnswer?
+    /// Only after the dismissal of a blocked payment.
+    public var allowance: AllowanceReceipt?
     public var logIndex: UInt64
 
     public init(
@@ -151,6 +153,8 @@ public struct ReviewResult: Codable, Equatable, Sendable {
     @Nullable public var revision: UInt32?
     /// The faults of an invalid review.
     public var errors: [InputFault]?
+    /// Only after the dismissal of a blocked payment. It covers all such payments of the request.
+    public var allowance: AllowanceReceipt?
 
     public init(
         transactionID: String?, status: ReviewStatus, state: String? = nil, assignee: String? = nil,

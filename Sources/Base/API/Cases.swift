@@ -110,6 +110,8 @@ public struct CaseReviewAnswer: Codable, Equatable, Sendable {
     public var payments = 0
     /// The ids of those that somebody else reviewed or deleted during the request.
     public var skipped: [String] = []
+    /// Only after the dismissal of blocked payments.
+    public var allowance: AllowanceReceipt?
 
     public init(id: String) { self.id = id }
 }

@@ -1486,6 +1486,75 @@ paths:
         "422": { $ref: "#/components/responses/Problem" }
         "429": { $ref: "#/components/responses/RetryLater" }
         "503": { $ref: "#/components/responses/RetryLater" }
+  /allowances:
+    get:
+      tags: [lists]
+      operationId: listAllowances
+      summary: Lists the allowances in force. Role analyst.
+      parameters:
+        - { name: user_id, in: query, description: Only this customer's., schema: { type: string, maxLength: 128 } }
+        - { name: offset, in: query, schema: { type: integer, minimum: 0, default: 0 } }
+        - $ref: "#/components/parameters/Limit"
+        - $ref: "#/components/parameters/Consistency"
+      responses:
+        "200":
+          description: The allowances.
+          content:
+            application/json:
+              schema: { $ref: "#/components/schemas/AllowancePage" }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
+  /transactions/{id}/allowance:
+    post:
+      tags: [lists]
+      operationId: allow
+      summary: Lets the payment's customer through for some days, in spite of its reasons. Role analyst.
+      description: >-
+        Other reasons still count, and so does the same reason with another card, device or address. A second allowance
+        adds its reasons to the first, and ends no earlier.
+      parameters:
+        - $ref: "#/components/parameters/TransactionID"
+        - $ref: "#/components/parameters/IdempotencyKey"
+      requestBody:
+        content:
+          application/json:
+            schema: { $ref: "#/components/schemas/NewAllowance" }
+      responses:
+        "200":
+          description: The customer is allowed.
+          content:
+            application/json:
+              schema: { $ref: "#/components/schemas/AllowanceReceipt" }
+        "202": { $ref: "#/components/responses/Pending" }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "404": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "413": { $ref: "#/components/responses/Problem" }
+        "415": { $ref: "#/components/responses/Problem" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
+    delete:
+      tags: [lists]
+      operationId: endAllowance
+      summary: Ends the allowance of the payment's customer. Role analyst.
+      parameters:
+        - $ref: "#/components/parameters/TransactionID"
+        - $ref: "#/components/parameters/IdempotencyKey"
+      responses:
+        "200": { $ref: "#/components/responses/Changed" }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "404": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
   /blocks:
     get:
       tags: [lists]
@@ -4647,7 +4716,7 @@ components:
         merchant_id: { type: [string, integer, "null"], minLength: 1, maxLength: 128 }
         device_id: { type: [string, integer, "null"], minLength: 1, maxLength: 128 }
         ip: { type: [string, "null"], description: An IPv4 or IPv6 address. A port and brackets are dropped. }
-        channel: { enum: [card_present, online, mobile, atm, transfer, other, null] }
+        channel: { enum: [card_present, online, mobile, atm, transfer, other, merchant_initiated, null] }
         transaction_id:
           description: A client's own id. Makes retries safe.
           oneOf:
@@ -5684,6 +5753,7 @@ components:
         alerts: { type: integer }
         payments: { type: integer }
         skipped: { type: array, items: { type: string }, description: "Reviewed by others or deleted meanwhile." }
+        allowance: { $ref: "#/components/schemas/AllowanceReceipt" }
     AlertState:
       enum: [open, assigned, confirmed, dismissed, declined]
     Alert:
@@ -5733,6 +5803,7 @@ components:
           oneOf:
             - { $ref: "#/components/schemas/LabelAnswer" }
             - { type: "null" }
+        allowance: { $ref: "#/components/schemas/AllowanceReceipt" }
         log_index: { type: integer }
     ReviewResult:
       type: object
@@ -5752,11 +5823,46 @@ components:
         assignee: { type: [string, "null"] }
         revision: { type: [integer, "null"] }
         errors: { type: array, items: { type: object, required: [detail], properties: { field: { type: string }, detail: { type: string } } } }
+        allowance: { $ref: "#/components/schemas/AllowanceReceipt" }
     BlockKind:
       description: >-
         user, device, ip, network for a /24 or /64, merchant for a payee's id or name, or fields.NAME for an own field.
         network and merchant need a finished upgrade to 0.4.
       type: string
+    NewAllowance:
+      type: object
+      additionalProperties: false
+      properties:
+        days: { type: integer, minimum: 1, maximum: 90, default: 7 }
+        reason: { type: string, minLength: 1, maxLength: 256 }
+    AllowanceReceipt:
+      type: object
+      description: After a review it is there only if a blocked payment was dismissed.
+      required: [customers, lifted, kept]
+      properties:
+        customers: { type: integer, description: How many are allowed. }
+        until: { type: string, format: date-time, description: Absent without customers. }
+        lifted: { type: array, items: { type: string }, description: The codes of the reasons that don't count any more. }
+        kept: { type: array, items: { type: string }, description: The codes of the reasons that no allowance lifts. }
+        approval: { type: integer, description: Nobody is allowed yet. This request waits for a second person. }
+        refusal: { type: string, description: Why a customer could not be allowed. }
+    AllowancePage:
+      type: object
+      required: [allowances, total]
+      properties:
+        allowances:
+          type: array
+          items:
+            type: object
+            required: [transaction_id, until, allowed_at, allowed_by]
+            properties:
+              transaction_id: { type: string, description: The latest payment that was looked at. }
+              reason: { type: string }
+              until: { type: string, format: date-time }
+              allowed_at: { type: string, format: date-time }
+              allowed_by: { type: string }
+        total: { type: integer }
+        next_offset: { type: integer, description: Absent on the last page. }
     NewBlock:
       type: object
       additionalProperties: false

@@ -2,7 +2,7 @@ package import ArgumentParser
 
 /// The commands that a team uses most.
 package let everydayCommands: [any ParsableCommand.Type] = [
-    ConsoleCommand.self, RulesCommand.self, ListsCommand.self, LabelCommand.self, ReportCommand.self,
+    ConsoleCommand.self, RulesCommand.self, ListsCommand.self, LabelCommand.self, AllowCommand.self, ReportCommand.self,
     ClusterCommand.self,
 ]
 

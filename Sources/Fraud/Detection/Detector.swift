@@ -173,11 +173,17 @@ public final class Detector {
             outcome = outcome.combined(with: rules.evaluate(context, phase: .afterModel))
         }
         let draw = Self.draw(event)
-        let opinion = opinion(outcome, probability: scores?.probability, draw: draw)
+        let opinion = opinion(outcome, probability: scores.map { limit($0.probability, of: payment) }, draw: draw)
         var (demands, hearsScores) = demands(of: outcome, opinion.decision)
+        // A reason that no analyst has looked at lets the model speak again.
+        let isModelLifted =
+            lists.allowances.liftsModel(for: event) && demands == Demands() && outcome.points < rules.reviewPoints
+            && !payment.pointee.observation.isInSpree
+        if isModelLifted { hearsScores = false }
         let knowsDeclines = event.kind == .payment
         var isAttack: Bool {
-            payment.pointee.observation.modelFeatures.showsAttack || rules.detectsAttack(among: outcome.fired)
+            payment.pointee.observation.modelFeatures.showsAttack && !payment.pointee.observation.isInOrdinaryCrowd
+                || rules.detectsAttack(among: outcome.fired)
         }
         let needsNoVerdict = knowsDeclines && event.outcome == .declined && !isAttack
         var (choice, isSample): (AlertChoice?, Bool) = (nil, false)
@@ -187,7 +193,8 @@ public final class Detector {
                 payment.pointee.observation.isDueForRecheck && scores != nil && event.outcome == nil && !isAttack
             // A payout can wait for a person, and the customer's savings may be older than the cluster.
             let isOwnPayout = event.kind == .payout && payment.pointee.observation.features[.accountDeviceIsNew] != 1
-            demands.add(isRecheck || isOwnPayout && scores != nil ? .review : .block)
+            let waits = isRecheck || scores != nil && (isOwnPayout || restsOnPace(payment, at: position))
+            demands.add(waits ? .review : .block)
         }
         if hearsScores, !demands.block, !demands.review, !needsNoVerdict {
             if let turn {
@@ -206,6 +213,10 @@ public final class Detector {
         let wouldWait = ruling.isAlert ? ruling.alertDecision == .review : hearsScores && opinion.decision == .review
         if needsNoVerdict, wouldWait { ruling = ruling.with(.noAlert) }
         if knowsDeclines, ruling.isAlert, ruling.alertDecision == .review, isAttack { ruling = ruling.with(.attack) }
+        if ruling.isAlert, event.kind != .refund, payment.pointee.observation.isClearable {
+            ruling = ruling.with(.clearable)
+        }
+        if outcome.hasLiftedRule || isModelLifted && opinion.decision != .approve { ruling = ruling.with(.allowed) }
         if choice == nil, let turn { budget.note(ruling.decisionForAlerts, turn) }
         var reasons = scores == nil ? reasonsWithoutModel(outcome, event) : outcome.reasons
         if isSample { reasons.append(Self.sample) }
@@ -230,6 +241,24 @@ public final class Detector {
             scores: scores,
             shadowHits: outcome.shadowHits, choice: choice, fired: outcome.fired,
             missingInputs: scores == nil ? MissingInputs() : missingInputs(at: position))
+    }
+
+    /// A crowd would flood the queue, so it competes for the budget, however sure the model is.
+    private func limit(_ probability: Float, of payment: UnsafePointer<Staged>) -> Float {
+        guard let clear = heldModel?.value.thresholds.clear, probability >= clear,
+            payment.pointee.observation.isInOrdinaryCrowd
+        else { return probability }
+        return clear.nextDown
+    }
+
+    /// Honest customers order twice, too. So pace alone gets a review, however sure the model is.
+    private func restsOnPace(_ payment: UnsafePointer<Staged>, at position: Int) -> Bool {
+        guard payment.pointee.observation.version >= .v0_5, let explainer else { return false }
+        return rows.withUnsafeBufferPointer { rows in
+            explainer.findsOnlyPace(
+                in: payment.pointee.event, payment.pointee.observation, history: payment.pointee.history,
+                row: UnsafeBufferPointer(rebasing: rows[position * width..<(position + 1) * width]))
+        }
     }
 
     private func missingInputs(at position: Int) -> MissingInputs {

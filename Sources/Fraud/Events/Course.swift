@@ -49,6 +49,8 @@ public struct PaymentFacts: Sendable, Equatable {
     }
 
     public var course: Course { Course(ruling, event.outcome) }
+    /// An analyst has seen what speaks against the customer, and has found the payment legitimate.
+    package var clearsCustomer: Bool { verdict == .legitimate && ruling.has(.clearable) }
 }
 
 /// An outcome that is reported after its payment, or a further report that adds fields to it.

@@ -19,6 +19,8 @@ public struct PaymentEvent: Sendable, Equatable {
     public var counterpartyKey: UInt64 = 0
     /// By `SharedDetail`. Zero: unknown.
     package var detailKeys = SIMD3<UInt64>.zero
+    /// That of the `Mailbox`, if the e-mail address is another spelling of it. Otherwise zero.
+    package var mailboxKey: UInt64 = 0
     /// 0...`maximumAmountMinor`, in the currency's minor unit.
     public private(set) var amountMinor: Int64
     public let currency: CurrencyTag
@@ -84,6 +86,15 @@ public struct PaymentEvent: Sendable, Equatable {
         if channel == PaymentChannel.transfer.rawValue, key != userKey { counterpartyKey = key }
     }
 
+    /// Its device and IP address are then those of the merchant's server, if it has any.
+    package var isMerchantInitiated: Bool { channel == PaymentChannel.merchantInitiated.rawValue }
+
+    /// Recognises a guest by the device, or without one by card and e-mail address. Zero: the event has none of these.
+    package var guestKey: UInt64 {
+        guard deviceKey == 0 || isMerchantInitiated else { return deviceKey }
+        return detailKeys[SharedDetail.card.rawValue] &+ 3 &* detailKeys[SharedDetail.email.rawValue]
+    }
+
     /// For what all customers share: a clock that is ahead must not make the payments of others look old.
     package var timeUpToArrival: Int64 { min(occurredAtMicroseconds, max(endOfTime - Self.maximumLeadMicroseconds, 0)) }
 
@@ -123,6 +134,8 @@ public enum PaymentChannel: UInt8, Sendable, CaseIterable {
     case atm = 4
     case transfer = 5
     case other = 6
+    /// The merchant has started it without the customer, as it does a renewal. From version 0.5 on.
+    case merchantInitiated = 7
 
     /// The name in the API.
     public var name: String {
@@ -133,6 +146,7 @@ public enum PaymentChannel: UInt8, Sendable, CaseIterable {
         case .atm: "atm"
         case .transfer: "transfer"
         case .other: "other"
+        case .merchantInitiated: "merchant_initiated"
         }
     }
 

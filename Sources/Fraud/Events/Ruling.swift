@@ -15,6 +15,10 @@ public struct Ruling: Sendable, Equatable {
         case noAlert = "alert.none"
         /// The alert needs a verdict even if the payment is declined.
         case attack = "alert.attack"
+        /// The analyst sees known frauds or a crowd, and a dismissal frees the customer of them. From version 0.5 on.
+        case clearable = "alert.clearable"
+        /// See `Allowances`. From version 0.5 on.
+        case allowed = "customer.allowed"
 
         public var reason: Reason { Reason(code: rawValue, text: text, points: 0) }
 
@@ -27,6 +31,8 @@ public struct Ruling: Sendable, Equatable {
             case .challengeWithAlert: "challenged, and suspicious enough for a review"
             case .noAlert: "declined and no part of an attack, so it needs no verdict"
             case .attack: "it may be part of an attack, so it needs a verdict even if it is declined"
+            case .clearable: "a verdict of legitimate clears this customer for later payments too"
+            case .allowed: "an analyst has allowed this customer, so the reasons that were looked at don't count"
             }
         }
 
@@ -40,6 +46,8 @@ public struct Ruling: Sendable, Equatable {
             case .attack: 64
             case .importedStopped: 128
             case .importedWaiting: 256
+            case .clearable: 512
+            case .allowed: 1_024
             }
         }
     }
@@ -105,7 +113,7 @@ extension Ruling: RawRepresentable {
     public var rawValue: UInt16 { UInt16(decision.rawValue) | bits }
 
     public init?(rawValue: UInt16) {
-        guard rawValue < 512, let decision = Decision(rawValue: UInt8(rawValue & 3)) else { return nil }
+        guard rawValue < 2_048, let decision = Decision(rawValue: UInt8(rawValue & 3)) else { return nil }
         self.decision = decision
         bits = rawValue & ~3
     }

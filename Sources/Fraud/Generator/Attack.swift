@@ -11,6 +11,7 @@ public enum Attack: String, CaseIterable, Sendable {
     case quietTakeover = "quiet_takeover"
     case quickRepeats = "quick_repeats"
     case newPayee = "new_payee"
+    case cardTestingThroughProxies = "card_testing_through_proxies"
 
     /// Counted from 0. Customers have a history by then.
     public static let firstDay = 7
@@ -26,6 +27,8 @@ public enum Attack: String, CaseIterable, Sendable {
         case .quietTakeover: "a new device in the customer's country pays a little more than usual, a few times"
         case .quickRepeats: "a stolen card pays one merchant again and again within minutes"
         case .newPayee: "a customer is talked into a large payment to somebody whom nobody has paid"
+        case .cardTestingThroughProxies:
+            "many new customers try cards at one merchant, each with another device and network"
         }
     }
 }
@@ -37,6 +40,7 @@ extension Stage {
         let start = midnight + hours(random.uniform(0.0...24))
         switch attack {
         case .cardTesting: testCards(from: start)
+        case .cardTestingThroughProxies: testCardsThroughProxies(from: start)
         case .ring: runRing(from: start)
         case .stuffedAccounts: stuffAccounts(from: start)
         case .loudTakeover, .quietTakeover: takeOver(isLoud: attack == .loudTakeover, from: start)
@@ -48,7 +52,7 @@ extension Stage {
             for time in times(1...2, every: 3...600, from: start) { pay(victim, factor, to: payee, at: time) }
         }
         // Many holders never notice a small or an ordinary amount.
-        return frauds(attack.pattern, reported: attack == .ring || attack == .cardTesting ? random.wide(0.1...1) : 1)
+        return frauds(attack.pattern, reported: attack == .ring || attack.pattern.isCardTest ? random.wide(0.1...1) : 1)
     }
 
     /// A copied card pays large amounts for a day or two, beside its owner.
@@ -108,6 +112,24 @@ extension Stage {
         let factor = random.chance(0.7) ? random.wide(0.01...0.15) : 1
         for time in times(20...150, every: 0.02...10, from: start) {
             pay(move(newcomer(), to: hideout), factor, to: shop, at: time)
+        }
+    }
+
+    /// Only its declines set it apart from a sale, so it has them in every business.
+    private mutating func testCardsThroughProxies(from start: Int64) {
+        let shop = merchant()
+        let isSmall = random.chance(0.65)
+        let areGuests = random.chance(0.3)
+        let declineShare = random.uniform(0.65...0.95)
+        for time in times(60...300, every: 0.05...2, from: start) {
+            var tester = move(newcomer(), to: Hideout())
+            tester.payment.isGuest = areGuests
+            tester.payment.isDeclined = random.chance(declineShare)
+            if isSmall {
+                pay(tester, euros: random.wide(0.5...5), to: shop, at: time)
+            } else {
+                pay(tester, 1, to: shop, at: time)
+            }
         }
     }
 

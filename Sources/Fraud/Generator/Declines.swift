@@ -9,7 +9,7 @@ extension Stage {
         var attempt = payment
         attempt.isDeclined = true
         var attempts = [attempt]
-        let persistence = payment.pattern == .cardTesting ? 0 : random.uniform(0.5...1)
+        let persistence = payment.pattern?.isCardTest == true ? 0 : random.uniform(0.5...1)
         let success = random.uniform(0.1...0.8)
         while attempt.isDeclined, attempts.count < 12, random.chance(persistence) {
             let pause = minutes(random.chance(0.9) ? random.wide(0.3...10) : random.wide(10...900))
@@ -18,7 +18,7 @@ extension Stage {
             if random.chance(payment.isFraud ? 0.3 : 0.07) {
                 attempt.amountMinor = max(1, Int64(Double(attempt.amountMinor) * random.uniform(0.3...1)))
             }
-            if !payment.isFraud { attempt.lookAlike = .retry }
+            if !payment.isFraud, payment.lookAlike?.isCrowd != true { attempt.lookAlike = .retry }
             attempt.isDeclined = !random.chance(success)
             attempts.append(attempt)
         }

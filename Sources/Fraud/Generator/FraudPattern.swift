@@ -37,6 +37,14 @@ public enum FraudPattern: String, Sendable, CaseIterable {
     case quietTakeover = "quiet_takeover"
     case quickRepeats = "quick_repeats"
     case newPayee = "new_payee"
+    case cardTestingThroughProxies = "card_testing_through_proxies"
+
+    // `Stage+Details` describes these.
+    case sharedCard = "shared_card"
+    case dropAddress = "drop_address"
+    case cardCollector = "card_collector"
+    case repeatOffender = "repeat_offender"
+    case refundAbuse = "refund_abuse"
 
     // `GeneratedYear` describes these.
     case ownScheme = "own_scheme"
@@ -49,6 +57,8 @@ public enum FraudPattern: String, Sendable, CaseIterable {
     case mulePayout = "mule_payout"
     case takeoverPayout = "takeover_payout"
     case loginStuffing = "login_stuffing"
+
+    public var isCardTest: Bool { self == .cardTesting || self == .cardTestingThroughProxies }
 
     /// The patterns of businesses that send only payments.
     static let ofPayments = allCases.prefix { $0 != .transferToMule }

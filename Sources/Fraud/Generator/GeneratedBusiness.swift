@@ -19,6 +19,8 @@ public struct GeneratedBusiness {
         let logEuros: Double
         var devices: [Int]
         let favourites: [Int]
+        let isGuest: Bool
+        var card: Int
     }
 
     /// What payments say of devices.
@@ -32,12 +34,18 @@ public struct GeneratedBusiness {
     public var devices: Devices
     public var hasAddresses: Bool
     public var hasCountries: Bool
+    /// Whether payments have a card, an e-mail address and a delivery address.
+    public var hasDetails: Bool {
+        get { stage.hasDetails }
+        set { stage.hasDetails = newValue }
+    }
     /// Multiplies how often cards are tested and accounts taken over.
     var attackFactor = 1.0
     var stage: Stage
     private var random: SeededRandom
     private let perDay, newShare, logEuros, betweenPeople, withinPerson: Double
     private let strayShare, newPayeeShare, newDeviceShare, abroadShare, repeatShare, outlierShare: Double
+    private let guestShare: Double
     private let merchants: Int
     /// Every payment gets its label after this time. Nil: as `labelDelay` has it.
     private let labelTime: Int64?
@@ -64,6 +72,8 @@ public struct GeneratedBusiness {
         outlierShare = random.wide(0.002...0.1)
         merchants = kind == .shop ? 1 : Int(perDay * random.wide(0.1...2))
         labelTime = random.chance(0.35) ? hours(24 * random.uniform(2.0...10)) : nil
+        stage.hasDetails = !isBank && random.chance(0.7)
+        guestShare = !isBank && random.chance(0.4) ? random.uniform(0.05...0.6) : 0
         let customers = Int(perDay / random.wide(isBank ? 0.3...5 : 0.03...0.3))
         self.random = random
         for _ in 0..<customers { addPerson() }
@@ -91,11 +101,13 @@ public struct GeneratedBusiness {
 
     @discardableResult
     private mutating func addPerson() -> Int {
+        let number = stage.newNumber()
         people.append(
             Person(
-                number: stage.newNumber(), logEuros: random.normal(logEuros, betweenPeople),
+                number: number, logEuros: random.normal(logEuros, betweenPeople),
                 devices: (0..<random.element(of: [1, 1, 2])).map { _ in stage.newNumber() },
-                favourites: (0..<random.uniform(3...15)).map { _ in random.skewed(below: merchants) }))
+                favourites: (0..<random.uniform(3...15)).map { _ in random.skewed(below: merchants) },
+                isGuest: random.chance(guestShare), card: number))
         return people.count - 1
     }
 
@@ -106,6 +118,7 @@ public struct GeneratedBusiness {
             device = stage.newNumber()
             if random.chance(0.4) { people[place].devices[0] = device }
         }
+        if random.chance(0.04) { people[place].card = stage.newNumber() }
         let (person, country) = (people[place], random.chance(abroadShare) ? random.uniform(1...5) : 0)
         var time = midnight + hours(random.chance(0.2) ? random.uniform(0.0...24) : random.uniform(8.0...22))
         var payments: [GeneratedPayment] = []
@@ -122,6 +135,9 @@ public struct GeneratedBusiness {
                     user: person.number, merchant: merchant, device: device, country: country, town: 0,
                     currency: GeneratedCountry.all[0].currency, amountMinor: max(1, Int64(euros * 100)),
                     channel: kind == .transfers ? .transfer : .online, occurredAtMicroseconds: time))
+            payments[payments.count - 1].isGuest = person.isGuest
+            payments[payments.count - 1].details = stage.details(of: person.number)
+            payments[payments.count - 1].details?.card = person.card
             time += minutes(random.wide(1...180))
         } while random.chance(repeatShare)
         return payments
@@ -153,16 +169,21 @@ public struct GeneratedBusiness {
     /// The rates are scenes for 10,000 payments. An attack needs the data that can show it.
     private mutating func scenes(on midnight: Int64) -> [GeneratedPayment] {
         let (shown, isShop): (Double, Bool) = (devices == .ids ? 1 : 0, kind == .shop || kind == .marketplace)
+        let shop: Double = isShop ? 1 : 0
+        let detailed: Double = hasDetails ? 1 : 0
         let crowds = hasAddresses ? 1 : shown / 2
         let attacks: KeyValuePairs<Attack, Double> = [
             .cardTesting: 0.6 * crowds * attackFactor, .ring: 1.4 * crowds,
             .stuffedAccounts: 0.7 * crowds * attackFactor,
             .loudTakeover: 3 * attackFactor,
             .quietTakeover: 4 * shown * attackFactor, .quickRepeats: isShop ? 10 : 1,
-            .newPayee: kind == .transfers ? 25 : 0,
+            .newPayee: kind == .transfers ? 25 : 0, .cardTestingThroughProxies: isShop ? 0.6 * attackFactor : 0,
         ]
         let lookAlikes: KeyValuePairs<LookAlike, Double> = [
             .sale: 1, .venue: 3, .family: 14, .kiosk: 0.5, .newPhone: 35, .holiday: 10, .afterthought: 15,
+            .campus: 0.6 * shop, .ticketDrop: 0.6 * shop, .renewal: 0.8 * shop, .trialEnd: 0.3 * shop,
+            .returningGuest: 15 * shop, .refund: 20 * shop,
+            .household: 20 * detailed, .workplace: 5 * detailed, .locker: 2 * detailed, .owner: 3 * detailed,
         ]
         var payments: [GeneratedPayment] = []
         func each(_ rate: Double) -> Range<Int> { 0..<random.poisson(rate * perDay / 10_000) }
@@ -175,6 +196,9 @@ public struct GeneratedBusiness {
                 payments += scene
             }
         }
+        for pattern in Stage.patternsWithDetails {
+            for _ in each(1.5 * detailed) { payments += stage.play(pattern, on: midnight) }
+        }
         for (lookAlike, rate) in lookAlikes { for _ in each(rate) { payments += stage.play(lookAlike, on: midnight) } }
         return payments
     }
@@ -186,6 +210,7 @@ public struct GeneratedBusiness {
         let fraudShare = share * random.uniform(1.0...2.5)
         let testShare = random.uniform(0.5...0.95)
         return payments.flatMap { payment -> [GeneratedPayment] in
+            guard payment.mayBeDeclined else { return [payment] }
             let chance = payment.pattern == .cardTesting ? testShare : payment.isFraud ? fraudShare : share
             return payment.ruling == .approve && random.chance(chance) ? stage.decline(payment) : [payment]
         }
@@ -199,5 +224,13 @@ public struct GeneratedBusiness {
         if !hasCountries { payment.country = 0 }
         if let labelTime { payment.labelledAtMicroseconds = payment.occurredAtMicroseconds + labelTime }
         return payment
+    }
+}
+
+extension GeneratedPayment {
+    /// False if its scene has settled that.
+    var mayBeDeclined: Bool {
+        kind == .payment && !isDeclined && pattern != .cardTestingThroughProxies && lookAlike?.isCrowd != true
+            && lookAlike != .trialEnd && lookAlike != .refund
     }
 }

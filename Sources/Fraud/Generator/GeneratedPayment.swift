@@ -29,7 +29,16 @@ public struct GeneratedPayment: Sendable, Equatable {
     /// For a genuine payment that resembles an attack.
     public internal(set) var lookAlike: LookAlike?
     var isDeclined = false
-    /// Other kinds and transfers between customers occur only in a `GeneratedWallet`.
+    var isGuest = false
+    /// Only a `GeneratedBusiness` that sends own fields has these.
+    var details: Details?
+
+    /// The numbers of the card, the mailbox and the delivery address.
+    struct Details: Equatable {
+        var card, email, address: Int
+    }
+
+    /// Most other kinds, and transfers between customers, occur only in a `GeneratedWallet`.
     public internal(set) var kind = EventKind.payment
     var paysCustomer = false
     /// Only in a `GeneratedYear`.
@@ -47,13 +56,16 @@ public struct GeneratedPayment: Sendable, Equatable {
     /// The payment as detectors see it. Its keys are derived from the numbers.
     public var event: PaymentEvent {
         var event = PaymentEvent(
-            userKey: Self.key(user, 1), merchantKey: kind.movesMoney ? Self.key(merchant, 2) : 0,
+            userKey: isGuest ? 0 : Self.key(user, 1), merchantKey: kind.movesMoney ? Self.key(merchant, 2) : 0,
             deviceKey: device.map { Self.key($0, 3) } ?? 0,
             amountMinor: kind.movesMoney ? amountMinor : 0, currency: kind.movesMoney ? currency : .noMoney,
             minorUnitExponent: 2,
             country: GeneratedCountry.all[country].tag, channel: channel.rawValue,
             occurredAtMicroseconds: occurredAtMicroseconds)
         if let address { (event.ipKey, event.networkKey) = (Self.key(address, 4), Self.key(address >> 8, 5)) }
+        if let details {
+            event.detailKeys = [Self.key(details.card, 7), Self.key(details.email, 8), Self.key(details.address, 9)]
+        }
         if isDeclined { event.outcome = .declined }
         event.kind = kind
         if kind.movesMoney { event.setCounterparty(Self.key(merchant, paysCustomer ? 1 : 6)) }

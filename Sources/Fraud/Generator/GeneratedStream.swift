@@ -97,13 +97,16 @@ public struct GeneratedStream: Sendable, Equatable {
         func own(_ key: UInt64) -> UInt64 { key ^ (number &* 0x9E37_79B9_7F4A_7C15) }
         let units = hasPlaces ? 1 : GeneratedCountry.all[payment.country].unitsPerEuro
         var seen = PaymentEvent(
-            userKey: own(event.userKey), merchantKey: own(event.merchantKey),
+            userKey: event.userKey == 0 ? 0 : own(event.userKey), merchantKey: own(event.merchantKey),
             deviceKey: hasDevices && event.deviceKey != 0 ? max(own(event.deviceKey), 1) : 0,
             amountMinor: max(1, Int64((Double(event.amountMinor) * priceLevel / units).rounded())),
             currency: hasPlaces ? event.currency : GeneratedCountry.all[0].currency, minorUnitExponent: 2,
-            country: hasPlaces ? event.country : .unknown, channel: hasPlaces ? event.channel : 0,
+            country: hasPlaces ? event.country : .unknown,
+            channel: hasPlaces || event.isMerchantInitiated ? event.channel : 0,
             occurredAtMicroseconds: event.occurredAtMicroseconds + hours(Double(delayHours)))
         (seen.ipKey, seen.networkKey, seen.outcome) = (event.ipKey, event.networkKey, event.outcome)
+        seen.detailKeys = event.detailKeys
+        seen.kind = event.kind
         return seen
     }
 }

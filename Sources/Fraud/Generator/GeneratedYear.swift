@@ -56,7 +56,7 @@ public struct GeneratedYear {
                     payment.labelledAtMicroseconds = delay.map { payment.occurredAtMicroseconds + $0 }
                 }
                 let isDeclined = random.chance(payment.pattern == .cardTesting ? 0.8 : payment.isFraud ? 0.2 : 0.1)
-                attempts += isDeclined ? business.stage.decline(payment) : [payment]
+                attempts += isDeclined && payment.mayBeDeclined ? business.stage.decline(payment) : [payment]
             }
         }
         return attempts.filter { $0.occurredAtMicroseconds < start + hours(24 * Double(days)) }
@@ -68,7 +68,7 @@ public struct GeneratedYear {
         // A `GeneratedBusiness` has over 2 % of frauds, so that a training sees enough of each kind.
         let present = Set(FraudPattern.ofPayments.filter { _ in random.chance(1.0 / 3) })
         payments.removeAll { $0.pattern.map(present.contains) == false }
-        if Self.pause ~= day { payments.removeAll { $0.pattern == .cardTesting || $0.pattern == .loudTakeover } }
+        if Self.pause ~= day { payments.removeAll { $0.pattern?.isCardTest == true || $0.pattern == .loudTakeover } }
         if hasBlatantAttacks { payments += business.stage.playBlatantAttacks(on: midnight) }
         if day % 80 < 60 { payments += play(schemes[0], on: midnight) }
         if day >= Self.days / 2 { payments += play(schemes[1], on: midnight) }

@@ -17,8 +17,25 @@ public enum LookAlike: String, CaseIterable, Sendable {
     /// The same order again, after a decline.
     case retry
 
+    /// Up to hundreds of new customers on one network, who buy tickets within an hour or two. Some are declined.
+    case campus
+    /// The same from their homes, perhaps for a euro.
+    case ticketDrop = "ticket_drop"
+    /// The merchant's server charges its subscribers, and does not say so.
+    case renewal
+    /// It charges customers who have not paid before, and says so.
+    case trialEnd = "trial_end"
+    /// A guest orders several times, with the same card and device.
+    case returningGuest = "returning_guest"
+
+    // `Stage+Details` describes these.
+    case household, workplace, locker, owner, refund
+
     // `GeneratedWallet` describes these.
     case salary, collection, withdrawal, office
+
+    /// Its size is what makes it look like an attack, and its retries are a part of it.
+    var isCrowd: Bool { self == .campus || self == .ticketDrop }
 }
 
 extension Stage {
@@ -67,12 +84,24 @@ extension Stage {
         case .retry:
             pay(regular(), 1, at: start)
             scene = decline(scene[0])
+        case .campus, .ticketDrop: sellTickets(at: shop, on: lookAlike == .campus ? address : nil, from: start)
+        case .renewal: renewSubscriptions(at: shop, on: address, from: start)
+        case .trialEnd: endTrials(at: shop, on: address, from: start)
+        case .returningGuest:
+            var guest = newcomer()
+            guest.payment.isGuest = true
+            for time in times(2...5, every: 2...600, from: start) { pay(guest, 0.5, to: shop, at: time) }
+        case .workplace: deliverToWorkplace(from: start)
+        case .household: shareCardAndAddress(from: start)
+        case .locker: deliverToLocker(from: start)
+        case .owner: misuseEmail(from: start)
+        case .refund: refundOrder(from: start)
         case .salary: passSalaryOn(from: start)
         case .collection: collectAmongFriends(from: start)
         case .withdrawal: withdraw(from: start)
         case .office: logInAtOffice(from: start)
         }
-        for place in scene.indices { scene[place].lookAlike = lookAlike }
+        for place in scene.indices where !scene[place].isFraud { scene[place].lookAlike = lookAlike }
         return exchange(&scene, with: [])
     }
 }

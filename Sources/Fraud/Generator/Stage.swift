@@ -20,6 +20,8 @@ struct Stage {
     private var regulars: [Int] = []
     /// The genuine ones of the latest day.
     private var latest: [GeneratedPayment] = []
+    /// Scenes that need own fields happen only with them.
+    var hasDetails = false
     /// Those of the scene that is being played.
     var scene: [GeneratedPayment] = []
     private var sceneCount = 0
@@ -36,7 +38,7 @@ struct Stage {
         for place in payments.indices where payments[place].address == nil && payments[place].channel != .cardPresent {
             payments[place].address = address(of: payments[place].user)
         }
-        latest = payments.filter { !$0.isFraud && $0.lookAlike == nil }
+        latest = payments.filter { !$0.isFraud && $0.lookAlike == nil && !$0.isGuest }
         for payment in latest {
             let euros = payment.event.amountEuros
             var actor = actors[payment.user] ?? Actor(payment: payment, usualEuros: euros, payments: 0)
@@ -76,7 +78,13 @@ struct Stage {
         var actor = regular()
         (actor.payment.user, actor.payment.device) = (newNumber(), newNumber())
         actor.payment.address = address(of: actor.payment.user)
+        actor.payment.details = details(of: actor.payment.user)
         return actor
+    }
+
+    /// A customer's own card and addresses; nil if the business sends none.
+    func details(of user: Int) -> GeneratedPayment.Details? {
+        hasDetails ? GeneratedPayment.Details(card: user, email: user, address: user) : nil
     }
 
     mutating func moveAbroad(_ actor: inout Actor) {

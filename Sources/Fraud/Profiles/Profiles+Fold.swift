@@ -16,9 +16,11 @@ public struct Lessons: Sendable {
     public func areDue(before event: borrowing PaymentEvent) -> Bool {
         guard !attempts.isEmpty else { return false }
         if event.occurredAtMicroseconds >= nextDayMicroseconds { return true }
+        if event.kind == .refund, event.userKey == 0 { return true }
         let parties = SIMD4(event.userKey, event.merchantKey, event.counterpartyKey, event.deviceKey)
         let others = SIMD4(event.detailKeys, event.networkKey)
-        return attempts.count >= 64 || keys.contains { any(parties .== $0) || any(others .== $0) }
+        return attempts.count >= 64
+            || keys.contains { any(parties .== $0) || any(others .== $0) || event.mailboxKey == $0 }
     }
 }
 
@@ -30,8 +32,11 @@ public struct Lessons: Sendable {
 extension Profiles {
     /// The profiles that need an attempt's decision.
     struct Waiting {
+        let payer: Payer
         var user = false
         var merchant = false
+        /// See `Newcomers.addStopped`.
+        var newcomers = false
         var details: [RecordKey] = []
     }
 
@@ -49,7 +54,7 @@ extension Profiles {
         lessons.nextDayMicroseconds = min(lessons.nextDayMicroseconds, nextDay)
         lessons.attempts.append((event, waits))
         if waits.user { lessons.keys.append(event.userKey) }
-        if waits.merchant { lessons.keys.append(event.merchantKey) }
+        if waits.merchant || waits.newcomers { lessons.keys.append(event.merchantKey) }
         if event.counterpartyKey != 0 { lessons.keys.append(event.counterpartyKey) }
         for key in waits.details { lessons.keys.append(key.high) }
         if event.kind == .login { Origins.forEach(of: event) { lessons.keys.append($1) } }
@@ -66,11 +71,17 @@ extension Profiles {
     private mutating func learn(_ event: PaymentEvent, _ waits: Waiting, _ ruling: Ruling) {
         let facts = PaymentFacts(event, ruling)
         foldAccounts(from: nil, to: facts)
-        records.addCustomer(of: facts, to: waits.details)
+        records.addCustomer(waits.payer, of: facts, to: waits.details)
+        foldBalance(from: nil, to: facts)
         guard event.kind == .payment else { return }
         if waits.user { changeUser(event.userKey) { $0.conclude(facts) } }
-        changeMerchant(event.merchantKey) { $0.move(event, from: event.courseBeforeDecision, to: facts.course) }
+        changeMerchant(event.merchantKey) { merchant in
+            merchant.move(event, from: event.courseBeforeDecision, to: facts.course)
+            if waits.newcomers, facts.course == .stopped { merchant.newcomers?.addStopped(event, waits.payer.visit) }
+        }
     }
+
+    func hasProfile(ofUser key: UInt64) -> Bool { records.read(RecordKey(.user, key)) { $0.user != nil } }
 
     @inline(__always)
     mutating func changeUser(_ key: UInt64, _ change: (inout UserState) -> Void) {
@@ -91,17 +102,23 @@ extension Profiles {
     }
 
     private mutating func foldAttempt(_ event: PaymentEvent, _ token: Token) -> Waiting {
-        var waits = Waiting(user: event.userKey != 0, details: records.foldDetails(of: event))
+        let payer = payer(of: event, hasKnownDevice: token.hasKnownDevice)
+        var waits = Waiting(payer: payer, user: !payer.isGuest, details: records.foldDetails(of: event, by: payer))
         if event.kind == .payout { foldAmount(ofPayout: event) }
         guard event.kind == .payment else { return waits }
         let isHigh = foldUser(event, token)
-        let isCrowd = foldOrigins(event, token)
+        let countsNewcomers = version >= .v0_5 && !event.isMerchantInitiated
+        let isCrowd = foldOrigins(event, payer)
         var isNewPayee = false
         changeMerchant(event.merchantKey) { merchant in
             merchant.foldAttempt(event, isHigh: isHigh, isCrowd: isCrowd)
             isNewPayee = merchant.additions?.attempts == 1
             let day = Moment(event.occurredAtMicroseconds).day
             waits.merchant = !merchant.isEstablished || !merchant.days.holds(day)
+            guard countsNewcomers else { return }
+            if merchant.newcomers == nil { merchant.newcomers = Newcomers() }
+            merchant.newcomers?.addAttempt(event, payer.visit, payer.repetition)
+            waits.newcomers = payer.visit.acquaintance == .first && merchant.newcomers?.isAttacked(at: event) == true
         }
         if event.amountMinor > 0, !isCrowd {
             amounts.add(euros: event.amountEuros)
@@ -115,10 +132,11 @@ extension Profiles {
         var isHigh = false
         var leaving: Contribution?
         if event.userKey != 0 {
-            changeUser(event.userKey) { user in
+            changeUser(event.userKey) { [version] user in
                 isHigh = user.sequence.count >= UserProfile.highMinimumHistory && token.isAtLeast(UserProfile.highRatio)
                 leaving = user.overflow(by: event, euros: event.amountEuros)
                 user.foldAttempt(event, token)
+                if version >= .v0_5 { user.foldCard(of: event) }
             }
         }
         foldOverflow(leaving, at: event.occurredAtMicroseconds)
@@ -126,10 +144,10 @@ extension Profiles {
     }
 
     /// True if the payment is part of a crowd.
-    private mutating func foldOrigins(_ event: PaymentEvent, _ token: Token) -> Bool {
+    private mutating func foldOrigins(_ event: PaymentEvent, _ payer: Payer) -> Bool {
         guard event.deviceKey != 0 || event.ipKey != 0 else { return false }
         return origins.fold(
-            event, isVouchedFor: token.hasKnownDevice,
+            event, by: payer,
             isProbe: { [amounts] in amounts.rank(euros: 3 * event.amountEuros) >= 0.9 }, &records)
     }
 
@@ -157,21 +175,31 @@ extension Profiles {
         let payment = after.event
         let changesCourse = before.course != after.course
         let changesFrauds = (before.verdict == .fraud) != (after.verdict == .fraud)
-        records.foldDetails(from: before, to: after)
+        let clearing = (after.clearsCustomer ? 1 : 0) - (before.clearsCustomer ? 1 : 0)
+        let payer = payer(of: payment)
+        records.foldDetails(from: before, to: after, by: payer)
+        foldBalance(from: before, to: after)
+        if version >= .v0_5, before.event.key(of: .card) != payment.key(of: .card), hasProfile(ofUser: payment.userKey)
+        {
+            changeUser(payment.userKey) { $0.foldCard(of: payment) }
+        }
         guard changesCourse || before.verdict != after.verdict else { return }
         foldAccounts(from: before, to: after)
         if payment.kind == .payment {
             let explains = records.read(RecordKey(.user, payment.userKey)) { $0.user?.value.explainsFraud(before) }
-            changeMerchant(payment.merchantKey) {
-                $0.revise(from: before, to: after, isExplained: explains ?? false)
+            changeMerchant(payment.merchantKey) { merchant in
+                merchant.revise(from: before, to: after, isExplained: explains ?? false)
+                guard changesCourse, after.course == .declined, !payment.isMerchantInitiated else { return }
+                merchant.newcomers?.addDecline(payment, payer.visit)
             }
-            if changesCourse || changesFrauds || before.isHabit != after.isHabit, explains != nil {
+            if changesCourse || changesFrauds || clearing != 0 || before.isHabit != after.isHabit, explains != nil {
                 changeUser(payment.userKey) { $0.revise(from: before, to: after) }
             }
         }
         guard payment.kind.isScored else { return }
+        if clearing != 0 { origins.fold(payment, by: payer, clearing: clearing, &records) }
         if changesFrauds {
-            origins.fold(payment, isFraud: after.verdict == .fraud, &records)
+            origins.fold(payment, by: payer, isFraud: after.verdict == .fraud, &records)
         } else if changesCourse, after.course == .declined, payment.kind == .payment {
             origins.foldDecline(payment, &records)
         }

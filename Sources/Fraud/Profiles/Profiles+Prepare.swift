@@ -1,3 +1,4 @@
+import Basics
 public import Events
 public import RecordStore
 
@@ -63,6 +64,6 @@ extension Profiles {
         keys.append(RecordKey(.merchant, event.merchantKey))
         Origins.forEach(of: event) { keys.append(RecordKey($0.kind, $1)) }
         if event.counterpartyKey != 0 { keys.append(RecordKey(.user, event.counterpartyKey)) }
-        if event.hasDetails { keys += SharedDetail.allCases.lazy.compactMap(event.key(of:)) }
+        event.forEachDetail(in: .latest) { keys.append($1) }
     }
 }

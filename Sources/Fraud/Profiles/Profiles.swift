@@ -20,6 +20,10 @@ public struct Profiles: Sendable {
     /// A key's profile and its cells share one record. The ledger's index has kinds of records of its own.
     public var records = Records()
 
+    /// A replay computes as the cluster did at each time, whatever format its own records have.
+    package var replayedVersion: ClusterVersion?
+    var version: ClusterVersion { replayedVersion ?? records.version }
+
     public init(in storage: RecordStorage? = nil) { records = Records(in: storage) }
 
     /// The cells of all counters.
@@ -98,20 +102,46 @@ public struct Profiles: Sendable {
         (merchant ?? Self.newMerchant).state.observe(moment, euros: euros, into: &features)
         features[.amountRank] = amounts.rank(euros: event.amountEuros)
         let token = Token(features, novelty)
+        let payer = payer(of: event, hasKnownDevice: token.hasKnownDevice)
         let repeatsAtOrigin = origins.observe(
-            event, isVouchedFor: token.hasKnownDevice, withoutRetries: withoutRetries, records, into: &features)
+            event, by: payer, withoutRetries: withoutRetries, records, into: &features)
         retries.observe(into: &features)
         features[.userLinkedFrauds] = user.map { linkedFrauds(of: $0, event) } ?? 0
         observeNorms(token, novelty, into: &features)
         let last = 0..<86_400 ~= features[.gapSeconds] ? Double(features[.lastAmount]) : nil
         features[.lastAmountRank] = last.flatMap { amounts.rank(euros: $0) } ?? 1
         observeAccounts(event, user, into: &features)
-        records.observeDetails(of: event, into: &features)
+        records.observeDetails(of: event, by: payer, into: &features)
+        if version >= .v0_5 { observeConduct(event, payer, user, merchant, into: &features) }
         if event.kind != .payment { Self.dropComparisons(of: event, from: &features) }
         var observation = Observation(features: features, token: token)
+        observation.version = version
         (observation.coversHour, observation.coversDay) = covers
         observation.isDueForRecheck = event.kind == .payment && merchant?.state.isDueForRecheck(at: moment) == true
         return (observation, repeatsAtOrigin)
+    }
+
+    /// The features that version 0.5 has added for customers and merchants.
+    private func observeConduct(
+        _ event: PaymentEvent, _ payer: Payer, _ user: UserProfile?, _ merchant: MerchantProfile?,
+        into features: inout FeatureVector
+    ) {
+        if event.kind == .refund, let refundable = refundableEuros(for: event, user) {
+            features[.refundExcess] = Float(max(event.amountEuros - refundable, 0))
+        }
+        guard event.kind == .payment else { return }
+        features[.isRenewal] = event.isMerchantInitiated || payer.visit.paysAsBefore ? 1 : 0
+        if !payer.isGuest {
+            features[.userOwnFrauds] = user?.state.ownFrauds(before: event) ?? 0
+            if let card = UserState.Card(event) {
+                features[.userCards7d] = 1 + (user?.state.otherCards(than: card) ?? 0)
+            }
+        }
+        let isNewcomer =
+            [.first, .firstDay].contains(payer.visit.acquaintance) && !(payer.isGuest && payer.isVouchedFor)
+        if isNewcomer, !event.isMerchantInitiated {
+            (merchant?.state.newcomers ?? Newcomers()).observe(event, into: &features)
+        }
     }
 
     private func linkedFrauds(of user: UserProfile, _ event: PaymentEvent) -> Float {

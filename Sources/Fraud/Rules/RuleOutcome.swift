@@ -19,6 +19,8 @@ public struct RuleOutcome: Sendable, Equatable {
     /// All of them, also those without a place above.
     public internal(set) var fired = FiredRules()
 
+    /// A rule would have fired, but for the customer's allowance.
+    package internal(set) var hasLiftedRule = false
     /// The version of the language, once a rule has fired.
     package var version: UInt8 = 1
     /// By `Decision.rawValue`.
@@ -73,6 +75,7 @@ public struct RuleOutcome: Sendable, Equatable {
     public func combined(with later: RuleOutcome) -> RuleOutcome {
         var all = self
         all.fired.formUnion(later.fired)
+        all.hasLiftedRule = hasLiftedRule || later.hasLiftedRule
         all.points = 1 - (1 - points) * (1 - later.points)
         all.version = max(version, later.version)
         all.highestPriorities = pointwiseMax(highestPriorities, later.highestPriorities)

@@ -1,4 +1,4 @@
-import Basics
+package import Basics
 public import Events
 
 public enum RuleMode: String, Sendable, CaseIterable {
@@ -191,6 +191,13 @@ public final class RuleProgram: Sendable {
         }
     }
 
+    /// Whether nodes of this version can compile it.
+    package func isKnown(in version: ClusterVersion) -> Bool {
+        ([code] + counters.map(\.code)).allSatisfy { code in
+            code.since <= version && code.features.allSatisfy { $0.rawValue < Feature.count(in: version) }
+        }
+    }
+
     /// Whether a rule reads the model's scores.
     package var readsModel: Bool { countBeforeModel < compiled.count }
 
@@ -293,6 +300,10 @@ extension RuleProgram {
         _ compiled: CompiledRule, _ machine: RuleMachine, _ context: borrowing RuleContext, _ outcome: inout RuleOutcome
     ) {
         let rule = rules[compiled.position]
+        let event = context.event
+        guard !context.lists.allowances.lifts(ruleWith: scope(of: compiled, for: event), for: event) else {
+            return outcome.hasLiftedRule = true
+        }
         outcome.fired.insert(compiled.position)
         guard rule.mode != .shadow else {
             if outcome.shadowHits.count < RuleOutcome.maximumReasons {

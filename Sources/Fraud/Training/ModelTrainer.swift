@@ -59,7 +59,7 @@ public struct ModelTrainer: Sendable {
         public mutating func makePortable() {
             (fusion.columns, fusion.minimumChildWeight, fusion.l2) = (MonotonicConstraints.portableColumns, 10, 30)
             (fusions, fusion.trees, fusion.columnShare, forest.trees) = (1, 160, 0.5, 24)
-            fusion.learningRate = 0.1
+            fusion.learningRate = 0.2
             (transformerDays, transformer.epochs, isPortable) = (365, 12, true)
             // Its probabilities are those of an average business, so it must be surer than a cluster's own model.
             (doubtfulProbability, clearProbability, blockProbability) = (0.3, 0.75, 0.98)

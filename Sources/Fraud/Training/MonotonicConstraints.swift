@@ -10,7 +10,8 @@ enum MonotonicConstraints {
             .highCount14d, .highShare7d, .highShare14d, .count1h, .smallCount1h, .repeats1h, .merchantFraudShare1d,
             .merchantFraudShare7d, .merchantFraudShare30d, .userFrauds28d, .userLinkedFrauds, .declinedOrders24h,
             .deviceIsNew, .countryIsNew, .accountDeviceIsNew, .failedLogins24h, .payeeIsNew,
-            .receivedFraudShare,
+            .receivedFraudShare, .merchantNewcomerSurge, .merchantNewcomerDeclineShare, .userCards7d, .cardSurge,
+            .emailSurge, .cardFraudShare, .emailFraudShare, .addressFraudShare,
         ]
         + Origin.allCases.flatMap {
             [$0[.surge], $0[.strangerShare], $0[.fraudShare], $0[.linkedFrauds], $0.declineShare]
@@ -18,7 +19,7 @@ enum MonotonicConstraints {
     /// and neither does less of these.
     private static let falling: [Feature] = [
         .amountRank, .lastAmountRank, .newUserRank, .newPayeeRank, .newMerchantRank, .quickRepeatRank, .newDeviceRank,
-        .newCountryRank,
+        .newCountryRank, .merchantRegularDeclineShare, .isRenewal,
     ]
     /// These also mean the same everywhere, unlike an amount in euros or an hour in UTC.
     private static let others: [Feature] = [

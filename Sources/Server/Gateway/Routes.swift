@@ -98,7 +98,7 @@ final class Route: Sendable {
         payments, labels, outcomes, imports, exports, cases, alerts, rules, rates, counters, lists, models, access,
         deliveries,
         keys,
-        privacy, kafka, suggestions, blocks, observing, placeholders, reports,
+        privacy, kafka, suggestions, blocks, allowances, observing, placeholders, reports,
         audit, cluster, backups, console, health,
     ].flatMap(\.self)
 

@@ -63,6 +63,7 @@ extension Coordinator {
     package var rules: RuleService { RuleService(coordinator: self) }
     package var counters: CounterService { CounterService(coordinator: self) }
     package var lists: ListService { ListService(coordinator: self) }
+    package var allowances: AllowanceService { AllowanceService(coordinator: self) }
     package var models: ModelService { ModelService(coordinator: self) }
     package var keys: KeyService { KeyService(coordinator: self) }
     package var privacy: PrivacyService { PrivacyService(coordinator: self) }

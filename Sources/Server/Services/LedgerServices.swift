@@ -32,6 +32,7 @@ public struct LedgerServices: Sendable {
     public var rules: RuleService { coordinator.rules }
     public var counters: CounterService { coordinator.counters }
     public var lists: ListService { coordinator.lists }
+    public var allowances: AllowanceService { coordinator.allowances }
     public var models: ModelService { coordinator.models }
     public var registry: RegistryService { coordinator.registry }
     public var deliveries: DeliveryService { coordinator.deliveries }

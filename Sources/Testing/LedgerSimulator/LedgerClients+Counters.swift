@@ -39,7 +39,11 @@ extension LedgerClients {
     func addOwnData(to transaction: inout Transaction) {
         if random.chance(percent: 30) { transaction.reference = "order-\(nextNumber())" }
         if random.chance(percent: 15) { transaction.providerReference = "charge-\(nextNumber())" }
-        if random.chance(percent: 70) { transaction.fields = OwnFields([.init("card", "\(random.next(below: 30))")]) }
+        if random.chance(percent: 70) {
+            let email = "buyer\(random.next(below: 6))\(random.pick(["", "+shop"]))@example.org"
+            transaction.fields = OwnFields([.init("card", "\(random.next(below: 30))"), .init("email", email)])
+        }
+        if version >= .v0_5, random.chance(percent: 5) { transaction.channel = PaymentChannel.merchantInitiated.name }
         if random.chance(percent: 15) { transaction.outcome = random.pick(PaymentOutcome.allCases).name }
         if random.chance(percent: 10) { transaction[.kind] = random.pick(EventKind.allCases).name }
         if random.chance(percent: 10) { transaction.userID = "" }

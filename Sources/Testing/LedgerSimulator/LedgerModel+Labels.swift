@@ -20,6 +20,9 @@ extension LedgerModel {
         let before = payments[id]?.label?.verdict
         payments[id]?.label = new
         if new?.isVerdict != true { payments[id]?.report = new }
+        if new?.verdict == .fraud, before != .fraud, let user = payments[id]?.user {
+            settings.endAllowances(of: [user])
+        }
         noteChange()
         return before == nil ? .accepted : before == new?.verdict ? .unchanged : .changed
     }

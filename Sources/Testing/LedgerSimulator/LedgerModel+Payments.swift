@@ -58,6 +58,12 @@ extension LedgerModel {
             count(Counted.blocked)
             try require(row.decision, is: .block, "blocks: the decision about a blocked customer, payee or network")
         }
+        if event?.kind == .payment, settings.allows(row.userKey) {
+            if row.ruling.has(.allowed) { count(Counted.allowed) }
+            try require(!row.reasons.contains(#""code":"large""#.utf8), "allowances: a lifted rule counts")
+        } else {
+            try require(!row.ruling.has(.allowed), "allowances: a customer passes without one")
+        }
         let sent = try? TransactionBody.open(row.body, of: row.id, sealer)
         for reference in record.references { references[reference] = (record.id, record.fingerprint) }
         payments[record.id] = Payment(

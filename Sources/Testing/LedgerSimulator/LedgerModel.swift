@@ -130,6 +130,8 @@ struct LedgerModel {
         case (.change(_, let change, _), _)
         where type(of: change).kind.since > version:
             try require(take.command == nil, "upgrade: a change is made before the cluster has its version")
+        case (.change(_, RegistryChange.addToList(Allowances.list, _, _), _), _) where version < .v0_5:
+            try require(take.command == nil, "upgrade: a customer is allowed before the cluster has version 0.5")
         case (.change(_, let removal as DeadLetterRemoval, _), _): follow(removal)
         case (.change(_, let deletion as ImportDeletion, _), _): try follow(deletion, observed)
         case (.change(_, let change as PrivacyChange, _), let outcome):
@@ -171,6 +173,7 @@ struct LedgerModel {
             try require(outcome, is: expected, "erasure: the answer")
             guard expected == .changed else { return }
             settings.erasures.insert(request)
+            settings.endAllowances(of: users)
             delete(at: observed.at) { users.contains($1.user) }
             letters.removeAll { $0.user.map(users.contains) ?? false }
             for user in users {

@@ -44,6 +44,12 @@ struct ModelSettings: Equatable {
         return (event.kind == .payment || event.kind == .payout) && has(.merchant, event.merchantKey)
     }
 
+    func allows(_ user: UInt64) -> Bool { lists[Allowances.list]?[user] != nil }
+
+    mutating func endAllowances(of users: [UInt64]) {
+        for user in users where allows(user) { lists[Allowances.list]?[user] = 0 }
+    }
+
     mutating func follow(_ observed: ObservedTake) throws(Violation) {
         switch (observed.take.proposal, observed.take.outcome) {
         case (.change(let author, let change, _), .change(let encoded)):
@@ -77,6 +83,8 @@ struct ModelSettings: Equatable {
         try require(make(change) == (effect != .refused), "answer: a change is answered as \(effect)")
         // A model that does not decide needs no second person.
         if models.active == before.models.active { before.models = models }
+        // Nor does the end of an allowance.
+        if case .removeFromList(Allowances.list, _) = change { before.lists = lists }
         try require(
             !needsApproval || author == "redoubt" || self == before,
             "four eyes: a change is made without a second person")
@@ -102,7 +110,7 @@ struct ModelSettings: Equatable {
         case .putList(let name, _, _, let values, let details):
             let before = lists[name] ?? [:]
             lists[name] = values.reduce(into: [:]) { $0[$1.key] = details.until ?? before[$1.key] ?? .max }
-        case .addToList(let name, let values, let details) where BlockKind(list: name) != nil:
+        case .addToList(let name, let values, let details) where DetectionRegistry.isReserved(list: name):
             let before = lists[name] ?? [:]
             for value in values {
                 lists[name, default: [:]][value.key] = max(details.until ?? .max, before[value.key] ?? 0)
@@ -111,9 +119,9 @@ struct ModelSettings: Equatable {
             guard let before = lists[name] else { return false }
             for value in values { lists[name]?[value.key] = details.until ?? before[value.key] ?? .max }
         case .removeFromList(let name, let keys):
-            guard lists[name] != nil else { return false }
+            guard lists[name] != nil else { return name == Allowances.list }
             for key in keys { lists[name]?[key] = nil }
-            if BlockKind(list: name) != nil, lists[name]?.isEmpty == true { lists[name] = nil }
+            if DetectionRegistry.isReserved(list: name), lists[name]?.isEmpty == true { lists[name] = nil }
         case .deleteList(let name): lists[name] = nil
         default: return models.make(change)
         }
@@ -154,7 +162,7 @@ struct ModelSettings: Equatable {
         try require(Set(state.privacy.heldUsers), is: holds, "content: the set of holds")
         try require(state.privacy.erasureCount, is: UInt64(erasures.count), "content: the number of erasures")
         if let rules { try require(state.registry.activeRulesText, is: rules, "content: the text of the rules") }
-        for name in LedgerClients.lists + Self.blockKinds.map(\.list) {
+        for name in LedgerClients.lists + Self.blockKinds.map(\.list) + [Allowances.list] {
             let keys = state.registry.list(name).map { Set($0.page(offset: 0, limit: 100).map(\.value.key)) }
             try require(keys, is: lists[name].map { Set($0.keys) }, "content: the set of a list's entries")
         }

@@ -22,6 +22,7 @@ enum Counted {
     static let expired = "a payment expired"
     static let recounted = "a counter was recounted"
     static let carried = "a model's counter was recounted"
+    static let allowed = "an allowance lifted a rule"
     static let blocked = "a block stopped a payment"
     static let withdrawn = "a label was taken back"
     static let reportRestored = "a report counted again"

@@ -67,7 +67,7 @@ struct StoreFaultTests {
         let table = try #require(try files(in: other).first { $0.key.hasSuffix(".sst") })
         try table.value.write(to: URL(filePath: "\(directory.saved)/\(table.key)"))
         let error = #expect(throws: FileError.self) { _ = try directory.store(copying: directory.saved) }
-        #expect("\(String(describing: error))".contains("another store's table"))
+        #expect("\(String(describing: error))".contains("differs from the inventory"))
     }
 
     @Test func noWrongByteOfATableGivesAWrongAnswer() throws {

@@ -167,8 +167,8 @@ import Testing
     }
 
     @Test func aProfileTakesTheMemoryThatIsStated() {
-        #expect(UserProfile.byteCount <= 2900)
-        #expect(MerchantProfile.byteCount <= 1650)
+        #expect(UserProfile.byteCount <= 3000)
+        #expect(MerchantProfile.byteCount <= 1950)
         #expect(MemoryLayout<UserProfile>.size == 8 && MemoryLayout<MerchantProfile>.size == 8)
     }
 }

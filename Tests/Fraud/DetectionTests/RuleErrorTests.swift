@@ -47,7 +47,7 @@ import Testing
         ("country in [DE, DEU]", 17, "a country of two capital letters, such as DE, expected, found \"DEU\""),
         (
             "channel == onlin", 12,
-            "a channel (card_present, online, mobile, atm, transfer, other) expected, found \"onlin\"; did you mean online?"
+            "a channel (card_present, online, mobile, atm, transfer, other, merchant_initiated) expected, found \"onlin\"; did you mean online?"
         ),
         ("weekday == Friday", 12, "a weekday (monday to sunday) expected, found \"Friday\"; did you mean friday?"),
         ("weekday == 5", 12, "a weekday (monday to sunday) expected, found the number 5"),

@@ -149,7 +149,7 @@ struct RulingTests {
         #expect(ruling(by: meant, of: attempt) == .review.with(.attack))
         var crowd = Profiles()
         for user in UInt64(2)...4 { crowd.fold(event(user: user, device: 5).declined) }
-        #expect(ruling(by: suspicious, of: attempt, after: crowd) == .review.with(.attack))
+        #expect(ruling(by: suspicious, of: attempt, after: crowd) == .review.with(.attack).with(.clearable))
     }
 
     @Test func `an observed block approves, and waits for a verdict`() throws {

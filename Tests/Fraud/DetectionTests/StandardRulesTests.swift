@@ -78,7 +78,10 @@ import Testing
             ("merchant_watchlist", [.merchantFraudShare7d: 0.25, .merchantFrauds28d: 2], .merchantFraudShare7d, 0.24),
             ("many_declines", [.declines1h: 12], .declines1h, 11),
             ("count_in_hour", [.count1h: 16, .retries: 3], .retries, 4),
-            ("user_had_fraud", [.userFrauds28d: 1, .ratioToMean: 3], .userFrauds28d, 0),
+            ("user_had_fraud", [.userOwnFrauds: 1], .userOwnFrauds, 0),
+            ("fraud_on_address", [.addressFraudShare: 0.125], .addressFraudShare, 0.12),
+            ("crowd_on_detail", [.cardSurge: 5.5], .cardSurge, 5),
+            ("many_cards", [.userCards7d: 5], .userCards7d, 4),
         ] as [(String, [Feature: Float], Feature, Float)])
     func aRuleFiresAtItsThreshold(rule: String, features: [Feature: Float], spoiled: Feature, by value: Float) {
         let payment = event(country: "DE")

@@ -14,6 +14,27 @@ func event(
         occurredAtMicroseconds: newYear + seconds * 1_000_000)
 }
 
+/// In seconds.
+enum Span {
+    static let hour: Int64 = 3_600
+    static let day: Int64 = 86_400
+}
+
+extension PaymentEvent {
+    /// From an IP address, which is its own network.
+    func from(ip: UInt64) -> PaymentEvent {
+        var event = self
+        (event.ipKey, event.networkKey) = (ip, ip)
+        return event
+    }
+
+    func with(card: UInt64 = 0, email: UInt64 = 0, address: UInt64 = 0) -> PaymentEvent {
+        var event = self
+        event.detailKeys = [card, email, address]
+        return event
+    }
+}
+
 /// The profile of the user of all `events` after them.
 func profile(_ events: [PaymentEvent]) -> UserProfile {
     var profiles = Profiles()
@@ -33,6 +54,18 @@ extension Profiles {
         fold(event, observation.token)
         return observation.features
     }
+
+    /// An analyst's verdict on an alert that has shown what speaks against its customer.
+    mutating func judge(_ payment: PaymentEvent, as verdict: Verdict?, previous: Verdict? = nil) {
+        let ruling = Ruling.review.with(.clearable)
+        fold(
+            LabelEvent(
+                payment: payment, verdict: verdict, previous: previous, labelledAtMicroseconds: 0, ruling: ruling))
+    }
+
+    mutating func review(_ payment: PaymentEvent) { fold(payment, nil, Ruling.review.with(.clearable)) }
+
+    subscript(feature: Feature, of event: PaymentEvent) -> Float { observe(event).features[feature] }
 
     /// With the records.
     var encoded: [UInt8] {

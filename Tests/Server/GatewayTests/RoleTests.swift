@@ -32,6 +32,7 @@ struct RoleTests {
     ]
     private static let analyst: Set = [
         "GET /rules/suggestions",
+        "GET /allowances", "POST /transactions/{id}/allowance", "DELETE /transactions/{id}/allowance",
         "GET /blocks", "POST /blocks", "GET /blocks/setting", "GET /placeholders", "DELETE /transactions/{id}/label",
         "POST /transactions/{id}/label", "POST /labels", "GET /users/{id}/profile", "GET /links",
         "GET /activity/busiest",

@@ -48,14 +48,20 @@ import Testing
             "login_stuffing_network",
             "<1|60>x kind=login user_id=c# ip=192.0.2.1; 20x kind=login user_id=u# ip=192.0.2.# declined; kind=login ip=192.0.2.9"
         ),
-        ("fraud_on_card", "user_id=a .card=c fraud; user_id=<b|a> .card=c"),
+        (
+            "fraud_on_card",
+            "user_id=a device_id=own; +2d user_id=a .card=c device_id=thief fraud; user_id=<b|a> .card=c device_id=own"
+        ),
         ("fraud_on_email", "user_id= .email=Eve@a.example fraud; user_id= .email=<eve|ada>@a.example"),
         (
             "fraud_on_address",
-            "<2|40>x user_id=c# .shipping_address=X; user_id=a .shipping_address=X fraud; .shipping_address=x"
+            "40x user_id=c#; +9d <2|40>x user_id=c# .shipping_address=X; user_id=a .shipping_address=X fraud; .shipping_address=x"
         ),
         ("fraud_on_payee", "kind=payout merchant=thief fraud; kind=payout merchant=<thief|own>"),
-        ("fraud_on_payee", "<1|40>x user_id=c# kind=payout; user_id=a kind=payout fraud; kind=payout"),
+        (
+            "fraud_on_payee",
+            "40x user_id=c#; +9d <1|40>x user_id=c# kind=payout; user_id=a kind=payout fraud; kind=payout"
+        ),
     ])
     func `a standard rule stops the attack and spares its look-alike`(rule: String, story: String) throws {
         let attacked = try Business()
@@ -75,7 +81,9 @@ import Testing
         let start = "user_id=a .shipping_address=X fraud; 30x user_id=r# .shipping_address=X"
         let business = try Business()
         #expect(try business.tell(start).reasons.contains("fraud_on_address"))
-        try business.tell("9x user_id=c1 .shipping_address=X legitimate; 7x user_id=c# .shipping_address=X legitimate")
+        try business.tell("16x user_id=c#; user_id=d; user_id=e")
+        try business.tell(
+            "+9d 9x user_id=c1 .shipping_address=X legitimate; 7x user_id=c# .shipping_address=X legitimate")
         #expect(try business.tell("user_id=d .shipping_address=X legitimate").decision == .review)
         #expect(try business.tell("user_id=e .shipping_address=X").decision == .approve)
         #expect(business.agrees)

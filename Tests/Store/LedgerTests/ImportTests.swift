@@ -36,7 +36,9 @@ import Testing
         )
         try database.commit(
             state.propose(VersionChange(to: .latest), author: "a", nowMicroseconds: newYear).command, &state, &log)
-        var changes = [RegistryChange.setAlertLimit(.perDay(12))]
+        // The standard rules would review most of these few customers for their frauds.
+        let rules = RegistryChange.putRules(text: "rules: []", comment: "", restores: nil, expecting: nil)
+        var changes = [rules, .setAlertLimit(.perDay(12))]
         for seed in 1...2 {
             let model = ModelFixture.model(seed: UInt64(seed), review: 1.5, block: 1.5)
             let id = try #require(ModelID(model.header.id))

@@ -27,8 +27,12 @@ import Testing
     }
 
     @Test(arguments: [
-        ("tiny_first_payments", "25x user_id=t# device_id=t# ip=192.0.2.1 amount=1"),
-        ("card_test", "12x user_id=t# device_id=t# ip=192.0.2.# declined; 25x user_id=v# device_id=v# ip=192.0.2.#"),
+        ("card_test", "25x user_id=t# device_id=t# ip=192.0.2.1 amount=1"),
+        ("card_test", "14x user_id=t# device_id=t# ip=192.0.2.# declined; user_id=v device_id=v ip=192.0.2.99"),
+        (
+            "crowd_on_merchant",
+            "12x user_id=t# device_id=t# ip=192.0.2.# declined; 25x user_id=v# device_id=v# ip=192.0.2.#"
+        ),
         ("crowd_on_device", "9x user_id=c# device_id=bot"),
         ("crowd_on_network", "9x user_id=t# device_id=t# ip=192.0.2.# amount=1"),
         ("ring_on_device", "4x user_id=r# device_id=r; +1d 2x user_id=s# device_id=r fraud; user_id=r1 device_id=r"),

@@ -97,7 +97,10 @@ private struct ScoredDays {
         var history = ScoreHistory()
         var findings: [ScoreHistory.Finding] = []
         let business = GeneratedBusiness(GeneratedBusiness.Kind.allCases[seed % 4], seed: UInt64(700 + seed))
-        for (number, payment) in business.payments(days: 45).enumerated() where !payment.isFraud {
+        // A crowd that is as large as a day's business does change that day's scores.
+        let crowds: [LookAlike?] = [.campus, .ticketDrop, .renewal, .trialEnd]
+        let payments = business.payments(days: 45).filter { !$0.isFraud && !crowds.contains($0.lookAlike) }
+        for (number, payment) in payments.enumerated() {
             let token = profiles.stage(profiles.counters.plan(payment.event)) {
                 detector.stage(payment.event, $0, history: $1)
             }

@@ -26,7 +26,7 @@ import Testing
                 "merchant_id must have at most 128 characters, has 129",
                 "device_id must not contain control characters",
                 "ip must be an IPv4 or IPv6 address",
-                "channel must be one of card_present, online, mobile, atm, transfer, other",
+                "channel must be one of card_present, online, mobile, atm, transfer, other, merchant_initiated",
             ])
     }
 

@@ -129,6 +129,9 @@ class Repetitions(ClusterTest):
         path = f"/transactions/{payment}"
         self.assertEqual(ask("GET", path)["reasons"][0]["code"], "blocked_by_hand")
         self.make("DELETE /blocks/{id}", ask("GET", "/blocks")["blocks"][0]["id"])
+        allowance = self.make("POST /transactions/{id}/allowance", payment, body={"days": 3}, token=ann)
+        self.assertEqual(allowance["kept"], ["blocked_by_hand"])
+        self.assertTrue(self.make("DELETE /transactions/{id}/allowance", payment, token=ann)["changed"])
 
         self.make("POST /alerts/{id}/review", payment, body={"action": "confirm"})
         self.make("DELETE /transactions/{id}/label", payment)

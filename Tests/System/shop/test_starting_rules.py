@@ -25,7 +25,6 @@ SHOP = {
         money(kind="refund", fields={"card": "c"}),
         money(fields={"card": "c"}),
     ],
-    "email_had_fraud": [money(fields={"email": "d@a.example"}, label="fraud"), money(fields={"email": "D@a.example"})],
     "many_cards_of_email": [money(fields={"email": "e@a.example", "card": f"e{n}"}) for n in range(4)],
     "large_first_order": [money(500), money(501), money(501, user_id=None)],
     "ships_abroad": [money(300, fields=ABROAD | {"billing_country": "FR"}), money(300, fields=ABROAD)],

@@ -49,7 +49,8 @@ extension Feature {
 
     /// In the order of the cases.
     private static let descriptions = Array(
-        [single, ofEachOrigin, ofDeclines, ofAccounts, ofLogins, ofDetails].joined())
+        [single, ofEachOrigin, ofDeclines, ofAccounts, ofLogins, ofDetails, ofDetailCrowds, ofNewcomers, ofConduct]
+            .joined())
 
     private static let ofEachOrigin = Origin.allCases.flatMap { origin -> [Description] in
         ofOrigins.map { ("\(origin)_\($0.name)", $0.unit, "\($0.subject) the \(origin.noun)") }
@@ -93,6 +94,27 @@ extension Feature {
             ("\(detail)_frauds", .number, "known frauds of other users with the \(detail.noun)"),
         ]
     }
+
+    private static let ofDetailCrowds = SharedDetail.allCases.flatMap { detail -> [Description] in
+        [
+            ("\(detail)_surge", .times, "new users of about a day against the usual number with the \(detail.noun)"),
+            ("\(detail)_fraud_share", .share, "known frauds for each other user with the \(detail.noun)"),
+        ]
+    }
+
+    private static let ofNewcomers: [Description] = [
+        ("merchant_newcomers", .number, "first-time users of the merchant in about an hour"),
+        ("merchant_newcomer_surge", .times, "first-time users of the merchant against the usual number"),
+        ("merchant_newcomer_decline_share", .share, "share of declines among the merchant's first-time users"),
+        ("merchant_regular_decline_share", .share, "share of declines among the merchant's returning users"),
+    ]
+
+    private static let ofConduct: [Description] = [
+        ("is_renewal", .flag, "the payment is a renewal"),
+        ("user_own_frauds", .number, "known frauds that count against the user"),
+        ("user_cards_7d", .number, "different cards of the user within 7 days"),
+        ("refund_excess", .amount, "part of the refund beyond what the user has paid"),
+    ]
 
     private static let ofDeclines: [Description] = [
         ("retries", .number, "failed attempts of the same order before this one"),

@@ -159,7 +159,23 @@ public enum Feature: UInt8, CaseIterable, Sendable {
     // Each `SharedDetail`.
     case cardUsers, cardFrauds, emailUsers, emailFrauds, addressUsers, addressFrauds, payeeUsers, payeeFrauds
 
-    @inlinable public static var count: Int { Int(payeeFrauds.rawValue) + 1 }
+    // Since version 0.5. Each `SharedDetail` again.
+    case cardSurge, cardFraudShare, emailSurge, emailFraudShare, addressSurge, addressFraudShare
+    case payeeSurge, payeeFraudShare
+
+    // See `Newcomers`.
+    case merchantNewcomers, merchantNewcomerSurge, merchantNewcomerDeclineShare, merchantRegularDeclineShare
+
+    /// See `UserState+Visits`.
+    case isRenewal
+    /// See `UserState+Frauds`.
+    case userOwnFrauds
+    /// See `UserState+Cards`.
+    case userCards7d
+    /// Euros. See `Profiles+Refunds`.
+    case refundExcess
+
+    @inlinable public static var count: Int { Int(refundExcess.rawValue) + 1 }
 
     /// How many there are in a version.
     public static func count(in version: ClusterVersion) -> Int {
@@ -178,7 +194,7 @@ public struct FeatureVector: Sendable {
     /// Means unknown. Known values are higher, except for `amountZ` and `merchantAmountZ`, which are 0 if unknown.
     @inlinable public static var unknown: Float { -1 }
 
-    @usableFromInline var values: InlineArray<146, Float>
+    @usableFromInline var values: InlineArray<162, Float>
 
     /// All zero.
     public init() { values = InlineArray(repeating: 0) }

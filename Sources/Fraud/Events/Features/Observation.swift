@@ -1,3 +1,5 @@
+package import Basics
+
 /// What the profiles know about a payment before it is folded.
 public struct Observation: Sendable {
     /// For rules: every attempt counts.
@@ -13,6 +15,8 @@ public struct Observation: Sendable {
     package var coversDay = true
     /// See `MerchantState.isDueForRecheck`.
     package var isDueForRecheck = false
+    /// The cluster's. The payment is judged as this version does it.
+    package var version = ClusterVersion.latest
 
     public init(features: FeatureVector, token: Token) {
         self.features = features

@@ -8,7 +8,7 @@ package import Security
 ///
 /// A value that many customers share is harmless. A ring could use that, and open accounts until its address looks like a
 /// parcel locker. So once a value has a known fraud, a further customer counts only if the event is no alert, or when the
-/// alert is dismissed.
+/// alert is dismissed. And new accounts that come together count as about one a day, also before the report.
 package enum SharedDetail: Int, CaseIterable, Sendable {
     case card, email, address
     /// Where a payout goes.
@@ -16,6 +16,8 @@ package enum SharedDetail: Int, CaseIterable, Sendable {
 
     package var users: Feature { Feature(rawValue: Feature.cardUsers.rawValue + 2 * UInt8(rawValue))! }
     package var frauds: Feature { Feature(rawValue: users.rawValue + 1)! }
+    package var surge: Feature { Feature(rawValue: Feature.cardSurge.rawValue + 2 * UInt8(rawValue))! }
+    package var fraudShare: Feature { Feature(rawValue: surge.rawValue + 1)! }
 
     package var noun: String {
         switch self {
@@ -57,8 +59,10 @@ extension PaymentEvent {
     package mutating func setDetails(from fields: UnsafeRawBufferPointer, _ hash: SipHash) {
         OwnFields.forEach(in: fields) { name, value in
             guard !value.isEmpty, let detail = SharedDetail(field: name) else { return }
-            detailKeys[detail.rawValue] =
-                detail == .card ? hash.hash64(value) : hash.key(of: ArraySlice(value).lowercased)
+            guard detail != .card else { return detailKeys[detail.rawValue] = hash.hash64(value) }
+            let text = ArraySlice(value).lowercased
+            detailKeys[detail.rawValue] = hash.key(of: text)
+            if detail == .email { mailboxKey = Mailbox.spelling(of: text).map(hash.key) ?? 0 }
         }
     }
 }

@@ -5,7 +5,7 @@ package struct Finding: Sendable, Equatable {
     /// What it is about. A payment has at most one finding for each topic.
     package enum Topic: Sendable, CaseIterable {
         case amount, highPayments, pace, novelty, timeOfDay, merchantFrauds, merchant, customerFrauds, customer
-        case crowd, originFrauds, declines, account, linkedFrauds
+        case crowd, originFrauds, declines, account, linkedFrauds, newcomers, detailCrowd, cards
     }
 
     package let topic: Topic
@@ -37,7 +37,7 @@ package struct Findings {
     package var all: [Finding] {
         [
             amount, highPayments, pace, novelty, timeOfDay, merchantFrauds, merchant, customerFrauds, customer,
-            strangers, originFrauds, declines, account, linkedFrauds,
+            strangers, originFrauds, declines, account, linkedFrauds, newcomers, detailCrowd, cards,
         ].compactMap(\.self).sorted { $0.strength > $1.strength }
     }
 
@@ -223,7 +223,7 @@ package struct Findings {
         case .mobile: "by mobile phone"
         case .atm: "at a cash machine"
         case .transfer: "by transfer"
-        case .other, nil: nil
+        case .other, .merchantInitiated, nil: nil
         }
     }
 
@@ -331,9 +331,9 @@ extension Feature {
         case .merchantPayments, .merchantAgeDays, .merchantCount1h, .merchantCount1d, .merchantCount7d,
             .merchantCount30d, .merchantHighShare1d, .merchantHighShare7d:
             .merchant
-        case .userFrauds28d: .customerFrauds
-        case .userPayments, .userAgeDays, .newUserRank: .customer
-        case .usualAmount, .ratioToLast: .amount
+        case .userFrauds28d, .userOwnFrauds: .customerFrauds
+        case .userPayments, .userAgeDays, .newUserRank, .isRenewal: .customer
+        case .usualAmount, .ratioToLast, .refundExcess: .amount
         case .lastAmount, .lastAmountRank, .mean24h: .highPayments
         case .quickRepeatRank, .repeats1h: .pace
         case .newMerchantRank, .newDeviceRank, .newCountryRank, .devicePayments, .deviceKnownHours, .ipPayments,
@@ -355,8 +355,13 @@ extension Feature {
             .account
         case .receivedFrauds, .receivedFraudShare, .counterpartyAgeDays, .counterpartyPayments, .counterpartyFrauds,
             .counterpartyReceivedFrauds, .counterpartyReceivedFraudShare, .cardUsers, .cardFrauds, .emailUsers,
-            .emailFrauds, .addressUsers, .addressFrauds, .payeeUsers, .payeeFrauds:
+            .emailFrauds, .addressUsers, .addressFrauds, .payeeUsers, .payeeFrauds, .cardFraudShare, .emailFraudShare,
+            .addressFraudShare, .payeeFraudShare:
             .linkedFrauds
+        case .merchantNewcomers, .merchantNewcomerSurge, .merchantNewcomerDeclineShare, .merchantRegularDeclineShare:
+            .newcomers
+        case .cardSurge, .emailSurge, .addressSurge, .payeeSurge: .detailCrowd
+        case .userCards7d: .cards
         }
     }
 }

@@ -50,6 +50,18 @@ package struct ModelExplainer {
         return reasons
     }
 
+    /// Whether nothing speaks against the payment but how soon it follows the customer's others.
+    package func findsOnlyPace(
+        in event: PaymentEvent, _ observation: Observation, history: TokenSequence, row: UnsafeBufferPointer<Float>
+    ) -> Bool {
+        guard observation.modelFeatures[.count1h] > 1, !heldModel.value.isImported else { return false }
+        let findings = Findings(event, observation, history: history).all
+        guard findings.allSatisfy({ $0.topic == .pace || $0.topic == .customer }) else { return false }
+        let evidence = evidence(row)
+        let total = evidence.reduce(0) { $0 + max($1, 0) }
+        return weighOwnInputs(evidence, row).allSatisfy { $0.weight < Self.leastShare * total }
+    }
+
     private static func reason(_ text: String, _ column: String, _ share: Float) -> Reason {
         Reason(code: "model_\(column)", text: text, points: Double(share))
     }

@@ -14,7 +14,7 @@ import RecordStore
 /// A run consists of the latest frauds, by payment time, without a known genuine payment in between. A run also ends
 /// after a pause of `runPauseDays`, because some clusters never label a payment as genuine.
 ///
-/// A profile always takes `byteCount` bytes (1.6 KB). It holds 64 days of counts and the last 64 labelled payments by
+/// A profile always takes `byteCount` bytes (1.9 KB). It holds 64 days of counts and the last 64 labelled payments by
 /// payment time. Labels of older payments change only the daily counts.
 public struct MerchantProfile: Sendable {
     public static let maximumLabelled = 64
@@ -88,8 +88,14 @@ extension MerchantProfile: ByteCodable {
 extension MerchantState {
     /// The highest bit of the number of labels says that the additions of version 0.4 follow them.
     private static let hasAdditions: UInt8 = 128
+    /// In the place of the count, which is never negative. The newcomers follow.
+    private static let hasNewcomers: Int64 = -1
 
     func encode(into writer: inout ProfileWriter) {
+        if let newcomers {
+            writer.write(Self.hasNewcomers)
+            newcomers.encode(into: &writer)
+        }
         writer.write(count)
         writer.write(firstAt)
         writer.write(lastAt)
@@ -111,6 +117,7 @@ extension MerchantState {
     }
 
     init(from reader: inout ByteReader) throws(MalformedBytes) {
+        if try reader.skip(marker: Self.hasNewcomers) { newcomers = try Newcomers(from: &reader) }
         count = try reader.readPayments()
         firstAt = try reader.readTime()
         lastAt = try reader.readTime()

@@ -24,6 +24,8 @@ struct MerchantState: BitwiseCopyable, Sendable {
     var hourCount: UInt32 = 0
     var previousHourCount: UInt32 = 0
     var days = MerchantDays()
+    /// Nil until version 0.5 counts a payment.
+    var newcomers: Newcomers?
     /// By payment time, oldest first.
     var labelled = BoundedList<64, MerchantLabel>(filler: MerchantLabel(rawValue: 0))
 }

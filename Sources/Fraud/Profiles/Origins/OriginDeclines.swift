@@ -23,7 +23,8 @@ struct OriginDeclines: BitwiseCopyable, Sendable, Equatable {
         return UInt32(truncatingIfNeeded: Mathematics.mixed(parties &+ UInt64(event.amountMinor)))
     }
 
-    private func isOfOrder(_ event: borrowing PaymentEvent) -> Bool {
+    /// Whether the event is another attempt of the latest order.
+    func isOfOrder(_ event: borrowing PaymentEvent) -> Bool {
         0..<Limits.hourMicroseconds ~= event.occurredAtMicroseconds - orderSince && order == Self.order(of: event)
     }
 

@@ -12,6 +12,7 @@ struct Origins: Sendable {
 
     @inline(__always)
     static func forEach(of event: borrowing PaymentEvent, _ body: (Origin, UInt64) -> Void) {
+        guard !event.isMerchantInitiated else { return }
         if event.deviceKey != 0 { body(.device, event.deviceKey) }
         guard event.ipKey != 0 else { return }
         body(.ip, event.ipKey)
@@ -27,29 +28,32 @@ struct Origins: Sendable {
         Float(profile(.device, key, records)?.frauds(at: time) ?? 0)
     }
 
-    /// - Parameter isVouchedFor: the customer is known to use the payment's device.
     /// - Returns: whether the event repeats declined attempts.
     func observe(
-        _ event: borrowing PaymentEvent, isVouchedFor: Bool, withoutRetries: Bool, _ records: Records,
+        _ event: borrowing PaymentEvent, by payer: Payer, withoutRetries: Bool, _ records: Records,
         into features: inout FeatureVector
     ) -> Bool {
         var isRetry = false
-        let (time, mark) = (event.timeUpToArrival, OriginProfile.mark(ofUser: event.userKey))
+        let (time, mark) = (event.timeUpToArrival, payer.mark)
         Self.forEach(of: event) { origin, key in
             func set(_ measure: Origin.Measure, _ value: Float) {
                 features[position: origin.firstFeature + measure.rawValue] = value
             }
             var profile = profile(origin, key, records) ?? OriginProfile()
             if profile.declines.retries(before: event) > 0 { isRetry = true }
-            if withoutRetries { profile = profile.withoutRetries(before: event) }
-            let pace = profile.pace(at: time) + .of(stranger: !isVouchedFor && !profile.has(mark))
+            if withoutRetries { profile = profile.withoutRetries(before: event, by: payer) }
+            let pace = profile.pace(at: time) + .of(stranger: payer.isStranger(to: profile))
             var (users, linked): (Float, Float) = (1, 0)
             profile.forEachUser { other in
                 guard other != mark else { return }
                 users += 1
                 if records[fraudsOf: other] > 0 { linked += 1 }
             }
-            let frauds = Float(profile.frauds(at: time))
+            var frauds = Float(profile.frauds(at: time))
+            if frauds + linked > 0, profile.isCleared(mark) {
+                frauds = 0
+                linked = 0
+            }
             set(.payments, Float(profile.payments))
             set(.knownHours, profile.hours(at: time))
             set(.users, users)
@@ -58,7 +62,8 @@ struct Origins: Sendable {
             set(.strangersOfDay, pace.strangersOfDay)
             set(.strangerShare, min(pace.strangers / pace.all, 1))
             // Strangers who are nearly all declined never become usual, however long they come.
-            let surge = Self.surge(of: origin, profile, pace, beside: everybody, at: time)
+            var surge = Self.surge(of: origin, profile, pace, beside: everybody, at: time)
+            if origin == .device, profile.hasClearedCrowd(at: time) { surge = min(surge, 1) }
             set(.surge, profile.declineShare >= 0.75 ? pace.strangers : surge)
             set(.frauds, frauds)
             set(.fraudShare, min(frauds / Float(max(profile.arrivals, 1)), 1))
@@ -81,17 +86,23 @@ struct Origins: Sendable {
         return pace.strangers / (1 + usual * max(elsewhere, peak, 1))
     }
 
+    /// Whether the payment repeats the latest order of its device, or without one of its IP address.
+    func repeatsOrder(_ event: borrowing PaymentEvent, _ records: borrowing Records) -> Bool {
+        let key = event.deviceKey != 0 ? RecordKey(.device, event.deviceKey) : RecordKey(.ip, event.ipKey)
+        return key.high != 0 && records.read(key) { $0.origin?.value.declines.isOfOrder(event) == true }
+    }
+
     /// Counts an attempt. True if it is part of a crowd.
     /// - Parameter isProbe: it is tiny. A crowd of those never becomes usual, however long it goes on.
     mutating func fold(
-        _ event: borrowing PaymentEvent, isVouchedFor: Bool, isProbe: () -> Bool,
+        _ event: borrowing PaymentEvent, by payer: Payer, isProbe: () -> Bool,
         _ records: inout Records
     ) -> Bool {
-        let (time, mark) = (event.timeUpToArrival, OriginProfile.mark(ofUser: event.userKey))
+        let (time, mark) = (event.timeUpToArrival, payer.mark)
         var (isCrowd, isStranger) = (false, false)
         Self.forEach(of: event) { [everybody] origin, key in
             records.changeOrigin(RecordKey(origin.kind, key)) { profile in
-                let isStrangerHere = !isVouchedFor && !profile.has(mark)
+                let isStrangerHere = payer.isStranger(to: profile)
                 if isStrangerHere, !isCrowd {
                     let pace = profile.pace(at: time) + .of(stranger: true)
                     (isStranger, isCrowd) = (
@@ -116,8 +127,8 @@ struct Origins: Sendable {
     }
 
     /// The payment has become a known fraud, or has ceased to be one.
-    func fold(_ payment: PaymentEvent, isFraud: Bool, _ records: inout Records) {
-        let mark = OriginProfile.mark(ofUser: payment.userKey)
+    func fold(_ payment: PaymentEvent, by payer: Payer, isFraud: Bool, _ records: inout Records) {
+        let mark = payer.mark
         Self.forEach(of: payment) { origin, key in
             records.changeOrigin(RecordKey(origin.kind, key)) {
                 // An erasure finds the profile by the mark.
@@ -127,6 +138,16 @@ struct Origins: Sendable {
         }
         guard payment.userKey != 0 else { return }
         records[fraudsOf: mark] = UInt32(clamping: Int(records[fraudsOf: mark]) + (isFraud ? 1 : -1))
+    }
+
+    /// A verdict has cleared the customer of the frauds at the payment's origins, or is taken back.
+    func fold(_ payment: PaymentEvent, by payer: Payer, clearing change: Int, _ records: inout Records) {
+        Self.forEach(of: payment) { origin, key in
+            guard profile(origin, key, records) != nil else { return }
+            records.changeOrigin(RecordKey(origin.kind, key)) {
+                $0.tally(clearingOf: payer.mark, in: payment, by: change)
+            }
+        }
     }
 }
 

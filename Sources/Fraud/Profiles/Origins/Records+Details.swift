@@ -12,69 +12,99 @@ extension PaymentEvent {
     /// False for most events of a business without own fields.
     var hasDetails: Bool { detailKeys != .zero || kind == .payout }
 
-    /// The details that count this event.
-    fileprivate func forEachDetail(_ body: (SharedDetail, RecordKey) -> Void) {
-        guard hasDetails, kind.isScored || kind == .incoming else { return }
+    /// An e-mail address comes twice if it is another spelling of its `Mailbox`. Only the profile of the spelling has the
+    /// frauds from before version 0.5.
+    @inline(__always)
+    func forEachDetail(in version: ClusterVersion, _ body: (SharedDetail, RecordKey) -> Void) {
+        guard hasDetails else { return }
         for detail in SharedDetail.allCases {
             if let key = key(of: detail) { body(detail, key) }
         }
+        if mailboxKey != 0, version >= .v0_5 { body(.email, RecordKey(.value, mailboxKey)) }
     }
+
+    fileprivate var countsForDetails: Bool { kind.isScored || kind == .incoming }
 }
 
 extension Records {
-    func observeDetails(of event: PaymentEvent, into features: inout FeatureVector) {
-        guard event.hasDetails else { return }
-        let mark = OriginProfile.mark(ofUser: event.userKey)
-        for detail in SharedDetail.allCases {
-            guard let key = event.key(of: detail) else { continue }
+    func observeDetails(of event: PaymentEvent, by payer: Payer, into features: inout FeatureVector) {
+        event.forEachDetail(in: payer.version) { detail, key in
+            func raise(_ feature: Feature, to value: Float) { features[feature] = max(features[feature], value) }
             let profile = read(key) { $0.origin?.value } ?? OriginProfile()
-            let isKnown = profile.has(mark)
-            var frauds = profile.frauds(at: event.timeUpToArrival)
-            // The victim of a takeover keeps the card and the e-mail address, but has no use for the thief's bank account.
-            if frauds > 0, isKnown, detail != .payee { frauds -= min(frauds, self[fraudsOf: mark]) }
-            features[detail.users] = Float(profile.arrivals) + (isKnown ? 0 : 1)
-            features[detail.frauds] = Float(frauds)
+            let users = Float(profile.arrivals) + (profile.has(payer.mark) ? 0 : 1)
+            let frauds = Float(frauds(with: detail, profile, against: payer, at: event.timeUpToArrival))
+            raise(detail.users, to: users)
+            raise(detail.frauds, to: frauds)
+            guard payer.version >= .v0_5 else { return }
+            raise(detail.fraudShare, to: min(frauds / max(users - 1 - profile.burstArrivals, 1), 1))
+            raise(detail.surge, to: profile.surge(ofDetailWith: payer, at: event.timeUpToArrival))
         }
+    }
+
+    /// Those of other customers, unless something clears this one of them.
+    private func frauds(with detail: SharedDetail, _ profile: OriginProfile, against payer: Payer, at time: Int64)
+        -> UInt32
+    {
+        let frauds = profile.frauds(at: time)
+        guard frauds > 0, profile.has(payer.mark) else { return frauds }
+        if profile.isCleared(payer.mark) { return 0 }
+        // The victim of a takeover keeps the card and the e-mail address, but has no use for the thief's bank account.
+        if detail == .payee { return frauds }
+        // Nor for the thief's delivery address, which the thief may bring again from another device.
+        if detail == .address, payer.visit.hasNewDevice, !profile.precedesFraud(by: Limits.dayMicroseconds, with: 0) {
+            return frauds
+        }
+        // A customer who had the value long before is its owner. Anybody can type another person's e-mail address.
+        let lead = (detail == .email ? 7 : 30) * Limits.dayMicroseconds
+        if payer.visit.isEstablished, profile.precedesFraud(by: lead, with: payer.visit.customerSince) {
+            return 0
+        }
+        return frauds - min(frauds, self[fraudsOf: payer.mark])
     }
 
     /// Counts a new event, which has no decision yet.
     ///
     /// - Returns: the details with known frauds. `addCustomer` must follow for them.
-    mutating func foldDetails(of event: PaymentEvent) -> [RecordKey] {
+    mutating func foldDetails(of event: PaymentEvent, by payer: Payer) -> [RecordKey] {
         var defrauded: [RecordKey] = []
-        event.forEachDetail { _, key in
+        guard event.countsForDetails else { return defrauded }
+        event.forEachDetail(in: payer.version) { detail, key in
             changeOrigin(key) { profile in
-                guard profile.frauds(at: event.timeUpToArrival) > 0 else { return profile.addUse(by: event) }
-                defrauded.append(key)
+                profile.updateBalance(of: detail, usedBy: payer)
+                guard profile.frauds(at: event.timeUpToArrival) == 0 else { return defrauded.append(key) }
+                profile.addUse(by: event, payer, countsCustomer: true)
             }
         }
         return defrauded
     }
 
-    mutating func addCustomer(of facts: PaymentFacts, to keys: [RecordKey]) {
+    mutating func addCustomer(_ payer: Payer, of facts: PaymentFacts, to keys: [RecordKey]) {
         for key in keys {
-            changeOrigin(key) { $0.addUse(by: facts.event, countsCustomer: !facts.ruling.reachesAnalysts) }
+            changeOrigin(key) { $0.addUse(by: facts.event, payer, countsCustomer: !facts.ruling.reachesAnalysts) }
         }
     }
 
     /// Counts a label, or an outcome, which may bring a detail that the event did not have.
-    mutating func foldDetails(from before: PaymentFacts, to after: PaymentFacts) {
+    mutating func foldDetails(from before: PaymentFacts, to after: PaymentFacts, by payer: Payer) {
         let event = after.event
-        event.forEachDetail { detail, key in
-            let isNew = before.event.key(of: detail) != key
+        guard event.countsForDetails else { return }
+        event.forEachDetail(in: payer.version) { detail, key in
+            let isNew = before.event.key(of: detail) != event.key(of: detail)
             let verdict = isNew ? nil : before.verdict
             guard isNew || verdict != after.verdict else { return }
             changeOrigin(key) { profile in
+                if isNew { profile.updateBalance(of: detail, usedBy: payer) }
                 if isNew || profile.payments == 0 {
                     // No rule has seen a value that came with the outcome.
-                    profile.addUse(by: event, countsCustomer: profile.frauds(at: event.timeUpToArrival) == 0)
+                    profile.addUse(by: event, payer, countsCustomer: profile.frauds(at: event.timeUpToArrival) == 0)
                 }
                 if verdict == .fraud { profile.removeFraud() }
+                if before.clearsCustomer, !isNew { profile.tally(clearingOf: payer.mark, in: event, by: -1) }
                 if after.ruling.reachesAnalysts, profile.frauds(at: event.timeUpToArrival) > 0 {
-                    let mark = OriginProfile.mark(ofUser: event.userKey)
-                    if verdict == .legitimate { profile.takeBack(user: mark) }
-                    if after.verdict == .legitimate { profile.add(user: mark) }
+                    if verdict == .legitimate, !profile.isCleared(payer.mark) { profile.takeBack(user: payer.mark) }
+                    if after.verdict == .legitimate { profile.add(user: payer.mark) }
                 }
+                if after.clearsCustomer { profile.tally(clearingOf: payer.mark, in: event, by: 1) }
                 if after.verdict == .fraud { profile.addFraud(at: event.occurredAtMicroseconds) }
             }
         }
@@ -82,8 +112,28 @@ extension Records {
 }
 
 extension OriginProfile {
-    fileprivate mutating func addUse(by event: PaymentEvent, countsCustomer: Bool) {
-        if countsCustomer { return addUse(by: event) }
-        addAttempt(at: event.timeUpToArrival, isStranger: true, becomesUsual: true)
+    /// A balance begins with a guest's first use of the value, and ends when an account uses it.
+    fileprivate mutating func updateBalance(of detail: SharedDetail, usedBy payer: Payer) {
+        guard payer.version >= .v0_5, detail == .card || detail == .email else { return }
+        if !payer.isGuest { guestCents = nil } else if payments == 0 { guestCents = 0 }
+    }
+
+    fileprivate mutating func addUse(by event: PaymentEvent, _ payer: Payer, countsCustomer: Bool) {
+        let time = event.timeUpToArrival
+        guard payer.version >= .v0_5 else {
+            return countsCustomer ? addUse(by: event) : addAttempt(at: time, isStranger: true, becomesUsual: true)
+        }
+        let isNewAccount = payer.isNewAccount(to: self)
+        if isNewAccount, countsCustomer { return addNewAccount(payer.mark, at: time) }
+        addAttempt(at: time, isStranger: isNewAccount, becomesUsual: true)
+        if countsCustomer { add(user: payer.mark) }
+    }
+
+    /// The new accounts of about a day, as a multiple of one more than on a usual day.
+    fileprivate func surge(ofDetailWith payer: Payer, at time: Int64) -> Float {
+        if isCleared(payer.mark) || hasClearedCrowd(at: time) { return 0 }
+        let pace = pace(at: time)
+        let usual = max(pace.strangersOfWeek - pace.strangersOfDay, 0) / 6
+        return (pace.strangersOfDay + (payer.isNewAccount(to: self) ? 1 : 0)) / (1 + usual)
     }
 }

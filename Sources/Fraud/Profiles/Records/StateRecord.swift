@@ -85,7 +85,7 @@ extension StateRecord {
 
     /// No profile is larger encoded than in memory, but for a few counts and flags.
     var maximumByteCount: Int {
-        var count = 256 + StoredCell.maximumByteCount * cells.count + bytes.count + accountBytes.count
+        var count = 384 + StoredCell.maximumByteCount * cells.count + bytes.count + accountBytes.count
         if user != nil { count += MemoryLayout<UserState>.size }
         if merchant != nil { count += MemoryLayout<MerchantState>.size }
         return count

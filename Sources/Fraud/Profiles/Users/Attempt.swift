@@ -21,8 +21,16 @@ struct Attempt: BitwiseCopyable, Sendable {
     var country: UInt16 = 0
     /// Nil if an earlier version has folded it.
     var course: Course?
-    /// When it was judged, its amount was so high that a fraud says more about the customer than about the merchant.
-    var explainsFraud = false
+    var marks: Marks = []
+
+    struct Marks: OptionSet, BitwiseCopyable {
+        let rawValue: UInt8
+
+        /// When it was judged, its amount was so high that a fraud says more about the customer than about the merchant.
+        static let explainsFraud = Marks(rawValue: 1)
+        /// See `PaymentFacts.clearsCustomer`.
+        static let clearsCustomer = Marks(rawValue: 2)
+    }
 
     init() {}
 
@@ -30,7 +38,7 @@ struct Attempt: BitwiseCopyable, Sendable {
         at = event.occurredAtMicroseconds
         euros = Float(event.amountEuros)
         merchantAndFlags = UserState.merchantMark(event.merchantKey) << 4
-        device = event.deviceKey
+        device = event.isMerchantInitiated ? 0 : event.deviceKey
         let small = event.minorUnitExponent << 4 | min(event.channel, 7)
         currencyAndChannel = event.currency.rawValue << 8 | UInt32(small)
         country = event.country.rawValue
@@ -38,6 +46,7 @@ struct Attempt: BitwiseCopyable, Sendable {
 
     var merchant: UInt32 { merchantAndFlags >> 4 }
     var channel: UInt8 { UInt8(currencyAndChannel & 7) }
+    var clearsCustomer: Bool { marks.contains(.clearsCustomer) }
     var isHabit: Bool { !has(Self.isMereAttempt) }
     var currency: Habits.Currency {
         Habits.Currency(tag: currencyAndChannel >> 8, exponent: min(UInt8(currencyAndChannel >> 4 & 7), 4))

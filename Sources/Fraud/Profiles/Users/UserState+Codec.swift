@@ -6,6 +6,10 @@ import RecordStore
 /// the days.
 extension UserState {
     private static let hasCourses: UInt8 = 128
+    /// The bits of the byte after the courses, which says what else follows.
+    private static let hasSettled: UInt8 = 1
+    private static let hasCards: UInt8 = 2
+    private static let hasRefunds: UInt8 = 4
 
     func encode(into writer: inout ProfileWriter) {
         writer.write(habits.count)
@@ -71,15 +75,28 @@ extension UserState {
                 writer.write(attempt.device)
                 writer.write(attempt.currencyAndChannel)
                 writer.write(attempt.country)
-                writer.write(UInt8(attempt.explainsFraud ? 1 : 0))
+                writer.write(attempt.marks.rawValue)
             }
         }
-        writer.write(UInt8(settled == nil ? 0 : 1))
+        var parts: UInt8 = settled == nil ? 0 : Self.hasSettled
+        if !cards.isEmpty { parts |= Self.hasCards }
+        if refundedCents > 0 { parts |= Self.hasRefunds }
+        writer.write(parts)
+        if !cards.isEmpty { encodeCards(into: &writer) }
+        if refundedCents > 0 { writer.write(refundedCents) }
         guard let settled else { return }
         writer.write(settled.count)
         settled.encodeAmounts(into: &writer)
         settled.encodeChannelsAndHours(into: &writer)
         settled.encodeLists(into: &writer)
+    }
+
+    private func encodeCards(into writer: inout ProfileWriter) {
+        writer.write(UInt8(cards.count))
+        for position in 0..<cards.count {
+            writer.write(cards[position].mark)
+            writer.write(cards[position].hour)
+        }
     }
 
     private mutating func decodeCourses(from reader: inout ByteReader) throws(MalformedBytes) {
@@ -91,10 +108,17 @@ extension UserState {
             attempt.device = try reader.read()
             attempt.currencyAndChannel = try reader.read()
             attempt.country = try reader.read()
-            attempt.explainsFraud = try reader.next()
+            attempt.marks = Attempt.Marks(rawValue: UInt8(try reader.readCount(atMost: 3)))
             recent[position] = attempt
         }
-        guard try Bool(from: &reader) else { return }
+        let parts = UInt8(try reader.readCount(atMost: Int(Self.hasSettled | Self.hasCards | Self.hasRefunds)))
+        if parts & Self.hasCards != 0 {
+            for _ in 0..<(try reader.readCount(atMost: 8)) {
+                cards.appendDroppingFirst(try Card(mark: reader.read(), hour: reader.read()))
+            }
+        }
+        if parts & Self.hasRefunds != 0 { refundedCents = try reader.readPayments() }
+        guard parts & Self.hasSettled != 0 else { return }
         var earlier = Habits(count: try reader.readPayments())
         try earlier.decodeAmounts(from: &reader)
         try earlier.decodeChannelsAndHours(from: &reader)

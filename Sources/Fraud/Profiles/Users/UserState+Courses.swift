@@ -13,7 +13,7 @@ extension UserState {
         beginCourses()
         var attempt = Attempt(event)
         attempt.course = .waiting
-        attempt.explainsFraud = token.isAtLeast(UserProfile.explainingRatio)
+        if token.isAtLeast(UserProfile.explainingRatio) { attempt.marks = .explainsFraud }
         attempt.set(Attempt.isMereAttempt, true)
         habits.compare(&attempt)
         let position = place(of: attempt.at)
@@ -54,7 +54,9 @@ extension UserState {
 
     /// Whether a fraud of this amount says more about the customer than about the merchant.
     func explainsFraud(_ facts: PaymentFacts) -> Bool {
-        if let position = position(of: facts, preferringFirst: true) { return recent[position].explainsFraud }
+        if let position = position(of: facts, preferringFirst: true) {
+            return recent[position].marks.contains(.explainsFraud)
+        }
         return habits.ratio(euros: facts.event.amountEuros) ?? 0 >= UserProfile.explainingRatio
     }
 
@@ -70,10 +72,12 @@ extension UserState {
     private mutating func update(_ position: Int, to facts: PaymentFacts) {
         recent[position].course = facts.course
         recent[position].set(Attempt.isMereAttempt, !facts.isHabit)
+        recent[position].marks.remove(.clearsCustomer)
+        if facts.clearsCustomer { recent[position].marks.insert(.clearsCustomer) }
     }
 
     /// All that an earlier version has learned is settled.
-    private mutating func beginCourses() {
+    mutating func beginCourses() {
         guard !knowsCourses else { return }
         knowsCourses = true
         if sequence.count > 0 { settled = habits }

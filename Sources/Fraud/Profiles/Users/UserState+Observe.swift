@@ -38,7 +38,7 @@ extension UserState {
             .hoursSinceOtherCountry, .deviceIsNew, .deviceChanged, .currencyIsNew, .currencyChanged, .channelIsNew,
             .hourShare,
         ] { features[feature] = FeatureVector.unknown }
-        features[.deviceAgeHours] = event.deviceKey == 0 ? FeatureVector.unknown : 0
+        features[.deviceAgeHours] = event.deviceKey == 0 || event.isMerchantInitiated ? FeatureVector.unknown : 0
     }
 
     /// The user's features for a payment that is not folded yet.
@@ -235,7 +235,7 @@ extension UserState {
     private func observeDevice(
         _ event: PaymentEvent, _ moment: Moment, _ novelty: inout UserNovelty, into features: inout FeatureVector
     ) {
-        guard event.deviceKey != 0 else {
+        guard event.deviceKey != 0, !event.isMerchantInitiated else {
             for feature in [Feature.deviceIsNew, .deviceChanged, .deviceAgeHours] {
                 features[feature] = FeatureVector.unknown
             }

@@ -19,6 +19,10 @@ struct UserState: BitwiseCopyable, Sendable {
     var recent = BoundedList<32, Attempt>(filler: Attempt())
     /// Times of known frauds, oldest first.
     var frauds = BoundedList<8, Int64>(filler: 0)
+    /// By the hour of their latest attempts, oldest first.
+    var cards = BoundedList<8, Card>(filler: Card())
+    /// All refunds that went through, in hundredths of approximate euros.
+    var refundedCents: Int64 = 0
     var days = UserDays()
     var sequence = TokenSequence()
 

@@ -45,7 +45,7 @@ package enum RuleVocabulary {
     /// Features that are 1 or 0 and can be used as conditions.
     package static let flags: Set<Feature> = [
         .isWeekend, .isNight, .merchantIsNew, .countryIsNew, .countryChanged, .deviceIsNew, .deviceChanged,
-        .currencyIsNew, .currencyChanged, .channelIsNew, .isPayout, .accountDeviceIsNew, .payeeIsNew,
+        .currencyIsNew, .currencyChanged, .channelIsNew, .isPayout, .accountDeviceIsNew, .payeeIsNew, .isRenewal,
     ]
 
     static let features: [String: Feature] = Dictionary(

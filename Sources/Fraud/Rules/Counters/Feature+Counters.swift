@@ -57,6 +57,8 @@ extension Feature {
             (11, "{by: \(originKey), distinct: user, where: label == fraud, within: 90d}")
         case .newMerchants24h: (33, "{by: user, distinct: merchant, within: 24h}")
         case .userFrauds28d: (8, "{by: user, where: label == fraud, within: 28d}")
+        case .userOwnFrauds: (8, "{by: user, where: label == fraud, within: 90d}")
+        case .userCards7d: (8, "{by: user, distinct: fields.card, within: 7d}")
         case .highCount1d, .highCount3d, .highCount7d, .highCount14d:
             (255, "{by: user, where: amount > 500, within: \(window)}")
         case .runLength, .runUnexplained: (64, "{by: merchant, where: label == fraud, within: 28d}")

@@ -21,7 +21,7 @@ public struct ListKeys: Sendable, Equatable, Sequence, ExpressibleByArrayLiteral
 
     /// Returns whether the key is new.
     @discardableResult
-    mutating func insert(_ key: UInt64) -> Bool {
+    package mutating func insert(_ key: UInt64) -> Bool {
         let before = count
         tree[key] = Present()
         guard count > before else { return false }
@@ -31,7 +31,7 @@ public struct ListKeys: Sendable, Equatable, Sequence, ExpressibleByArrayLiteral
 
     /// Returns whether the key was there.
     @discardableResult
-    mutating func remove(_ key: UInt64) -> Bool {
+    package mutating func remove(_ key: UInt64) -> Bool {
         let before = count
         tree[key] = nil
         guard count < before else { return false }

@@ -59,6 +59,7 @@ public struct ValueLists: Sendable, Equatable {
     public package(set) var entryCount = 0
     /// Not among the lists, nor in their bytes: the registry derives them from its own.
     package var blocks = Blocks()
+    package var allowances = Allowances()
     /// These also come from the registry. They reach rules and counters together with the lists.
     package var rates = ExchangeRates.builtIn
 

@@ -125,6 +125,7 @@ extension Responder {
         let answer = try await write(request, isRepeatable: number != nil || review!.expectedRevision != nil) {
             () async throws(BackendError) in try await services.alerts.review(id, review!, author: request.author)
         }
+        if let allowance = answer.allowance { request.notes?.describe(allowance.auditDetail) }
         return try .json(answer)
     }
 
@@ -165,6 +166,7 @@ extension Responder {
         let made = try await write(request, isRepeatable: isRepeatable) { () async throws(BackendError) in
             try await services.alerts.review(reviews, author: request.author)
         }
+        if let allowance = made.lazy.compactMap(\.allowance).first { request.notes?.describe(allowance.auditDetail) }
         for (review, result) in zip(reviews, made) { results[places[review.id]!] = result }
         for place in results.indices where known[place] == nil { results[place].transactionID = nil }
         return results

@@ -69,7 +69,8 @@ extension Responder {
         let answer = try await write(request, isRepeatable: false, advice: advice) { () async throws(BackendError) in
             try await services.cases.reviewCase(review!, author: request.author)
         }
-        request.notes?.describe("action=\(review!.action.rawValue) alerts=\(answer.alerts) payments=\(answer.payments)")
+        let detail = "action=\(review!.action.rawValue) alerts=\(answer.alerts) payments=\(answer.payments)"
+        request.notes?.describe(answer.allowance.map { "\(detail) \($0.auditDetail)" } ?? detail)
         return answer
     }
 

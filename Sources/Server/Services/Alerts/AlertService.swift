@@ -137,13 +137,16 @@ public final class AlertService: LedgerService {
         _ id: TransactionID, _ request: ReviewRequest, author: Author
     ) async throws(BackendError) -> ReviewAnswer {
         let made = try await commit([proposed(request, of: id, author: author)], by: author)
+        let allowed = try await allowDismissed(after: [(id, request)], made.outcome, by: author)
         func answered(_ standing: AlertStanding, _ label: LabelOutcome?, repeated: Bool) -> ReviewAnswer {
-            ReviewAnswer(
+            var answer = ReviewAnswer(
                 id: "\(id)", state: standing.state.name, assignee: standing.assignee, revision: standing.revision,
                 repeated: repeated,
                 label: label.map {
                     LabelAnswer(transactionID: "\(id)", status: LabelStatus($0), logIndex: made.index)
                 }, logIndex: made.index)
+            answer.allowance = allowed?.receipt
+            return answer
         }
         switch made.outcome[0] {
         case .reviewed(let standing, let label): return answered(standing, label, repeated: false)
@@ -161,7 +164,24 @@ public final class AlertService: LedgerService {
     ) async throws(BackendError) -> [ReviewResult] {
         guard !reviews.isEmpty else { return [] }
         let made = try await commit(reviews.map { proposed($0.request, of: $0.id, author: author) }, by: author)
-        return zip(reviews, made.outcome).map { ReviewResult($0.id, $1) }
+        let allowed = try await allowDismissed(after: reviews, made.outcome, by: author)
+        return zip(reviews, made.outcome).map { review, outcome in
+            var result = ReviewResult(review.id, outcome)
+            if allowed?.blocked.contains(review.id) == true { result.allowance = allowed?.receipt }
+            return result
+        }
+    }
+
+    private func allowDismissed(
+        after reviews: [(id: TransactionID, request: ReviewRequest)], _ outcomes: [ReviewOutcome], by author: Author
+    ) async throws(BackendError) -> (blocked: Set<TransactionID>, receipt: AllowanceReceipt)? {
+        let dismissed = zip(reviews, outcomes).compactMap { review, outcome -> TransactionID? in
+            switch outcome {
+            case .reviewed, .repeated: review.request.action == .dismiss ? review.id : nil
+            case .conflict, .unknownAlert: nil
+            }
+        }
+        return try await coordinator.allowances.follow(dismissalsOf: dismissed, by: author)
     }
 
     /// Assigns the open alert with the highest score to the author. Nil if no alert is open.

@@ -132,6 +132,10 @@ public struct CaseService: LedgerService {
         } catch {
             throw Self.afterChange(error)
         }
+        guard review.action == .dismiss else { return answer }
+        let skipped = Set(answer.skipped)
+        let dismissed = review.alerts.map(\.id).filter { !skipped.contains("\($0)") }
+        answer.allowance = try await coordinator.allowances.follow(dismissalsOf: dismissed, by: author)?.receipt
         return answer
     }
 

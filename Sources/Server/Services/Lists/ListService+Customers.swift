@@ -8,13 +8,13 @@ import Security
 /// A customer's id may be an entry of a list of texts too, as when ids are e-mail addresses. Such an entry has another key
 /// than the customer's payments, and exports and erasures must find it.
 extension ListService {
-    /// The lists that have the customer, those of blocks included.
+    /// The lists that have the customer, the reserved ones included.
     func lists(ofUser id: String) async throws(BackendError) -> [ListSummary] {
         let (registry, changes) = try await coordinator.registry.current()
         let asPayee = try await payeeKeys(ofUser: id, registry)
         let keys = possibleKeys(of: id, .user) + textKeys(ofUser: id, registry) + asPayee
         var summaries: [ListSummary] = []
-        for name in registry.listNames.sorted() + [BlockKind.user.list, BlockKind.merchant.list] {
+        for name in registry.listNames.sorted() + [BlockKind.user.list, BlockKind.merchant.list, Allowances.list] {
             guard let list = registry.list(name), let value = keys.compactMap({ list[$0] }).first else { continue }
             var summary = ListSummary(name, list, changes)
             summary.entry = try entry(value)

@@ -41,7 +41,7 @@ public struct ListService: LedgerService {
         _ name: String, offset: Int, limit: Int, consistency: ReadConsistency = .linearizable
     ) async throws(BackendError) -> ListPage {
         let (registry, changes) = try await coordinator.registry.current(consistency)
-        guard BlockKind(list: name) == nil, let list = registry.list(name) else {
+        guard !DetectionRegistry.isReserved(list: name), let list = registry.list(name) else {
             throw .notFound(what: "list \"\(name)\"")
         }
         let entries = try list.page(offset: offset, limit: limit).map(entry)
@@ -59,7 +59,8 @@ public struct ListService: LedgerService {
     }
 
     func storedList(_ name: String) async throws(BackendError) -> DetectionRegistry.ValueList {
-        guard BlockKind(list: name) == nil, let list = try await coordinator.registry.current().registry.list(name)
+        guard !DetectionRegistry.isReserved(list: name),
+            let list = try await coordinator.registry.current().registry.list(name)
         else {
             throw .notFound(what: "list \"\(name)\"")
         }

@@ -45,7 +45,7 @@ extension RuleService {
     }
 
     private static func text(version: UInt64, _ registry: DetectionRegistry) -> String? {
-        guard version > 0 else { return RuleProgram.standard.text }
+        guard version > 0 else { return RuleProgram.standard(in: registry.version).text }
         return registry.rules.last { $0.number == version }?.text
     }
 

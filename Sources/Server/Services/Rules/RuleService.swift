@@ -50,7 +50,7 @@ public struct RuleService: LedgerService {
         let (registry, changes) = try await coordinator.registry.current(consistency)
         let shipped = RuleVersion(
             version: 0, active: registry.activeRules == 0, author: "redoubt", comment: "the set that the program ships",
-            createdAt: nil, logIndex: nil, restores: nil, rules: RuleProgram.standard.text)
+            createdAt: nil, logIndex: nil, restores: nil, rules: RuleProgram.standard(in: registry.version).text)
         return registry.rules.reversed().map { version in
             RuleVersion(
                 version: version.number, active: version.number == registry.activeRules, author: version.mark.author,

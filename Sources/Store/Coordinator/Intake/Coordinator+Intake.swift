@@ -15,7 +15,7 @@ extension Coordinator {
         return known {
             Intake(
                 placeholders: $0.registry.placeholders,
-                declared: $0.registry.program.fields, lookUp: lookUp)
+                declared: $0.registry.program.fields, lookUp: lookUp, version: $0.registry.version)
         }
     }
 
@@ -25,6 +25,9 @@ extension Coordinator {
         if purpose != .live { try await folded(.linearizable, deadline: requestDeadline) }
         // Other payments do not wait for the fold, which on a new node takes as long as its snapshot.
         if !isFounded, payments.contains(where: \.hasStandardPlaceholder) { try await waitForFounding() }
+        if clusterVersion < .v0_5, payments.contains(where: \.transaction.isMerchantInitiated) {
+            try await waitForFounding()
+        }
         let intake = intake
         for index in payments.indices {
             let removed = intake.prepare(&payments[index])

@@ -1,4 +1,4 @@
-import Basics
+public import Basics
 public import Detection
 public import Ledger
 public import Security
@@ -19,11 +19,13 @@ public struct Intake: Sendable {
     public let placeholders: Placeholders
     private let declared: [DeclaredField]
     private let lookUp: IPLookUp?
+    private let version: ClusterVersion
 
     public init(
         placeholders: Placeholders, declared: [DeclaredField] = [],
-        lookUp: IPLookUp? = nil
+        lookUp: IPLookUp? = nil, version: ClusterVersion = .latest
     ) {
+        self.version = version
         self.lookUp = lookUp
         self.placeholders = placeholders
         self.declared = declared
@@ -35,6 +37,13 @@ public struct Intake: Sendable {
         let original = submitted.transaction
         let removed = submitted.transaction.remove(placeholders)
         if addIPFacts(to: &submitted) || !removed.isEmpty { submitted.beforeIntake = original }
+        if version < .v0_5, original.isMerchantInitiated {
+            // Nodes of version 0.4 could not read the payment.
+            submitted.transaction.channel = PaymentChannel.other.name
+            submitted.beforeIntake = original
+            submitted.warnings.append(
+                InvalidField(field: "channel", reason: "counts as other until the upgrade is finished"))
+        }
         let fields = submitted.transaction.fields
         guard !fields.isEmpty else { return removed }
         for field in declared {
@@ -63,6 +72,10 @@ public struct Intake: Sendable {
         submitted.transaction.fields = OwnFields(own + added)
         return true
     }
+}
+
+extension Transaction {
+    var isMerchantInitiated: Bool { channel == PaymentChannel.merchantInitiated.name }
 }
 
 extension SubmittedTransaction {

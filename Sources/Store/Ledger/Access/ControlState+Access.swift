@@ -129,8 +129,8 @@ extension DetectionRegistry {
     fileprivate func basis(of change: RegistryChange) -> UInt64 {
         var writer = ByteWriter()
         func write(entries keys: [UInt64], of name: String) {
-            // A list of blocks comes and goes with other entries.
-            writer.writeOptional(BlockKind(list: name)?.listKind ?? list(name)?.kind)
+            // A reserved list comes and goes with other entries.
+            writer.writeOptional(name == Allowances.list ? .user : BlockKind(list: name)?.listKind ?? list(name)?.kind)
             for key in keys {
                 let entry = list(name)?[key]
                 writer.put(entry?.mark.revision, entry?.details.reason?.key, entry?.details.until)
@@ -166,6 +166,10 @@ extension RegistryChange {
             return "lift the block of one \(kind.noun)"
         }
         return switch self {
+        case .addToList(Allowances.list, let values, _):
+            "allow \(values.count == 1 ? "one customer" : "\(values.count) customers")"
+        // It only lets rules and model count again.
+        case .removeFromList(Allowances.list, _): nil
         case .putRules(_, _, let version?, _): "roll the rules back to version \(version)"
         case .putRules: "replace the rules"
         case .putRates(let rates): rates.description

@@ -10,6 +10,8 @@ public struct ModelInputs: Sendable {
     /// All that the rest depends on.
     fileprivate struct Basis: Equatable {
         let rules: UInt64
+        /// The standard rules depend on it.
+        let version: ClusterVersion
         let models: [ModelID]
     }
 
@@ -60,7 +62,7 @@ extension DetectionRegistry {
     /// Follows every change. Costs next to nothing unless the rules or the models in use have changed.
     mutating func updateModelInputs() {
         let models = [activeModel, shadowModel].compactMap(\.self)
-        let basis = ModelInputs.Basis(rules: activeRules, models: models)
+        let basis = ModelInputs.Basis(rules: activeRules, version: version, models: models)
         guard basis != modelInputs.basis else { return }
         var updated = ModelInputs()
         updated.basis = basis

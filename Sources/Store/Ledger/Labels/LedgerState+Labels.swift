@@ -89,6 +89,7 @@ extension LedgerState {
                 if event.isNews {
                     profiles.fold(event)
                     profiles.count(event)
+                    control.registry.endAllowances(after: opened.label, of: event.payment)
                 }
                 control.watches.count(event, of: opened.label.judged)
             }

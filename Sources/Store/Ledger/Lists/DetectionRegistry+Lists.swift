@@ -31,6 +31,7 @@ extension DetectionRegistry {
         _ name: String, _ values: [ListedValue], _ details: ListEntryDetails, _ mark: ChangeMark
     ) throws(RegistryRefusal) -> UInt64? {
         if let kind = BlockKind(list: name) { return try block(kind, values, details, mark) }
+        if name == Allowances.list { return try allow(values, details, mark) }
         guard var list = lists[name] else { throw .unknownList(name: name) }
         var news: [ListedValue] = []
         var hasChanged = false
@@ -54,6 +55,7 @@ extension DetectionRegistry {
     mutating func removeFromList(
         _ name: String, _ keys: [UInt64], _ mark: ChangeMark
     ) throws(RegistryRefusal) -> UInt64? {
+        if name == Allowances.list, allowances == nil { return nil }
         guard var list = lists[name] else { throw .unknownList(name: name) }
         let removed = keys.compactMap { list.values.remove($0)?.value }
         guard !removed.isEmpty else { return nil }
@@ -61,6 +63,8 @@ extension DetectionRegistry {
         if let kind = BlockKind(list: name) {
             valueLists.blocks.change(kind, removing: removed.flatMap(\.keys))
             lists[name] = list.values.isEmpty ? nil : list
+        } else if name == Allowances.list {
+            setAllowances(list, updating: removed.flatMap(\.keys))
         } else {
             // Two values may share a number.
             let unused = removed.flatMap(\.keys).filter { !list.values.hasNumber($0) }
@@ -72,6 +76,7 @@ extension DetectionRegistry {
 
     private mutating func replace(_ name: String, by list: ValueList) throws(RegistryRefusal) {
         if let kind = BlockKind(list: name) { return replaceBlocks(of: kind, by: list) }
+        if name == Allowances.list { return setAllowances(list, updating: list.values.values.flatMap(\.value.keys)) }
         try use { lists throws(ListError) in
             if lists[name] != nil { try lists.apply(.delete(name: name)) }
             try lists.apply(.create(name: name, kind: list.kind))

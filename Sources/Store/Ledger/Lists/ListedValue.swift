@@ -6,13 +6,15 @@ import Security
 public struct ListedValue: Sendable, Equatable {
     /// Tells it from other values of its list.
     public let key: UInt64
-    /// What rules compare with: 1 or 2 numbers. A merchant is looked for by its id and by its name.
+    /// What rules compare with: mostly one number. A merchant has one for its id and one for its name, and an
+    /// allowance has several.
     public let keys: [UInt64]
     /// For people. Sealed; the associated data are the 8 little-endian bytes of `key`.
     public let sealed: [UInt8]
 
     /// In characters.
     public static let maximumLength = 256
+    static let maximumKeys = Int(UInt8.max)
     static let maximumSealedBytes = 4 * maximumLength + Sealer.overhead
 
     public init(key: UInt64, keys: [UInt64], sealed: [UInt8]) {
@@ -35,7 +37,7 @@ extension ListedValue: ByteCodable {
     public init(from reader: inout ByteReader) throws(MalformedBytes) {
         key = try reader.read()
         let count = Int(try reader.read(UInt8.self))
-        guard 1...2 ~= count else {
+        guard count > 0 else {
             throw MalformedBytes(offset: reader.offset, reason: "a value of \(count) numbers")
         }
         var keys: [UInt64] = []
@@ -119,6 +121,7 @@ extension DetectionRegistry {
     mutating func erase(_ userKeys: [UInt64], withSharedReasons: Bool) {
         let entries = lists.values.flatMap { list in userKeys.compactMap { list[$0] } }
         guard !entries.isEmpty else { return }
+        endAllowances(ofUsers: userKeys)
         let reasons = withSharedReasons ? entries.compactMap(\.details.reason?.sealed) : []
         replaceTexts { userKeys.contains($1) || reasons.contains($0) ? [] : $0 }
         for list in lists.values.indices {

@@ -148,7 +148,10 @@ public final class Judge {
         switch change {
         case .putRules(let text, _, _, _):
             do throws(RuleError) {
-                _ = try RuleProgram(yaml: text)
+                guard try RuleProgram(yaml: text).isKnown(in: max(version, .previous)) else {
+                    return .upgradeUnfinished(
+                        what: "a rule with a feature or a channel of version \(ClusterVersion.latest)")
+                }
             } catch {
                 return .unusable(reason: "\(error)")
             }
@@ -166,6 +169,7 @@ public final class Judge {
             } catch {
                 return .unusable(reason: "\(error)")
             }
+        case .addToList(Allowances.list, _, _) where version < .v0_5: return .upgradeUnfinished(what: "an allowance")
         default: break
         }
         return nil

@@ -33,7 +33,7 @@ extension DetectionRegistry {
         case .addToList(let name, let values, let details): return try addToList(name, values, details, mark)
         case .removeFromList(let name, let keys): return try removeFromList(name, keys, mark)
         case .deleteList(let name):
-            guard BlockKind(list: name) == nil, lists[name] != nil else { return nil }
+            guard !Self.isReserved(list: name), lists[name] != nil else { return nil }
             // The rules may no longer name a list that a model reads, so it would seem unused.
             if version.isSupported, let id = modelInputs.model(reading: name) { throw .listInUse(name: name, by: id) }
             lists.removeValue(forKey: name)

@@ -24,7 +24,9 @@ public struct DetectionRegistry: Sendable, Equatable {
     /// Oldest first; the last one is active. Empty: the rules that the program ships are, as version 0.
     public internal(set) var rules: [RuleVersion] = []
     /// The cluster's.
-    public internal(set) var version = ClusterVersion.initial
+    public internal(set) var version = ClusterVersion.initial {
+        didSet { updateModelInputs() }
+    }
     /// The active rules, if there are own ones. Only a program of another version can have stored some that don't compile.
     var compiled: Result<RuleProgram, RuleError>?
     /// By name, in the order in which they came.
@@ -114,8 +116,10 @@ public struct DetectionRegistry: Sendable, Equatable {
     public var activeRulesText: String? { rules.last?.text }
 
     public func list(_ name: String) -> ValueList? { lists[name] }
-    /// Without the lists that hold blocks.
-    public var listNames: [String] { lists.keys.elements.filter { BlockKind(list: $0) == nil } }
+    /// Without the reserved ones.
+    public var listNames: [String] { lists.keys.elements.filter { !Self.isReserved(list: $0) } }
+    /// Whether the list holds blocks or allowances.
+    public static func isReserved(list name: String) -> Bool { name == Allowances.list || BlockKind(list: name) != nil }
 
     public func model(_ id: ModelID) -> StoredModel? { models.first { $0.id == id } }
 
@@ -194,7 +198,7 @@ extension DetectionRegistry {
         revision = try reader.read()
         rules = try reader.readArray(atMost: Self.rulesKept)
         let count = try reader.readCount(elementsOfAtLeast: 16)
-        guard count <= Self.listsKept + Self.blockListsKept else {
+        guard count <= Self.listsKept + Self.blockListsKept + 1 else {
             throw MalformedBytes(offset: reader.offset, reason: "\(count) lists")
         }
         for _ in 0..<count {

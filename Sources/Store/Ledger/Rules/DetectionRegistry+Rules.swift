@@ -2,7 +2,7 @@ public import Detection
 
 extension DetectionRegistry {
     /// The active rules; the standard ones if this program can't compile them.
-    public var program: RuleProgram { (try? compiled?.get()) ?? .standard }
+    public var program: RuleProgram { (try? compiled?.get()) ?? .standard(in: version) }
 
     mutating func compileRules() {
         if let text = activeRulesText { compiled = Result { () throws(RuleError) in try RuleProgram(yaml: text) } }

@@ -17,6 +17,7 @@ extension LedgerState {
         precondition(isBeingConverted && control.isCurrent, "a conversion ends with its entry")
         isBeingConverted = false
         self.profiles = profiles
+        self.profiles.replayedVersion = nil
         records.clock = timeMicroseconds
         control.budgets = budgets
         // A restore from an earlier full backup would convert again, without the payments that were deleted since.

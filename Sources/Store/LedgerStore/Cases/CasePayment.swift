@@ -53,7 +53,8 @@ struct CasePayment: Sendable {
         payee = transaction.value(of: .payee).map { isTransfer ? blindIndex.index($0, in: .user) : keys[1] } ?? 0
         func key(of text: String?) -> UInt64 { text.map { blindIndex.index($0, in: .field) } ?? 0 }
         details = Details(
-            card: key(of: transaction.value(of: .card)), email: key(of: transaction.value(of: .email)?.lowercased()),
+            card: key(of: transaction.value(of: .card)),
+            email: key(of: transaction.value(of: .email).map(Mailbox.name)),
             address: key(of: transaction.value(of: .address)?.lowercased()))
         merchant = keys[2]
         merchantID = keys[1]
@@ -79,8 +80,8 @@ struct CasePayment: Sendable {
             case .network: network
             case .payee: payee
             // Payments can't be searched by these two. The rule has found that few customers share the value.
-            case .email: hasReason("fraud_on_email") ? details.email : 0
-            case .address: hasReason("fraud_on_address") ? details.address : 0
+            case .email: hasReason("fraud_on_email") || hasReason("crowd_on_detail") ? details.email : 0
+            case .address: hasReason("fraud_on_address") || hasReason("crowd_on_detail") ? details.address : 0
             }
         return hash == 0 ? nil : CaseKey(kind: kind, value: hash)
     }

@@ -1,0 +1,30 @@
+import Events
+
+extension Findings {
+    var newcomers: Finding? {
+        guard let surge = self[.merchantNewcomerSurge], surge >= 3, let count = self[.merchantNewcomers],
+            let share = self[.merchantNewcomerDeclineShare], share >= 0.3
+        else { return nil }
+        return Finding(
+            topic: .newcomers, strength: 4 * Float(share),
+            text: "about \(Words.decimal(count.rounded())) first-time customers at this merchant within an hour, "
+                + "and unusually many of them declined")
+    }
+
+    var detailCrowd: Finding? {
+        for detail in SharedDetail.allCases {
+            guard let surge = self[detail.surge], surge >= 2.5, let users = self[detail.users] else { continue }
+            return Finding(
+                topic: .detailCrowd, strength: min(Mathematics.log2(Float(surge)), 5),
+                text: "\(Words.decimal(users)) customers with this \(detail.noun), and unusually many of them new")
+        }
+        return nil
+    }
+
+    var cards: Finding? {
+        guard let cards = self[.userCards7d], cards >= 3 else { return nil }
+        return Finding(
+            topic: .cards, strength: 0.5 * Float(cards),
+            text: "\(Words.decimal(cards)) different cards of this customer within 7 days")
+    }
+}

@@ -1,0 +1,69 @@
+import Basics
+import Events
+import RecordStore
+
+/// The customer of an event, as origins, shared details and merchants see them.
+///
+/// Attacks show as crowds of strangers, so honest crowds must consist of people who are none. These are customers on a
+/// device that they are known to use, customers who pay as before, and guests who return with the same card and device.
+struct Payer {
+    /// A tester of cards may keep the e-mail address and the device, but is declined more often than this.
+    private static let honestDeclines: UInt32 = 3
+
+    let version: ClusterVersion
+    /// Names the customer in the profiles of origins.
+    let mark: UInt32
+    let isGuest: Bool
+    /// The customer is no stranger at any origin.
+    fileprivate(set) var isVouchedFor = false
+    /// As a first visit before version 0.5.
+    fileprivate(set) var visit = Visit()
+    fileprivate(set) var repetition = Newcomers.Repetition.none
+
+    var isUnknownGuest: Bool { isGuest && !isVouchedFor }
+
+    /// Only its mark is of use.
+    init(of event: borrowing PaymentEvent, in version: ClusterVersion) {
+        self.version = version
+        isGuest = event.userKey == 0
+        mark = OriginProfile.mark(ofUser: isGuest && version >= .v0_5 ? event.guestKey : event.userKey)
+    }
+
+    func isStranger(to origin: OriginProfile) -> Bool { !isVouchedFor && (isGuest || !origin.has(mark)) }
+
+    /// The same for a shared detail. A parcel locker is new to many customers, but few of those are new themselves.
+    func isNewAccount(to detail: OriginProfile) -> Bool {
+        mark != OriginProfile.guest && !visit.isEstablished && !detail.has(mark)
+    }
+
+    fileprivate func isReturningGuest(_ event: borrowing PaymentEvent, _ records: borrowing Records) -> Bool {
+        guard isGuest, event.deviceKey != 0 else { return false }
+        if let card = event.key(of: .card) { return records.read(card) { $0.origin?.value.has(mark) == true } }
+        // The card may come only with the outcome.
+        guard let email = event.key(of: .email), records.read(email, { $0.origin?.value.has(mark) == true }) else {
+            return false
+        }
+        return records.read(RecordKey(.device, event.deviceKey)) { $0.origin?.value.declines.count ?? 0 }
+            <= Self.honestDeclines
+    }
+}
+
+extension Profiles {
+    /// For an event that is not folded yet, or for a fact that follows it.
+    func payer(of event: PaymentEvent, hasKnownDevice: Bool = false) -> Payer {
+        var payer = Payer(of: event, in: version)
+        payer.isVouchedFor = hasKnownDevice
+        guard payer.version >= .v0_5 else { return payer }
+        if !payer.isGuest {
+            payer.visit = records.read(RecordKey(.user, event.userKey)) { $0.user?.value.visit(of: event) } ?? Visit()
+        }
+        if payer.visit.paysAsBefore || payer.isReturningGuest(event, records) { payer.isVouchedFor = true }
+        if payer.isGuest || payer.visit.acquaintance == .firstDay, origins.repeatsOrder(event, records) {
+            let isSameCard = event.key(of: .card).map { key in
+                records.read(key) { $0.origin?.value.has(payer.mark) == true }
+            }
+            payer.repetition = isSameCard == false ? .withOtherCard : .withSameCard
+        }
+        return payer
+    }
+}

@@ -1,0 +1,39 @@
+import Events
+import RecordStore
+
+/// A customer's latest cards, from version 0.5 on. An account that collects stolen cards brings a new one for each order.
+extension UserState {
+    struct Card: BitwiseCopyable, Sendable {
+        /// A part of its key.
+        var mark: UInt32 = 0
+        /// Of its latest attempt, since 1970.
+        var hour: Int32 = 0
+    }
+
+    private static let cardHours: Int32 = 7 * 24
+
+    mutating func foldCard(of event: borrowing PaymentEvent) {
+        guard var card = Card(event) else { return }
+        if let known = cards.firstIndex(where: { $0.mark == card.mark }) {
+            card.hour = max(card.hour, cards[known].hour)
+            cards.remove(at: known)
+        }
+        let position = cards.firstIndex { ($0.hour, $0.mark) > (card.hour, card.mark) } ?? cards.count
+        if position > 0 || !cards.isFull { cards.insertDroppingFirst(card, at: position) }
+    }
+
+    /// The other cards of a week, without those from before the customer was cleared.
+    func otherCards(than card: Card) -> Float {
+        guard cards.firstIndex(where: { $0.mark != card.mark }) != nil else { return 0 }
+        let start = max(card.hour - Self.cardHours, Moment(clearedAt).hour)
+        return Float(cards.withElements { $0.count { $0.mark != card.mark && $0.hour > start } })
+    }
+}
+
+extension UserState.Card {
+    /// Nil unless the event is a payment with a card.
+    init?(_ event: borrowing PaymentEvent) {
+        guard event.kind == .payment, let key = event.key(of: .card) else { return nil }
+        self.init(mark: UInt32(truncatingIfNeeded: key.high), hour: Moment(event.occurredAtMicroseconds).hour)
+    }
+}

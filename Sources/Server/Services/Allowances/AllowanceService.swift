@@ -1,0 +1,145 @@
+public import API
+import Basics
+public import Coordinator
+import Detection
+import Ledger
+import LedgerStore
+import Security
+
+/// Lets customers through in spite of the reasons that an analyst has looked at: see `Allowances`.
+public struct AllowanceService: LedgerService {
+    public static let usualDays = 7
+    public static let mostDays = 90
+    private static let paymentsAtOnce = 500
+    /// Above the parts of the review that it follows.
+    private static let firstPart = 1_000
+
+    let coordinator: Coordinator
+
+    public func allowances(
+        ofUser userID: String?, offset: Int, limit: Int, consistency: ReadConsistency
+    ) async throws(BackendError) -> AllowancePage {
+        let list = try await coordinator.registry.current(consistency).registry.allowances
+        let own = userID.map { list?.entries(of: blindIndex.keys(of: $0, in: .user)) ?? [] }
+        let entries = own.map { Array($0.dropFirst(offset).prefix(limit)) } ?? list?.page(offset: offset, limit: limit)
+        var views: [AllowanceView] = []
+        for entry in entries ?? [] { views.append(AllowanceView(try coordinator.lists.entry(entry))) }
+        let total = own?.count ?? list?.count ?? 0
+        let next = offset + views.count
+        return AllowancePage(allowances: views, total: total, nextOffset: next < total ? next : nil)
+    }
+
+    /// Allows the customer of this payment. With four eyes on, the receipt names a request instead.
+    public func allow(
+        customerOf payment: TransactionView, days: Int, reason: String?, by author: Author
+    ) async throws(BackendError) -> AllowanceReceipt {
+        try await coordinator.require(.v0_5, for: "allowances")
+        guard payment.label?.verdict != .fraud || author.first != nil else {
+            throw .invalid([InvalidField(field: "id", reason: "names a payment that is labelled as fraud")])
+        }
+        var receipt = AllowanceReceipt()
+        try await allow([payment], days: days, reason: reason, by: author, &receipt)
+        if let refusal = receipt.refusal { throw .invalid([InvalidField(field: "id", reason: refusal)]) }
+        return receipt
+    }
+
+    public func end(forCustomerOf payment: TransactionView, by author: Author) async throws(BackendError)
+        -> ChangeReceipt
+    {
+        try await coordinator.registry.change(.endAllowance(key(ofCustomerOf: payment)), author: author)
+    }
+
+    // MARK: Following verdicts
+
+    /// A dismissal says that a block was wrong, so the customer's next attempt must not meet it again.
+    ///
+    /// - Returns: the blocked ones among the payments; nil if there is none. The verdicts are made, so a refusal is no error.
+    func follow(dismissalsOf ids: [TransactionID], by author: Author) async throws(BackendError) -> (
+        blocked: Set<TransactionID>, receipt: AllowanceReceipt
+    )? {
+        var blocked: Set<TransactionID> = []
+        var receipt = AllowanceReceipt()
+        for start in stride(from: 0, to: ids.count, by: Self.paymentsAtOnce) {
+            do throws(BackendError) {
+                guard try await coordinator.currentVersion() >= .v0_5 else { return nil }
+                let some = try await payments(blockedAmong: Array(ids[start...].prefix(Self.paymentsAtOnce)))
+                    .filter { $0.label?.verdict == .legitimate }
+                blocked.formUnion(some.map(\.id))
+                try await allow(
+                    some, days: Self.usualDays, reason: nil, by: author.part(Self.firstPart + start), &receipt)
+            } catch .conflict(_, let detail) {
+                receipt.refusal = detail
+            } catch {
+                throw CaseService.afterChange(error)
+            }
+        }
+        return blocked.isEmpty ? nil : (blocked, receipt)
+    }
+
+    // MARK: Entries
+
+    private func payments(blockedAmong ids: [TransactionID]) async throws(BackendError) -> [TransactionView] {
+        var filter = TransactionFilter(decision: .block)
+        filter.ids = ids
+        var query = TransactionQuery(filter)
+        query.limit = ids.count
+        query.consistency = .linearizable
+        return try await coordinator.payments.transactions(query).records
+    }
+
+    private func allow(
+        _ payments: [TransactionView], days: Int, reason: String?, by author: Author, _ receipt: inout AllowanceReceipt
+    ) async throws(BackendError) {
+        let registry = try await coordinator.registry.current().registry
+        var values: [ListedValue] = []
+        for payment in payments {
+            if let value = try entry(for: payment, registry.program, &receipt) { values.append(value) }
+        }
+        guard !values.isEmpty else { return }
+        // With a round end, a repetition is the same request for a second person.
+        let wanted = (coordinator.clock.now / Limits.hourMicroseconds + 1 + 24 * Int64(days)) * Limits.hourMicroseconds
+        let until = values.map { max(registry.allowances?[$0.key]?.details.until ?? 0, wanted) }.min() ?? wanted
+        let details = coordinator.lists.details(reason: reason, until: wanted)
+        let change = RegistryChange.addToList(name: Allowances.list, values: values, details: details)
+        let made = try await coordinator.commit(
+            .change(author: author.name, change, if: nil), by: author, memo: until.encoded)
+        if let held = made.outcome.decoded(as: AccessChange.self) {
+            receipt.approval = try AccessService.heldRequest(held)
+        } else if case .refused(let refusal)? = made.outcome.decoded(as: RegistryChange.self) {
+            throw .conflict(code: .tooManyLists, detail: "\(refusal)")
+        }
+        receipt.customers += Set(values.map(\.key)).count
+        receipt.until = RFC3339.text(try made.memo(as: Int64.self))
+    }
+
+    /// Nil if the customer could not be recognised again.
+    private func entry(
+        for payment: TransactionView, _ rules: RuleProgram, _ receipt: inout AllowanceReceipt
+    ) throws(BackendError) -> ListedValue? {
+        let body = TransactionBody.encode(payment.transaction, blindIndex)
+        guard
+            let event = try? body.withUnsafeBytes({
+                try TransactionBody.decodeEvent($0, texts: blindIndex, addresses: blindIndex)
+            })
+        else { throw .internal("the payment \(payment.id) can't be read") }
+        let codes = payment.decision.reasonCodes.filter { !RuleProgram.isRemark($0) }
+        let scopes = codes.map { rules.scope(ofRule: $0, for: event) }
+        guard let keys = Allowances.keys(allowing: event, rules: scopes.compactMap(\.self)) else {
+            receipt.refusal = "names a guest without a device, a card or an e-mail address, who could not be recognised"
+            return nil
+        }
+        for (code, scope) in zip(codes, scopes) where !receipt.lifted.contains(code) && !receipt.kept.contains(code) {
+            if scope != nil || RuleProgram.isReserved(code) {
+                receipt.lifted.append(code)
+            } else {
+                receipt.kept.append(code)
+            }
+        }
+        let key = key(ofCustomerOf: payment)
+        return ListedValue(
+            key: key, keys: keys + [Allowances.key(ofPayment: payment.id.rawValue)],
+            sealed: seal(payment.id.description, key))
+    }
+
+    private func key(ofCustomerOf payment: TransactionView) -> UInt64 { blindIndex.index(payment.customer, in: .user) }
+}

@@ -1,0 +1,76 @@
+import Basics
+import Detection
+import Testing
+
+@Suite("A merchant's first-time customers")
+struct NewcomerTests {
+    private static let start = 20 * Span.day
+    private var profiles = Profiles()
+
+    /// One newcomer an hour, for twenty days.
+    init() {
+        for hour in 0..<Int64(480) {
+            profiles.fold(event(user: UInt64(1 + hour), amount: 40_00, atSeconds: hour * Span.hour))
+        }
+    }
+
+    private func newcomer(_ number: Int64, amount: Int64 = 1_00) -> PaymentEvent {
+        event(user: UInt64(1_000 + number), amount: amount, atSeconds: Self.start + 5 * number)
+    }
+
+    /// Judges by the standard rules, and reports the outcome of what they don't block. Returns the blocked numbers.
+    private mutating func blocked(of numbers: Range<Int64>, isDeclined: (Int64) -> Bool) -> [Int64] {
+        numbers.filter { number in
+            let payment = newcomer(number)
+            let context = RuleProgram.standard.context(for: payment, profiles.observe(payment), lists: ValueLists())
+                .context
+            let isBlocked = RuleProgram.standard.outcome(context).blocks
+            profiles.fold(payment, nil, isBlocked ? .block : .approve)
+            if !isBlocked, isDeclined(number) {
+                profiles.fold(OutcomeEvent(PaymentFacts(payment), becomes: payment.declined))
+            }
+            return isBlocked
+        }
+    }
+
+    @Test mutating func `a test is blocked, although blocked attempts get no outcome`() {
+        #expect(blocked(of: 0..<300) { $0 % 5 != 0 }.count >= 250)
+        #expect(
+            profiles[.merchantNewcomerDeclineShare, of: newcomer(301, amount: 40_00)] == 0, "other amounts are apart")
+        #expect(
+            profiles[.merchantNewcomerSurge, of: event(user: 1, atSeconds: Self.start + 1_600)] == FeatureVector.unknown
+        )
+    }
+
+    @Test mutating func `a sale is not`() {
+        #expect(blocked(of: 0..<300) { $0 % 3 == 0 }.isEmpty)
+        #expect(profiles[.merchantNewcomerSurge, of: newcomer(301)] > 100)
+    }
+
+    @Test mutating func `a wrong block ends by itself`() {
+        #expect(1...60 ~= blocked(of: 0..<300) { $0 < 6 }.count + 1)
+        #expect(blocked(of: 300..<400) { _ in false }.isEmpty)
+    }
+
+    @Test mutating func `nor is a sale during an outage`() {
+        for user in UInt64(1)...3 { profiles.fold(event(user: user, amount: 40_00, atSeconds: Self.start).declined) }
+        #expect(blocked(of: 0..<50) { _ in true }.isEmpty)
+    }
+
+    @Test(arguments: [true, false])
+    mutating func `guests who try the same card again show an outage too`(isSameCard: Bool) {
+        for attempt in UInt64(0)..<60 {
+            let guest = 1 + attempt / 3
+            let order = event(user: 0, amount: 1_00, device: guest, atSeconds: Self.start + Int64(attempt))
+            profiles.fold(order.with(card: isSameCard ? guest : 1 + attempt).declined)
+        }
+        #expect((profiles[.merchantNewcomerDeclineShare, of: newcomer(20)] == 0) == isSameCard)
+    }
+
+    @Test mutating func `a guest's retries are one newcomer`() {
+        for second in 0..<Int64(6) {
+            profiles.fold(event(user: 0, amount: 1_00, device: 7, atSeconds: Self.start + second).declined)
+        }
+        #expect(profiles[.merchantNewcomers, of: newcomer(9)] == 2)
+    }
+}
