@@ -41,6 +41,8 @@ METHODS = {
     "counters.status": ("GET /counters", "200", "counters"),
     "placeholders.get": ("GET /placeholders", "200", ""),
     "placeholders.change": ("POST /placeholders", "200", "changed"),
+    "allowances.add": ("POST /transactions/{id}/allowance", "200", ""),
+    "allowances.end": ("DELETE /transactions/{id}/allowance", "200", "changed"),
     "cases.get": ("GET /cases/{id}", "200", ""),
     "cases.list": ("GET /cases", "200", "cases"),
     "cases.take_next": ("POST /cases/next", "200", ""),
@@ -244,7 +246,7 @@ class Contract(MockTest):
         if kind not in contents:
             return
         document, schema = seen.lines[0], contents[kind]["schema"]
-        if name in ("cases.review", "placeholders.change"):
+        if name in ("cases.review", "placeholders.change", "allowances.add"):
             yield from (f"{name}: only one side has {key}" for key in set(document) ^ set(schema["properties"]))
             if "action" in hints:
                 yield from compare(f"{name}(action)", hints["action"], schema["properties"]["action"])

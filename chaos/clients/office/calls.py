@@ -91,7 +91,7 @@ class Clerk:
         method, route = action.split()
         rest = iter(names)
         path = "/".join(str(next(rest)) if part.startswith("{") else part for part in route.split("/"))
-        is_change = method != "GET" and (route.endswith("/label") or not route.startswith("/transactions"))
+        is_change = method != "GET" and (route.endswith(("/label", "/allowance")) or not route.startswith("/transactions"))
         deadline, was_repeated = time.monotonic() + PATIENCE_SECONDS, False
         for url in itertools.cycle(random.sample(self._urls, len(self._urls))):
             answer = attempt(url, token_of(self.subject), method, path + (f"?{query}" if query else ""), body)

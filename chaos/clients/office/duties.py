@@ -209,6 +209,28 @@ def block_by_hand(books: Books, chance: random.Random) -> None:
     books.blocks[kind, value] = stays
 
 
+def allow_customer(books: Books, chance: random.Random) -> None:
+    """An analyst allows the customer of a large payment, a second person approves, and the analyst ends it."""
+    cy, di = Clerk("office-allows", books), Clerk("office-approves", books)
+    customer = Customer(f"office-allowed-{chance.getrandbits(48)}")
+    body = _payment(customer, 0, 9_000, chance)
+    cy.ask("POST /transactions", body=body)
+    payment, route = customer.payments[0].id, "/transactions/{id}/allowance"
+    eventually("the payment", lambda: cy.ask("GET /transactions/{id}", payment, may=(404,)).status == 200)
+
+    def is_allowed() -> bool:
+        again = {name: value for name, value in body.items() if name != "transaction_id"}
+        reasons = cy.ask("POST /transactions", body=again, query="dry_run=true").body["reasons"]
+        return any(reason["code"] == "customer.allowed" for reason in reasons)
+
+    pending = cy.ask(f"POST {route}", payment, body={"days": 1})
+    assert not is_allowed(), f"{customer.name} was allowed by one person"
+    di.ask("POST /approvals/{id}/approve", pending.body["approval"])
+    assert is_allowed(), f"the allowance of {customer.name} does nothing"
+    cy.ask(f"DELETE {route}", payment)
+    assert not is_allowed(), f"the allowance of {customer.name} has ended, and counts"
+
+
 def pay_mule(books: Books, chance: random.Random) -> None:
     """A customer sends money to another, who logs in and pays it out. The transfer is then reported as fraud."""
     clerk = Clerk("office-wallet", books)
@@ -329,6 +351,7 @@ RESTS: dict[Callable[[Books, random.Random], None], float] = {
     set_retention: 5,
     use_four_eyes: 2,
     block_by_hand: 5,
+    allow_customer: 5,
     pay_mule: 4,
     take_verdict_back: 4,
     resend_with_outcome: 2,

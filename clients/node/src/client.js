@@ -1,6 +1,6 @@
 import { Cluster } from './cluster.js'
 import { encode, queryString } from './encoding.js'
-import { labels, outcomes, payments } from './payments.js'
+import { allowances, labels, outcomes, payments } from './payments.js'
 
 export class Client {
   #cluster
@@ -11,6 +11,7 @@ export class Client {
     this.payments = payments(this.#cluster)
     this.outcomes = outcomes(this.#cluster)
     this.labels = labels(this.#cluster)
+    this.allowances = allowances(this.#cluster)
   }
 
   /**

@@ -1,5 +1,5 @@
-// `client.payments`, `client.outcomes` and `client.labels`. Every change gets its id or key before the first attempt, so
-// repeating it is safe.
+// `client.payments`, `client.outcomes`, `client.allowances` and `client.labels`. Every change gets its id or key before
+// the first attempt, so repeating it is safe.
 
 import { randomUUID } from 'node:crypto'
 import { encode, encodePayment, newTransactionId, paymentPath, queryString } from './encoding.js'
@@ -22,6 +22,12 @@ function withId(payment) {
 /** @param {any} answer */
 function requireId(answer) {
   if (typeof answer?.transaction_id !== 'string') throw new Error('the answer has no transaction_id')
+  return answer
+}
+
+/** @param {any} answer */
+function requireObject(answer) {
+  if (typeof answer !== 'object' || answer === null) throw new Error('the answer is not a JSON object')
   return answer
 }
 
@@ -74,6 +80,19 @@ export const outcomes = cluster => ({
   async add(id, outcome, options = {}) {
     const request = change('POST', `${paymentPath(id)}/outcome`, options)
     return cluster.call({ ...request, body: encode(outcome), isIngest: true }, options)
+  },
+})
+
+/** @type {(cluster: Cluster) => import('../types/index.js').Allowances} */
+export const allowances = cluster => ({
+  async add(id, allowance = {}, options = {}) {
+    const request = change('POST', `${paymentPath(id)}/allowance`, options)
+    return cluster.call({ ...request, body: encode(allowance), read: requireObject }, options)
+  },
+
+  async end(id, options = {}) {
+    const request = change('DELETE', `${paymentPath(id)}/allowance`, options)
+    return cluster.call({ ...request, read: requireObject }, options)
   },
 })
 

@@ -39,3 +39,6 @@ receiver.close().closeAllConnections()
 
 await client.labels.withdraw(ids[7], { source: 'chargeback' })
 assert.equal((await client.payments.get(ids[7])).label, undefined)
+
+assert.equal((await client.allowances.add(ids[8], { days: 2, reason: 'has called' })).customers, 1)
+assert.equal((await client.allowances.end(ids[8])).changed, true)

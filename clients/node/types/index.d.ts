@@ -1,4 +1,6 @@
 import type {
+  Allowance,
+  AllowanceReceipt,
   DryRun,
   FieldError,
   Id,
@@ -69,6 +71,13 @@ export interface Labels {
   withdraw(id: Id, options?: ChangeOptions & { source?: string }): Promise<LabelReceipt>
 }
 
+export interface Allowances {
+  /** Lets the customer of this payment through, in spite of its reasons. With four eyes on it returns the request. */
+  add(id: Id, allowance?: Allowance, options?: ChangeOptions): Promise<AllowanceReceipt | { approval: number }>
+  /** `changed` is false if that payment's customer had no allowance. */
+  end(id: Id, options?: ChangeOptions): Promise<{ changed: boolean }>
+}
+
 export interface RequestOptions extends TimeLimits {
   query?: Query
   json?: unknown
@@ -80,6 +89,7 @@ export class Client {
   readonly payments: Payments
   readonly outcomes: Outcomes
   readonly labels: Labels
+  readonly allowances: Allowances
   /** Any other route. Returns the answer's JSON, or its bytes. A change that may have arrived is not repeated. */
   request(method: Method, path: string, options?: RequestOptions): Promise<unknown>
   /** Closes the idle connections. They don't keep a process from ending. */

@@ -1,7 +1,7 @@
 // What calls take and return. The fields have the names that they have in openapi.yaml.
 
 export type AlertState = 'open' | 'assigned' | 'confirmed' | 'dismissed' | 'declined'
-export type Channel = 'card_present' | 'online' | 'mobile' | 'atm' | 'transfer' | 'other'
+export type Channel = 'card_present' | 'online' | 'mobile' | 'atm' | 'transfer' | 'other' | 'merchant_initiated'
 export type Course = 'went_through' | 'stopped' | 'declined' | 'waiting'
 export type Decision = 'approve' | 'review' | 'block' | 'challenge'
 export type Engine = 'rules' | 'hybrid'
@@ -143,6 +143,20 @@ export interface LabelReceipt {
   log_index: number
   /** The label does not count, because the opposite one has a later time. */
   outdated?: boolean
+}
+
+export interface Allowance {
+  /** 1 to 90. Default: 7. */
+  days?: number
+  reason?: string
+}
+
+export interface AllowanceReceipt {
+  customers: number
+  until: string
+  /** The codes of the reasons that don't count any more, and of those that no allowance lifts. */
+  lifted: string[]
+  kept: string[]
 }
 
 export interface Alert {

@@ -11,6 +11,7 @@ from dataclasses import replace
 from typing import Any, ClassVar, Literal, TypeVar
 
 from ._alerts import Alerts
+from ._allowances import Allowances
 from ._calls import Cluster, Request, Token
 from ._cases import Cases
 from ._codec import encode
@@ -106,6 +107,10 @@ class _Client(Resource[Mode]):
     @property
     def alerts(self) -> Alerts[Mode]:
         return Alerts(self._cluster)
+
+    @property
+    def allowances(self) -> Allowances[Mode]:
+        return Allowances(self._cluster)
 
     @property
     def cases(self) -> Cases[Mode]:

@@ -8,17 +8,13 @@ from typing import Any
 
 from ._calls import Request
 from ._codec import decode, encode
-from ._resource import Mode, Resource, key_or_new, operation
+from ._resource import Mode, Resource, key_or_new, operation, pending
 from .errors import ApprovalPendingError
 from .models import Consistency, PlaceholderList
 
 
 def _changed(answer: Any) -> bool | ApprovalPendingError:
-    if "approval" not in answer:
-        return decode(bool, answer["changed"])
-    pending = ApprovalPendingError(f"request {answer['approval']} waits for a second person")
-    pending.approval = decode(int, answer["approval"])
-    return pending
+    return pending(answer) if "approval" in answer else decode(bool, answer["changed"])
 
 
 class Placeholders(Resource[Mode]):

@@ -13,7 +13,7 @@ from typing import Any, Concatenate, Generic, NamedTuple, ParamSpec, TypeVar, ov
 from ._calls import Cluster, Request
 from ._codec import decode
 from ._io import Asyncio, Blocking, finish
-from .errors import APIError, OutcomeUnknownError, RedoubtError
+from .errors import APIError, ApprovalPendingError, OutcomeUnknownError, RedoubtError
 
 Mode = TypeVar("Mode")
 Value = TypeVar("Value")
@@ -137,6 +137,13 @@ async def in_batches(
             error.idempotency_key = key
         raise
     return results
+
+
+def pending(answer: Any) -> ApprovalPendingError:
+    """For the answer to a change that waits for a second person."""
+    error = ApprovalPendingError(f"request {answer['approval']} waits for a second person")
+    error.approval = decode(int, answer["approval"])
+    return error
 
 
 def key_or_new(given: str | None) -> str:

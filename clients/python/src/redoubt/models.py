@@ -11,7 +11,7 @@ from decimal import Decimal
 from typing import Literal
 
 AlertState = Literal["open", "assigned", "confirmed", "dismissed", "declined"]
-Channel = Literal["card_present", "online", "mobile", "atm", "transfer", "other"]
+Channel = Literal["card_present", "online", "mobile", "atm", "transfer", "other", "merchant_initiated"]
 Consistency = Literal["linearizable", "local"]
 Course = Literal["went_through", "stopped", "declined", "waiting"]
 Decision = Literal["approve", "review", "block", "challenge"]
@@ -396,6 +396,21 @@ class CaseDetail(Case):
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
+class AllowanceReceipt:
+    """What allowing the customers of one or more payments has done."""
+
+    customers: int
+    lifted: tuple[str, ...]
+    """The codes of the reasons that don't count any more."""
+    kept: tuple[str, ...]
+    """Those that no allowance lifts."""
+    until: datetime | None = None
+    approval: int | None = None
+    """Nobody is allowed yet: this request waits for a second person."""
+    refusal: str | None = None
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
 class CaseReceipt:
     """What a review of a case has covered."""
 
@@ -403,6 +418,7 @@ class CaseReceipt:
     alerts: int
     payments: int
     skipped: tuple[str, ...]
+    allowance: AllowanceReceipt | None = None
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -467,6 +483,7 @@ class ReviewReceipt:
     repeated: bool
     label: LabelReceipt | None
     log_index: int
+    allowance: AllowanceReceipt | None = None
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -479,6 +496,7 @@ class ReviewResult:
     assignee: str | None
     revision: int | None
     errors: tuple[FieldError, ...] = ()
+    allowance: AllowanceReceipt | None = None
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
