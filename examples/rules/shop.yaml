@@ -246,7 +246,7 @@ rules:
     decision: review
     reason: many new customers with this card, e-mail address or delivery address within about a day
 
-  - id: many_cards
+  - id: card_collector
     when: user_cards_7d >= 5 and (fallback(user_age_days, 0) < 30 or device_age_hours < 168) and kind == payment
     decision: review
     reason: "{user_cards_7d|number} different cards of this customer within 7 days"

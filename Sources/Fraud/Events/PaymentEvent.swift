@@ -19,7 +19,7 @@ public struct PaymentEvent: Sendable, Equatable {
     public var counterpartyKey: UInt64 = 0
     /// By `SharedDetail`. Zero: unknown.
     package var detailKeys = SIMD3<UInt64>.zero
-    /// That of the `Mailbox`, if the e-mail address is another spelling of it. Otherwise zero.
+    /// The key of the `Mailbox`, if the e-mail address is another spelling of it. Otherwise zero.
     package var mailboxKey: UInt64 = 0
     /// 0...`maximumAmountMinor`, in the currency's minor unit.
     public private(set) var amountMinor: Int64
@@ -86,7 +86,7 @@ public struct PaymentEvent: Sendable, Equatable {
         if channel == PaymentChannel.transfer.rawValue, key != userKey { counterpartyKey = key }
     }
 
-    /// Its device and IP address are then those of the merchant's server, if it has any.
+    /// The device and IP address of such a payment are those of the merchant's server, if it has any.
     package var isMerchantInitiated: Bool { channel == PaymentChannel.merchantInitiated.rawValue }
 
     /// Recognises a guest by the device, or without one by card and e-mail address. Zero: the event has none of these.

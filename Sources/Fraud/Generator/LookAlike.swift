@@ -34,7 +34,7 @@ public enum LookAlike: String, CaseIterable, Sendable {
     // `GeneratedWallet` describes these.
     case salary, collection, withdrawal, office
 
-    /// Its size is what makes it look like an attack, and its retries are a part of it.
+    /// A crowd looks like an attack through its size, and has its own retries.
     var isCrowd: Bool { self == .campus || self == .ticketDrop }
 }
 

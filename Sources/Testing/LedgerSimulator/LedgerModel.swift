@@ -132,6 +132,8 @@ struct LedgerModel {
             try require(take.command == nil, "upgrade: a change is made before the cluster has its version")
         case (.change(_, RegistryChange.addToList(Allowances.list, _, _), _), _) where version < .v0_5:
             try require(take.command == nil, "upgrade: a customer is allowed before the cluster has version 0.5")
+        case (.change(_, RegistryChange.putModel, _), _) where version < .latest:
+            try require(take.command == nil, "upgrade: a model is stored before the cluster knows its features")
         case (.change(_, let removal as DeadLetterRemoval, _), _): follow(removal)
         case (.change(_, let deletion as ImportDeletion, _), _): try follow(deletion, observed)
         case (.change(_, let change as PrivacyChange, _), let outcome):

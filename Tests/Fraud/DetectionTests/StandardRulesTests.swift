@@ -81,7 +81,7 @@ import Testing
             ("user_had_fraud", [.userOwnFrauds: 1], .userOwnFrauds, 0),
             ("fraud_on_address", [.addressFraudShare: 0.125], .addressFraudShare, 0.12),
             ("crowd_on_detail", [.cardSurge: 5.5], .cardSurge, 5),
-            ("many_cards", [.userCards7d: 5], .userCards7d, 4),
+            ("card_collector", [.userCards7d: 5], .userCards7d, 4),
         ] as [(String, [Feature: Float], Feature, Float)])
     func aRuleFiresAtItsThreshold(rule: String, features: [Feature: Float], spoiled: Feature, by value: Float) {
         let payment = event(country: "DE")

@@ -274,7 +274,7 @@ class Contract(MockTest):
 
     def test_the_client_agrees_with_openapi_yaml(self) -> None:
         client = self.client()
-        resources = (*SENT, "cases", "counters", "placeholders")
+        resources = (*SENT, "cases", "counters", "placeholders", "allowances")
         methods = {f"{one}.{name}" for one in resources for name in dir(getattr(client, one)) if name[0] != "_"}
         self.assertEqual(methods, set(METHODS))
         self.assertEqual(self.differences(self.spec), [])

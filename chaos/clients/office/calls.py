@@ -91,7 +91,8 @@ class Clerk:
         method, route = action.split()
         rest = iter(names)
         path = "/".join(str(next(rest)) if part.startswith("{") else part for part in route.split("/"))
-        is_change = method != "GET" and (route.endswith(("/label", "/allowance")) or not route.startswith("/transactions"))
+        is_payment = route.startswith("/transactions") and not route.endswith(("/label", "/allowance"))
+        is_change = method != "GET" and not is_payment
         deadline, was_repeated = time.monotonic() + PATIENCE_SECONDS, False
         for url in itertools.cycle(random.sample(self._urls, len(self._urls))):
             answer = attempt(url, token_of(self.subject), method, path + (f"?{query}" if query else ""), body)

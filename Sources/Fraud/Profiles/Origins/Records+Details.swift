@@ -41,7 +41,7 @@ extension Records {
         }
     }
 
-    /// Those of other customers, unless something clears this one of them.
+    /// The frauds of other customers, unless something clears this one of them.
     private func frauds(with detail: SharedDetail, _ profile: OriginProfile, against payer: Payer, at time: Int64)
         -> UInt32
     {

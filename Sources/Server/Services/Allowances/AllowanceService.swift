@@ -62,11 +62,13 @@ public struct AllowanceService: LedgerService {
         for start in stride(from: 0, to: ids.count, by: Self.paymentsAtOnce) {
             do throws(BackendError) {
                 guard try await coordinator.currentVersion() >= .v0_5 else { return nil }
+                var part = author.part(Self.firstPart + start)
+                // A repetition gets its first answer, whatever labels have come since.
+                if author.first != nil { part = try await coordinator.recognise(part) }
                 let some = try await payments(blockedAmong: Array(ids[start...].prefix(Self.paymentsAtOnce)))
-                    .filter { $0.label?.verdict == .legitimate }
+                    .filter { part.first != nil || $0.label?.verdict == .legitimate }
                 blocked.formUnion(some.map(\.id))
-                try await allow(
-                    some, days: Self.usualDays, reason: nil, by: author.part(Self.firstPart + start), &receipt)
+                try await allow(some, days: Self.usualDays, reason: nil, by: part, &receipt)
             } catch .conflict(_, let detail) {
                 receipt.refusal = detail
             } catch {
