@@ -35,6 +35,10 @@ extension UserState {
 
         let merchant = Self.merchantMark(event.merchantKey)
         let mayRenew = visit.hasNewDevice || device == 0 && event.ipKey != 0
+        // A free trial leaves no device in the habits, and neither does a payment without one.
+        func isFirstDevice(after attempt: Attempt) -> Bool {
+            device != 0 && attempt.device != device && (attempt.euros == 0 || attempt.device == 0)
+        }
         let euros = Float(event.amountEuros)
         var wasHereToday = false
         var wasHereBefore = false
@@ -42,7 +46,7 @@ extension UserState {
             var isLatest = true
             for attempt in attempts.reversed() where attempt.merchant == merchant && attempt.at < time {
                 if attempt.at > dayBefore { wasHereToday = true } else { wasHereBefore = true }
-                guard mayRenew, attempt.mayBeRenewed(at: time) else { continue }
+                guard mayRenew || isFirstDevice(after: attempt), attempt.mayBeRenewed(at: time) else { continue }
                 if attempt.isRenewed(by: euros, at: time, isLatest: isLatest, hasDevice: device != 0) {
                     visit.paysAsBefore = true
                 }
