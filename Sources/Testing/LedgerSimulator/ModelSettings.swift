@@ -130,6 +130,9 @@ struct ModelSettings: Equatable {
 
     private mutating func hold(_ change: RegistryChange?, by author: String, _ outcome: AccessOutcome) throws(Violation)
     {
+        if case .refused(.tooManyRequests, _) = outcome {
+            return try require(requests.count >= Approvals.pendingKept, "four eyes: a request finds no room too early")
+        }
         guard case .held(let id, let isNew) = outcome else {
             return try require(!needsApproval && change == nil, "four eyes: a request is answered as \(outcome)")
         }
