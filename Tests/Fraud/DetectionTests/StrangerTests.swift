@@ -33,7 +33,7 @@ struct StrangerTests {
         arguments: [
             (14_99, 14_99, 20, 0, true), (14_99, 21_50, 30, 0, true), (0, 14_99, 3, 0, true),
             (14_99, 14_99, 30, 8, true), (0, 14_99, 3, 8, true),
-            (14_99, 21_50, 20, 0, false), (14_99, 14_99, 20, 8, false), (14_99, 21_50, 30, 8, true),
+            (14_99, 21_50, 20, 0, false), (14_99, 15_09, 20, 8, false), (14_99, 21_50, 30, 8, true),
             (14_99, 14_99, 0, 0, false),
         ] as [(Int64, Int64, Int64, UInt64, Bool)])
     mutating func `a customer who pays as before is none`(
@@ -46,6 +46,14 @@ struct StrangerTests {
         }
         #expect(profiles[.isRenewal, of: later[0]] == (isRenewal ? 1 : 0))
         #expect(strangers(after: later) == (isRenewal ? 0 : 20))
+    }
+
+    @Test mutating func `nor are customers whom one device charges the same on no usual day`() {
+        let users = UInt64(2)...21
+        for user in users { profiles.fold(event(user: user, amount: 14_99, device: 100 + user)) }
+        let later = users.map { event(user: $0, amount: 14_99, device: 8, atSeconds: 42 * Span.day).from(ip: 9) }
+        #expect(profiles[.isRenewal, of: later[0]] == 0, "it may be one thief")
+        #expect(strangers(after: later) == 3)
     }
 
     @Test mutating func `a declined payment is not renewed`() {

@@ -27,6 +27,17 @@ struct VerdictTests {
         #expect(profiles[.emailFrauds, of: next] == 1)
     }
 
+    @Test mutating func `a guest is cleared on other devices too, with the same card`() {
+        defraud(event(user: 0, device: 9).with(card: 30, email: 5))
+        let order = event(user: 0, device: 11, atSeconds: 10).with(card: 31, email: 5)
+        profiles.review(order)
+        let next = event(user: 0, device: 12, atSeconds: 20)
+        #expect(profiles[.emailFrauds, of: next.with(card: 31, email: 5)] == 1)
+        profiles.judge(order, as: .legitimate)
+        #expect(profiles[.emailFrauds, of: next.with(card: 31, email: 5)] == 0)
+        #expect(profiles[.emailFrauds, of: next.with(card: 32, email: 5)] == 1)
+    }
+
     @Test mutating func `and of the frauds on a device, also when others come between`() {
         defraud(event(user: 9, device: 1))
         let order = event(device: 1, atSeconds: 10)

@@ -84,6 +84,11 @@ package struct OriginProfile: BitwiseCopyable, Sendable {
 
     func isCleared(_ mark: UInt32) -> Bool { position(of: mark).map { clearings[$0] > 0 } ?? false }
 
+    /// Whether a verdict has cleared one customer both here and there.
+    func sharesClearedCustomer(with other: OriginProfile) -> Bool {
+        (0..<Self.maximumUsers).contains { clearings[$0] > 0 && other.isCleared(users[$0]) }
+    }
+
     /// An analyst has found that its crowd is an office, a family or a box office. After a week that crowd is usual.
     func hasClearedCrowd(at time: Int64) -> Bool {
         clearedOn > 0 && Moment(time).day - clearedOn <= 7 && frauds(at: time) == 0

@@ -34,7 +34,8 @@ struct Origins: Sendable {
         into features: inout FeatureVector
     ) -> Bool {
         var isRetry = false
-        let (time, mark) = (event.timeUpToArrival, payer.mark)
+        let time = event.timeUpToArrival
+        let mark = payer.mark
         Self.forEach(of: event) { origin, key in
             func set(_ measure: Origin.Measure, _ value: Float) {
                 features[position: origin.firstFeature + measure.rawValue] = value
@@ -98,7 +99,8 @@ struct Origins: Sendable {
         _ event: borrowing PaymentEvent, by payer: Payer, isProbe: () -> Bool,
         _ records: inout Records
     ) -> Bool {
-        let (time, mark) = (event.timeUpToArrival, payer.mark)
+        let time = event.timeUpToArrival
+        let mark = payer.mark
         var (isCrowd, isStranger) = (false, false)
         Self.forEach(of: event) { [everybody] origin, key in
             records.changeOrigin(RecordKey(origin.kind, key)) { profile in

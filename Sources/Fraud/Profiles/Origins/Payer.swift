@@ -9,6 +9,8 @@ import RecordStore
 struct Payer {
     /// A tester of cards may keep the e-mail address and the device, but is declined more often than this.
     private static let honestDeclines: UInt32 = 3
+    /// A device with so many customers may be the merchant's server.
+    private static let customersOfServer: UInt32 = 3
 
     let version: ClusterVersion
     /// Names the customer in the profiles of origins.
@@ -36,6 +38,13 @@ struct Payer {
         mark != OriginProfile.guest && !visit.isEstablished && !detail.has(mark)
     }
 
+    /// A server that bills on no usual day, such as on the first of each month, charges many customers as before.
+    fileprivate func isBilledByServer(_ event: borrowing PaymentEvent, _ records: borrowing Records) -> Bool {
+        guard visit.repeatsAmount else { return false }
+        let customers = records.read(RecordKey(.device, event.deviceKey)) { $0.origin?.value.arrivals ?? 0 }
+        return customers >= Self.customersOfServer
+    }
+
     fileprivate func isReturningGuest(_ event: borrowing PaymentEvent, _ records: borrowing Records) -> Bool {
         guard isGuest, event.deviceKey != 0 else { return false }
         if let card = event.key(of: .card) { return records.read(card) { $0.origin?.value.has(mark) == true } }
@@ -57,6 +66,7 @@ extension Profiles {
         if !payer.isGuest {
             payer.visit = records.read(RecordKey(.user, event.userKey)) { $0.user?.value.visit(of: event) } ?? Visit()
         }
+        if payer.isBilledByServer(event, records) { payer.visit.paysAsBefore = true }
         if payer.visit.paysAsBefore || payer.isReturningGuest(event, records) { payer.isVouchedFor = true }
         if payer.isGuest || payer.visit.acquaintance == .firstDay, origins.repeatsOrder(event, records) {
             let isSameCard = event.key(of: .card).map { key in

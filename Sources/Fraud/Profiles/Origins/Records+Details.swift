@@ -32,13 +32,20 @@ extension Records {
             func raise(_ feature: Feature, to value: Float) { features[feature] = max(features[feature], value) }
             let profile = read(key) { $0.origin?.value } ?? OriginProfile()
             let users = Float(profile.arrivals) + (profile.has(payer.mark) ? 0 : 1)
-            let frauds = Float(frauds(with: detail, profile, against: payer, at: event.timeUpToArrival))
+            var frauds = Float(frauds(with: detail, profile, against: payer, at: event.timeUpToArrival))
+            if frauds > 0, detail != .card, isClearedGuest(of: event, in: profile) { frauds = 0 }
             raise(detail.users, to: users)
             raise(detail.frauds, to: frauds)
             guard payer.version >= .v0_5 else { return }
             raise(detail.fraudShare, to: min(frauds / max(users - 1 - profile.burstArrivals, 1), 1))
             raise(detail.surge, to: profile.surge(ofDetailWith: payer, at: event.timeUpToArrival))
         }
+    }
+
+    /// On another device a guest has another mark. Then the card shows that this is the guest whom a verdict has cleared.
+    private func isClearedGuest(of event: PaymentEvent, in profile: OriginProfile) -> Bool {
+        guard event.userKey == 0, let card = event.key(of: .card) else { return false }
+        return read(card) { $0.origin?.value.sharesClearedCustomer(with: profile) ?? false }
     }
 
     /// The frauds of other customers, unless something clears this one of them.

@@ -6,7 +6,7 @@ extension UserState {
     struct Card: BitwiseCopyable, Sendable {
         /// A part of its key.
         var mark: UInt32 = 0
-        /// Of its latest attempt, since 1970.
+        /// The hour of its latest attempt, counted from 1970.
         var hour: Int32 = 0
     }
 

@@ -3,8 +3,12 @@ import Events
 /// Which known frauds count against the customer, from version 0.5 on.
 ///
 /// A label says that a payment was fraud, but not whether the account's holder is the thief or the victim. Victims go on
-/// paying, so a fraud does not count where the evidence points to one: it came from a device or a country that was new to
-/// the account, or it concerns another merchant than today's, and the account is old or the fraud was no order. A dismissed alert settles the question for all frauds before it.
+/// paying, so a fraud does not count where the evidence points to one:
+///
+/// - It came from a device or a country that was new to the account.
+/// - It concerns another merchant than today's, and the account is old or the fraud was no order.
+///
+/// A dismissed alert settles the question for all frauds before it.
 extension UserState {
     /// With fewer payments before its fraud, an account may have been opened for that.
     private static let paymentsOfOldAccount: Int64 = 3
@@ -14,15 +18,17 @@ extension UserState {
         let merchant = Self.merchantMark(event.merchantKey)
         var count: Float = 0
         var earlierPayments = settled?.count ?? 0
-        for attempt in recent.withElements(Array.init) where attempt.at <= event.occurredAtMicroseconds {
-            if attempt.clearsCustomer { count = 0 }
-            if attempt.isHabit { earlierPayments += 1 }
-            guard !attempt.isHabit, frauds.firstIndex(where: { $0 == attempt.at }) != nil else { continue }
-            if habits.isNew(device: attempt.device, at: attempt.at) {
-                if attempt.device == event.deviceKey { count += 1 }
-            } else if attempt.device != 0 || !attempt.has(Attempt.isNewCountry) {
-                let isYoungShopper = earlierPayments < Self.paymentsOfOldAccount && attempt.isOrder
-                if isYoungShopper || attempt.merchant == merchant { count += 1 }
+        recent.withElements { attempts in
+            for attempt in attempts where attempt.at <= event.occurredAtMicroseconds {
+                if attempt.clearsCustomer { count = 0 }
+                if attempt.isHabit { earlierPayments += 1 }
+                guard !attempt.isHabit, frauds.firstIndex(where: { $0 == attempt.at }) != nil else { continue }
+                if habits.isNew(device: attempt.device, at: attempt.at) {
+                    if attempt.device == event.deviceKey { count += 1 }
+                } else if attempt.device != 0 || !attempt.has(Attempt.isNewCountry) {
+                    let isYoungShopper = earlierPayments < Self.paymentsOfOldAccount && attempt.isOrder
+                    if isYoungShopper || attempt.merchant == merchant { count += 1 }
+                }
             }
         }
         return min(count, Float(frauds.count))

@@ -15,6 +15,8 @@ struct Visit {
     var acquaintance = Acquaintance.first
     /// A renewal, although it does not say so.
     var paysAsBefore = false
+    /// From a device that the customer is not known to use, exactly the amount of the last payment to this merchant.
+    var repeatsAmount = false
     /// The customer has used other devices, and this one for less than a day.
     var hasNewDevice = false
     /// The customer is at least a week old, and the device is not new.
@@ -24,6 +26,7 @@ struct Visit {
 
 extension UserState {
     /// Only attempts before the event count, so that it gives the same for a payment and for its outcome.
+    @inline(__always)
     func visit(of event: borrowing PaymentEvent) -> Visit {
         let time = event.occurredAtMicroseconds
         let dayBefore = time - Limits.dayMicroseconds
@@ -50,6 +53,7 @@ extension UserState {
                 if attempt.isRenewed(by: euros, at: time, isLatest: isLatest, hasDevice: device != 0) {
                     visit.paysAsBefore = true
                 }
+                if isLatest, device != 0, attempt.euros == euros { visit.repeatsAmount = true }
                 isLatest = false
             }
         }
@@ -82,7 +86,8 @@ extension Attempt {
         time - at >= 20 * Limits.hourMicroseconds && (course.map { $0 == .wentThrough } ?? isHabit)
     }
 
-    /// The merchant's server sends no device, or the same for everybody. A thief sends one too, and may well buy for the usual amount.
+    /// The merchant's server sends no device, or the same for everybody. A thief sends one too, and may well buy for the
+    /// usual amount.
     ///
     /// - Parameter isLatest: no later payment to this merchant went through.
     fileprivate func isRenewed(by amount: Float, at time: Int64, isLatest: Bool, hasDevice: Bool) -> Bool {
