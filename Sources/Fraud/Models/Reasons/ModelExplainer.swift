@@ -57,6 +57,7 @@ package struct ModelExplainer {
         guard observation.modelFeatures[.count1h] > 1, !heldModel.value.isImported else { return false }
         let findings = Findings(event, observation, history: history).all
         guard findings.allSatisfy({ $0.topic == .pace || $0.topic == .customer }) else { return false }
+        guard !heldModel.value.ownInputs.isEmpty else { return true }
         let evidence = evidence(row)
         let total = evidence.reduce(0) { $0 + max($1, 0) }
         return weighOwnInputs(evidence, row).allSatisfy { $0.weight < Self.leastShare * total }

@@ -25,8 +25,9 @@ public struct AlertBudgets: Sendable, Equatable {
     ) {
         guard let terms else { return }
         adopt(models)
-        for (position, record) in records.enumerated() {
-            if let turn = terms.turn(of: events[position], at: position) { note(record.ruling, record.scores, turn) }
+        for position in records.indices {
+            guard let turn = terms.turn(of: events[position], at: position) else { continue }
+            note(records[position].ruling, records[position].scores, turn)
         }
     }
 

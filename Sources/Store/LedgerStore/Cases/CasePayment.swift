@@ -71,6 +71,7 @@ struct CasePayment: Sendable {
     func hasReason(_ code: String) -> Bool { rules.contains(code.hashValue) }
 
     func key(_ kind: CaseLink.Kind) -> CaseKey? {
+        func isSuspect(_ fraudRule: String) -> Bool { hasReason(fraudRule) || hasReason("crowd_on_detail") }
         let hash =
             switch kind {
             case .user: user
@@ -80,8 +81,8 @@ struct CasePayment: Sendable {
             case .network: network
             case .payee: payee
             // Payments can't be searched by these two. The rule has found that few customers share the value.
-            case .email: hasReason("fraud_on_email") || hasReason("crowd_on_detail") ? details.email : 0
-            case .address: hasReason("fraud_on_address") || hasReason("crowd_on_detail") ? details.address : 0
+            case .email: isSuspect("fraud_on_email") ? details.email : 0
+            case .address: isSuspect("fraud_on_address") ? details.address : 0
             }
         return hash == 0 ? nil : CaseKey(kind: kind, value: hash)
     }
