@@ -41,6 +41,8 @@ public struct GeneratedBusiness {
     }
     /// Multiplies how often cards are tested and accounts taken over.
     var attackFactor = 1.0
+    /// Multiplies how often a stolen card pays again within minutes.
+    var quickRepeatFactor = 1.0
     var stage: Stage
     private var random: SeededRandom
     private let perDay, newShare, logEuros, betweenPeople, withinPerson: Double
@@ -176,7 +178,7 @@ public struct GeneratedBusiness {
             .cardTesting: 0.6 * crowds * attackFactor, .ring: 1.4 * crowds,
             .stuffedAccounts: 0.7 * crowds * attackFactor,
             .loudTakeover: 3 * attackFactor,
-            .quietTakeover: 4 * shown * attackFactor, .quickRepeats: isShop ? 10 : 1,
+            .quietTakeover: 4 * shown * attackFactor, .quickRepeats: (isShop ? 10 : 1) * quickRepeatFactor,
             .newPayee: kind == .transfers ? 25 : 0, .cardTestingThroughProxies: isShop ? 0.6 * attackFactor : 0,
         ]
         let lookAlikes: KeyValuePairs<LookAlike, Double> = [

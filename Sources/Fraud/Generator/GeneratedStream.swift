@@ -39,6 +39,7 @@ public struct GeneratedStream: Sendable, Equatable {
             var business = GeneratedBusiness(kind, seed: random.next())
             // These attacks cost more than their amounts, so the model should lean towards stopping them.
             business.attackFactor = 2
+            business.quickRepeatFactor = 1.4
             stream.hasPlaces = business.hasCountries
             return stream.payments(business.payments(days: stream.days))
         }

@@ -1,7 +1,8 @@
 /// The standard rules of version 0.4. A cluster uses them until its upgrade is finished, and backtests for the payments from
 /// before that. They must never change.
 extension RuleProgram {
-    static let previousStandard = compiledStandard(firstRules + previousAttackRules + lastRules)
+    static let previousStandard = compiledStandard(
+        firstRules + previousAttackRules + originRules + previousDetailRules + lastRules)
 
     private static let previousAttackRules = """
           - id: user_had_fraud
@@ -50,31 +51,10 @@ extension RuleProgram {
               and (device_is_new or not known(device_is_new)) and kind == payment
             points: 0.9
             reason: "about {network_strangers - network_strangers % 1|number} new customers or devices on this network within an hour"
-          - id: ring_on_device
-            when: >-
-              (device_frauds >= 1 and device_users >= 6 or device_frauds >= 2 and device_users >= 3)
-              and device_fraud_share >= 0.03 and user_payments < 5 and kind == payment
-            points: 0.9
-            reason: "a young account on a device with at least {device_users|number} customers; known frauds there: {device_frauds|number}"
-          - id: ring_on_ip
-            description: A mobile carrier's IP address has frauds too, among far more payments.
-            when: >-
-              (ip_frauds >= 2 and ip_linked_frauds >= 2 and ip_frauds * 16 >= ip_payments
-              or ip_linked_frauds >= 1 and ip_frauds * 6 >= ip_payments and ip_users >= 3 and ip_users <= 6)
-              and user_payments < 4 and kind == payment
-            points: 0.9
-            reason: "a young account on an IP address with {ip_payments|number} earlier attempts; known frauds there: {ip_frauds|number}"
-          - id: device_had_fraud
-            when: >-
-              device_fraud_share >= 0.25 and device_frauds * 5 >= device_payments
-              and (device_is_new or user_payments == 0) and kind == payment
-            points: 0.9
-            reason: "the device is new to the customer; known frauds there: {device_frauds|number}"
-          - id: new_device_and_country
-            when: new_country_rank < 0.5 and new_device_rank < 1 and ratio_to_mean >= 2.5 and user_payments >= 3 and kind == payment
-            points: 0.75
-            reason: "{amount} from a device and a country that are both new to the customer"
 
+        """
+
+    private static let previousDetailRules = """
           # Known fraud spreads along what few customers share. A parcel locker has too many for that.
           - id: fraud_on_card
             when: card_frauds >= 1 and card_users <= 1 + 30 * card_frauds and kind in [payment, payout, incoming]

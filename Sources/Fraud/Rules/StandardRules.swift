@@ -17,9 +17,9 @@ extension RuleProgram {
     }
 
     /// The numbers are sensible defaults, not fitted to a data set.
-    public static let standardText = firstRules + attackRules + lastRules
+    public static let standardText = firstRules + attackRules + originRules + detailRules + lastRules
 
-    /// The rules of version 0.4 have these and `lastRules` too.
+    /// The rules of version 0.4 have these, `originRules` and `lastRules` too.
     static let firstRules = """
         # In version 2 the strictest decision counts, unless a rule approves.
         version: 2
@@ -217,18 +217,26 @@ extension RuleProgram {
               and amount_rank >= 0.97 and amount <= 5 EUR and merchant_amount_z <= -2
               or network_surge >= 4 and device_is_new
               or network_surge >= 3 and user_payments == 0
-              and network_users >= 4 and (amount_rank >= 0.95 and merchant_amount_z <= -1.5 or network_decline_share >= 0.7))
+              and network_users >= 4
+              and (amount_rank >= 0.95 and merchant_amount_z <= -1.5 and amount <= 10 EUR or network_decline_share >= 0.7))
               and network_stranger_share >= 0.8
               and (device_is_new or not known(device_is_new)) and kind == payment
             points: 0.9
             reason: "about {network_strangers - network_strangers % 1|number} new customers or devices on this network within an hour"
           - id: crowd_on_merchant
-            description: Card testing through proxies, with any amounts. An alert closes when its payment is declined.
+            description: >-
+              Card testing through proxies, with any amounts. An alert closes when its payment is declined.
+              Blocked attempts keep the share of declines just below a half.
             when: >-
-              merchant_newcomer_decline_share >= 0.5 and merchant_newcomer_surge >= 4 and merchant_newcomers >= 8
+              merchant_newcomer_decline_share >= 0.48 and merchant_newcomer_surge >= 4 and merchant_newcomers >= 8
               and kind == payment
             decision: review
             reason: "about {merchant_newcomers - merchant_newcomers % 1|number} first-time customers within an hour, most of them declined"
+
+        """
+
+    /// Known frauds on devices and IP addresses.
+    static let originRules = """
           - id: ring_on_device
             when: >-
               (device_frauds >= 1 and device_users >= 6 or device_frauds >= 2 and device_users >= 3)
@@ -254,6 +262,10 @@ extension RuleProgram {
             points: 0.75
             reason: "{amount} from a device and a country that are both new to the customer"
 
+
+        """
+
+    private static let detailRules = """
           - id: crowd_on_detail
             description: A ring before its first label. A family has fewer accounts, and one verdict clears an office.
             when: (card_surge >= 5.5 or email_surge >= 4.5 or address_surge >= 7.5) and kind == payment

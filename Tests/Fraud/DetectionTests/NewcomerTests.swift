@@ -6,6 +6,7 @@ import Testing
 struct NewcomerTests {
     private static let start = 20 * Span.day
     private var profiles = Profiles()
+    private var reviews = 0
 
     /// One newcomer an hour, for twenty days.
     init() {
@@ -18,13 +19,18 @@ struct NewcomerTests {
         event(user: UInt64(1_000 + number), amount: amount, atSeconds: Self.start + 5 * number)
     }
 
+    private func outcome(of payment: PaymentEvent) -> RuleOutcome {
+        let rules = RuleProgram.standard
+        return rules.outcome(rules.context(for: payment, profiles.observe(payment), lists: ValueLists()).context)
+    }
+
     /// Judges by the standard rules, and reports the outcome of what they don't block. Returns the blocked numbers.
     private mutating func blocked(of numbers: Range<Int64>, isDeclined: (Int64) -> Bool) -> [Int64] {
         numbers.filter { number in
             let payment = newcomer(number)
-            let context = RuleProgram.standard.context(for: payment, profiles.observe(payment), lists: ValueLists())
-                .context
-            let isBlocked = RuleProgram.standard.outcome(context).blocks
+            let outcome = outcome(of: payment)
+            let isBlocked = outcome.blocks
+            if outcome.reviews, !isBlocked { reviews += 1 }
             profiles.fold(payment, nil, isBlocked ? .block : .approve)
             if !isBlocked, isDeclined(number) {
                 profiles.fold(OutcomeEvent(PaymentFacts(payment), becomes: payment.declined))
@@ -42,7 +48,20 @@ struct NewcomerTests {
         )
     }
 
-    @Test mutating func `a sale is not`() {
+    @Test mutating func `and reviewed while its blocks lower the share of declines`() {
+        let blocks = blocked(of: 0..<300) { $0 % 5 >= 2 }.count
+        #expect(blocks < 240)
+        #expect(blocks + reviews >= 240)
+    }
+
+    @Test(arguments: [(Int64(11_00), false), (8_00, true)])
+    mutating func `cheap tickets on one network pass, down to 10 EUR`(cents: Int64, isSuspect: Bool) {
+        for number in Int64(0)..<7 { profiles.fold(newcomer(number, amount: cents).from(ip: 9)) }
+        let reasons = outcome(of: newcomer(7, amount: cents).from(ip: 9)).reasons
+        #expect(reasons.contains { $0.code == "crowd_on_network" } == isSuspect)
+    }
+
+    @Test mutating func `a sale is not blocked`() {
         #expect(blocked(of: 0..<300) { $0 % 3 == 0 }.isEmpty)
         #expect(profiles[.merchantNewcomerSurge, of: newcomer(301)] > 100)
     }

@@ -24,7 +24,8 @@ extension PaymentEvent {
     /// From an IP address, which is its own network.
     func from(ip: UInt64) -> PaymentEvent {
         var event = self
-        (event.ipKey, event.networkKey) = (ip, ip)
+        event.ipKey = ip
+        event.networkKey = ip
         return event
     }
 

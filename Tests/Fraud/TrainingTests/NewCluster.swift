@@ -99,7 +99,9 @@ extension NewCluster {
         for seed in 900..<916 {
             let kind = GeneratedBusiness.Kind.allCases[seed % 4]
             var business = GeneratedBusiness(kind, seed: UInt64(seed) + offset)
-            (business.devices, business.hasAddresses, business.hasCountries) = (.ids, true, true)
+            business.devices = .ids
+            business.hasAddresses = true
+            business.hasCountries = true
             business.hasDetails = kind == .shop || kind == .marketplace
             var owners: Set<Int> = []
             run(business.payments(days: 30)) { payment, assessment, labels in

@@ -67,7 +67,8 @@ struct ShippedModelTests {
         var cluster = try harshCluster(version)
         let stopped = (Int64(1)...150).count { user in
             var ticket = order(of: user, cents: 35_00, at: 200_000 + 5 * user)
-            (ticket.ipKey, ticket.networkKey) = (7, 7)
+            ticket.ipKey = 7
+            ticket.networkKey = 7
             return cluster.decide(ticket).decision != .approve
         }
         #expect(expected ~= stopped)
@@ -79,11 +80,13 @@ struct ShippedModelTests {
         NewCluster(try shippedModel.get()).runBusinesses(offset: seedOffset) { results.add($1.decision, to: $0) }
         results.show()
         #expect(results.stopped("ordinary") <= 0.5)
+        // A set has only a few campuses, and each may take what the budget has saved up.
+        let most: [LookAlike: Double] = [.newPhone: 3, .campus: 4]
         for lookAlike in LookAlike.allCases.prefix(while: { $0 != .salary }) {
-            #expect(results.stopped(lookAlike.rawValue) <= (lookAlike == .newPhone ? 3 : 2), "\(lookAlike)")
+            #expect(results.stopped(lookAlike.rawValue) <= most[lookAlike] ?? 2, "\(lookAlike)")
         }
         let least: [Attack: Double] = [
-            .cardTesting: 70, .loudTakeover: 85, .stuffedAccounts: 55, .quickRepeats: 40, .quietTakeover: 40, .ring: 20,
+            .cardTesting: 70, .loudTakeover: 85, .stuffedAccounts: 55, .quickRepeats: 50, .quietTakeover: 40, .ring: 20,
             .newPayee: 20, .cardTestingThroughProxies: 80,
         ]
         for attack in Attack.allCases { #expect(results.stopped(attack.rawValue) >= least[attack]!, "\(attack)") }

@@ -40,7 +40,7 @@ import Testing
     ])
     func `let the standard rules stop an attack without a model`(rule: String, story: String) throws {
         let (decision, reasons) = try Business().tell("\(Self.ordinary); +2d amount=40; \(story)")
-        #expect(decision == .block && reasons.contains(rule), "\(reasons)")
+        #expect(decision == (rule == "crowd_on_merchant" ? .review : .block) && reasons.contains(rule), "\(reasons)")
     }
 
     @Test func `know what is usual for a mobile carrier`() throws {
