@@ -4351,7 +4351,8 @@ components:
         analyst, supervisor and operator. From viewer on, each includes those before it; operator includes all. A viewer
         gets "***" for `user_id`, `location`, notes and the texts of reasons, gets no `device_id` and `ip`, and gets
         status 403 for the parameters `user_id`, `device_id`, `ip` and `contains`. For transfers, payouts and incoming
-        money, a viewer also gets "***" for `merchant`, no `merchant_id`, and status 403 for a search by such a payee.
+        money, a viewer also gets "***" for `merchant`, no `merchant_id`, and status 403 for a search by such a payee
+        or for its profile.
     console:
       type: apiKey
       in: cookie

@@ -82,20 +82,44 @@ extension Responder {
     /// The search's other conditions play no part. Otherwise the refusals would show which events are the payee's.
     func checkSearchByMerchant(_ request: Request) async throws {
         guard !request.seesPersonalData else { return }
+        let name = try request.query.text(.merchant)
+        let id = try request.query.text(.merchantID)
+        for newest in try await newestEvents(ofMerchantNamed: name, orWithID: id, request) where newest.areOfPayee {
+            throw Problem.forbiddenSearch(by: "a payee")
+        }
+    }
+
+    /// A payee's profile tells what that person has received. It may outlast the events, so a viewer gets only the profile
+    /// of a merchant that the stored events show to be a shop.
+    func checkProfile(ofMerchant merchant: String, _ request: Request) async throws {
+        guard !request.seesPersonalData else { return }
+        let samples = try await newestEvents(ofMerchantNamed: merchant, orWithID: merchant, request)
+        if samples.allSatisfy(\.isEmpty) || samples.contains(where: \.areOfPayee) {
+            throw Problem.forbiddenSearch(by: "a merchant that may be a payee")
+        }
+    }
+
+    /// One list for the name, and one for the id.
+    private func newestEvents(
+        ofMerchantNamed name: String?, orWithID id: String?, _ request: Request
+    ) async throws -> [[TransactionView]] {
         var byName = TransactionFilter()
-        byName.merchant = try request.query.text(.merchant)
+        byName.merchant = name
         var byID = TransactionFilter()
-        byID.merchantID = try request.query.text(.merchantID)
+        byID.merchantID = id
+        var samples: [[TransactionView]] = []
         for filter in [byName, byID] where filter != TransactionFilter() {
             var query = TransactionQuery(filter)
             query.limit = Self.merchantSampleSize
             query.consistency = try request.query.consistency()
-            let newest = try await services.payments.transactions(query).records
-            if !newest.isEmpty, newest.allSatisfy(\.transaction.hasPersonAsMerchant) {
-                throw Problem.forbiddenSearch(by: "a payee")
-            }
+            samples.append(try await services.payments.transactions(query).records)
         }
+        return samples
     }
+}
+
+extension [TransactionView] {
+    fileprivate var areOfPayee: Bool { !isEmpty && allSatisfy(\.transaction.hasPersonAsMerchant) }
 }
 
 extension Problem {

@@ -54,12 +54,14 @@ struct ViewerTests {
         "A search by a payee is refused, and one by a shop that also pays out is not",
         arguments: [
             "/transactions?merchant=m", "/transactions?merchant_id=m", "/alerts?merchant=m", "/cases?merchant=m",
+            "/merchants/m/profile",
         ])
     func searchByPayee(target: String) async throws {
         try await TestGateway.run(on: .own) { (gateway: TestGateway) async throws -> Void in
             try await gateway.pay(["merchant": "m", "merchant_id": "m", "kind": "payout"])
+            try await gateway.pay(["merchant": "m", "merchant_id": "m", "channel": "transfer"])
             let refusal = try await gateway.request("GET", target, token: .roles([.viewer]))
-            #expect(refusal.status == 403 && refusal.text.contains("a search by a payee"))
+            #expect(refusal.status == 403 && refusal.text.contains("a payee"))
             #expect(try await gateway.request("GET", target, token: .roles([.analyst])).status == 200)
             try await gateway.pay(["merchant": "m", "merchant_id": "m"])
             #expect(try await gateway.request("GET", target, token: .roles([.viewer])).status == 200)

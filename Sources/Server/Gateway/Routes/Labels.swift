@@ -108,6 +108,7 @@ extension Responder {
         else {
             throw Problem(.notFound, "nothing is known of the merchant \"\(id)\"")
         }
+        try await checkProfile(ofMerchant: id, request)
         return try .json(answer)
     }
 }
