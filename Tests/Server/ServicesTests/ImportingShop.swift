@@ -30,9 +30,9 @@ final class ImportingShop: Sendable {
     var coordinator: Coordinator { node.coordinator }
     var jobs: JobContext { JobContext(coordinator, rowsPerSecond: 1_000_000) }
 
-    init(start: Int64 = wallClockMicroseconds()) async throws {
+    init(start: Int64 = wallClockMicroseconds(), clock: ClusterClock = ClusterClock()) async throws {
         self.start = start
-        node = try SoloNode.leading()
+        node = try SoloNode.leading(clock: clock)
         try await coordinator.change(VersionChange(to: .latest))
         try #require(try await coordinator.currentVersion() == .latest)
         let model = ModelFixture.model(seed: 1, review: 1.5, block: 1.5)

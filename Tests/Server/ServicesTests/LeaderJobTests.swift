@@ -5,6 +5,7 @@ import Ledger
 import NodeFixture
 import Raft
 import Services
+import Synchronization
 import TestSupport
 import Testing
 
@@ -84,6 +85,27 @@ import Testing
         while await next.takeTurn() {}
         let state = try await shop.coordinator.control()
         #expect(state.privacy.unswept.isEmpty && state.bookmarks.erasureSweep == nil)
+    }
+
+    @Test func `retention that is behind drops a month at the midnight when it expires`() async throws {
+        let day = ImportingShop.day
+        let midnight = (wallClockMicroseconds() / day + 2) * day
+        let shift = Atomic(midnight - day / 2 - wallClockMicroseconds())
+        let late = try await ImportingShop(
+            clock: ClusterClock(wall: { wallClockMicroseconds() + shift.load(ordering: .relaxed) }))
+        // The ids are of November 2023, which ended with this day since 1970.
+        let days = Int(midnight / day - 19_692)
+        try await late.importing(try (0..<40).map { try late.payment($0, amount: 9, daysAgo: days + 10) }, as: "old")
+        let policy = RetentionPolicy(days: .init(days), fraudDays: .init(days), legitimateDays: .init(days))
+        _ = try await late.coordinator.privacy.setRetention(policy, author: "ada")
+        try await late.node.settle()
+
+        var job = RetentionJob(JobContext(late.coordinator, rowsPerSecond: 100))
+        _ = try await job.step()
+        #expect(try await late.storedCount() == 30)
+        shift.add(day / 2, ordering: .relaxed)
+        _ = try await job.step()
+        #expect(try await late.storedCount() == 0)
     }
 
     /// With their labels, the 30 oldest payments stay.

@@ -1,4 +1,4 @@
-import Basics
+package import Basics
 package import Coordinator
 import EventLoop
 import Foundation
@@ -82,7 +82,8 @@ package final class SoloNode: Sendable {
     /// - Parameter log: entries that are there already. The node does not lead before it is told to.
     package init(
         number: UInt64 = 1, log entries: [LogEntry] = [],
-        capacities: LedgerConfiguration = LedgerConfiguration(transactionIDs: 1_000), ipLookUp: Intake.IPLookUp? = nil
+        capacities: LedgerConfiguration = LedgerConfiguration(transactionIDs: 1_000), ipLookUp: Intake.IPLookUp? = nil,
+        clock: ClusterClock = ClusterClock()
     ) throws {
         let logger = Logger(label: "tests") { _ in SwiftLogNoOpLogHandler() }
         directory = NSTemporaryDirectory() + "redoubt-solo-\(UUID().uuidString)"
@@ -128,7 +129,7 @@ package final class SoloNode: Sendable {
             replica: replica, consensus: consensus, store: store, checkpoints: checkpoints,
             sealer: sealer, blindIndex: blindIndex,
             fold: CommittedFold(state: storage.emptyState(), term: .zero, membership: membership),
-            options: coordinatorOptions, logger: logger, onFailure: { _ in })
+            options: coordinatorOptions, clock: clock, logger: logger, onFailure: { _ in })
         let limits = TransferLimits(
             scrubRestSeconds: 1, scrubBytesPerSecond: 1 << 30, backgroundBytesPerSecond: 1 << 30)
         transfer = StateTransfer(
@@ -148,8 +149,8 @@ package final class SoloNode: Sendable {
     }
 
     /// One that leads.
-    package static func leading() throws -> SoloNode {
-        let node = try SoloNode()
+    package static func leading(clock: ClusterClock = ClusterClock()) throws -> SoloNode {
+        let node = try SoloNode(clock: clock)
         node.lead(term: 1)
         return node
     }

@@ -1,5 +1,6 @@
 import Basics
 import Coordinator
+import Detection
 package import Ledger
 import LedgerStore
 import Logging
@@ -10,6 +11,9 @@ import Raft
 /// A pass first drops whole partitions, and then goes through the other payments in the order of their times. The leader
 /// finds the next range in its own PostgreSQL and proposes a small entry. Every node then deletes its own rows at that
 /// entry, so their digests stay equal.
+///
+/// If payments expire faster than they are deleted, a pass never ends. Months expire at midnight UTC, so a pass looks for
+/// partitions again then, and the job catches up.
 package struct RetentionJob: LeaderJob {
     package static let name = "retention"
     private static let passInterval = Duration.seconds(3_600)
@@ -19,6 +23,8 @@ package struct RetentionJob: LeaderJob {
         let policy: RetentionPolicy
         /// See `RetentionPosition.holds`.
         var holds: Int
+        /// The day since 1970 on which it has last begun to look for partitions.
+        var day: Int64
         let start = ContinuousClock.now
         /// The last id of the last partition that was dropped.
         var dropped: TransactionID?
@@ -35,11 +41,12 @@ package struct RetentionJob: LeaderJob {
         self.context = context
         guard let saved = coordinator.known(\.bookmarks.retention) else { return }
         let place = Expiry.Place(occurredAtMicroseconds: saved.occurredAtMicroseconds, id: Expiry.Place.start.id)
-        pass = Pass(policy: saved.policy, holds: Int(saved.holds), place: place)
+        pass = Pass(policy: saved.policy, holds: Int(saved.holds), day: today, place: place)
     }
 
     private var coordinator: Coordinator { context.coordinator }
     private var store: LedgerStore { coordinator.store }
+    private var today: Int64 { coordinator.clock.now / Limits.dayMicroseconds }
 
     package var bookmark: JobBookmark? {
         guard let pass, let place = pass.place else { return .retention(nil) }
@@ -75,12 +82,15 @@ package struct RetentionJob: LeaderJob {
         return JobStep(rows: rows)
     }
 
-    /// A new policy begins a new pass at once. A released hold begins one as soon as the last has ended.
+    /// A new policy begins a new pass at once. A released hold or a new day begins one as soon as the last has ended.
     private func currentPass(under privacy: PrivacyState) -> Pass? {
         guard let policy = privacy.retention else { return nil }
-        let new = Pass(policy: policy, holds: privacy.holds.count)
+        let new = Pass(policy: policy, holds: privacy.holds.count, day: today)
         guard var pass, pass.policy == policy else { return new }
-        if pass.place == nil, .now - pass.start > Self.passInterval || new.holds < pass.holds { return new }
+        let isDue = .now - pass.start > Self.passInterval || new.holds < pass.holds || new.day != pass.day
+        if pass.place == nil, isDue { return new }
+        if new.day != pass.day { pass.hasPartitionsLeft = true }
+        pass.day = new.day
         pass.holds = max(pass.holds, new.holds)
         return pass
     }
@@ -93,7 +103,7 @@ package struct RetentionJob: LeaderJob {
         guard pass.hasPartitionsLeft, !coordinator.members.contains(where: { purges.report(of: $0).lacksPartitions })
         else { return false }
         try await store.waitUntilApplied(coordinator.foldedIndex, deadline: .now + Self.dropTimeout)
-        // If the search for a partition fails, rows are deleted until the next pass.
+        // If the search for a partition fails, rows are deleted until the next pass or day.
         pass.hasPartitionsLeft = false
         guard let ids = try await store.expiredPartition(query, after: pass.dropped) else { return false }
         pass.hasPartitionsLeft = true
