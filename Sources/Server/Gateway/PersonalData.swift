@@ -89,7 +89,7 @@ extension Responder {
         }
     }
 
-    /// A payee's profile tells what that person has received. It may outlast the events, so a viewer gets only the profile
+    /// A payee's profile shows what that person has received. It may outlast the events, so a viewer gets only the profile
     /// of a merchant that the stored events show to be a shop.
     func checkProfile(ofMerchant merchant: String, _ request: Request) async throws {
         guard !request.seesPersonalData else { return }
