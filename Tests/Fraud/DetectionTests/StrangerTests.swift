@@ -53,7 +53,7 @@ struct StrangerTests {
         for user in users { profiles.fold(event(user: user, amount: 14_99, device: 100 + user)) }
         let later = users.map { event(user: $0, amount: 14_99, device: 8, atSeconds: 42 * Span.day).from(ip: 9) }
         #expect(profiles[.isRenewal, of: later[0]] == 0, "it may be one thief")
-        #expect(strangers(after: later) == 3)
+        #expect(strangers(after: later) == 1)
     }
 
     @Test mutating func `a declined payment is not renewed`() {

@@ -9,8 +9,6 @@ import RecordStore
 struct Payer {
     /// A tester of cards may keep the e-mail address and the device, but is declined more often than this.
     private static let honestDeclines: UInt32 = 3
-    /// A device with so many customers may be the merchant's server.
-    private static let customersOfServer: UInt32 = 3
 
     let version: ClusterVersion
     /// Names the customer in the profiles of origins.
@@ -38,11 +36,12 @@ struct Payer {
         mark != OriginProfile.guest && !visit.isEstablished && !detail.has(mark)
     }
 
-    /// A server that bills on no usual day, such as on the first of each month, charges many customers as before.
+    /// A server that bills on no usual day, such as on the first of each month, charges other customers too.
     fileprivate func isBilledByServer(_ event: borrowing PaymentEvent, _ records: borrowing Records) -> Bool {
         guard visit.repeatsAmount else { return false }
-        let customers = records.read(RecordKey(.device, event.deviceKey)) { $0.origin?.value.arrivals ?? 0 }
-        return customers >= Self.customersOfServer
+        return records.read(RecordKey(.device, event.deviceKey)) { record in
+            record.origin.map { $0.value.arrivals > ($0.value.has(mark) ? 1 : 0) } ?? false
+        }
     }
 
     fileprivate func isReturningGuest(_ event: borrowing PaymentEvent, _ records: borrowing Records) -> Bool {
