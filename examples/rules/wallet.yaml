@@ -242,16 +242,19 @@ rules:
       and amount_rank >= 0.97 and amount <= 5 EUR and merchant_amount_z <= -2
       or network_surge >= 4 and device_is_new
       or network_surge >= 3 and user_payments == 0
-      and network_users >= 4 and (amount_rank >= 0.95 and merchant_amount_z <= -1.5 or network_decline_share >= 0.7))
+      and network_users >= 4
+      and (amount_rank >= 0.95 and merchant_amount_z <= -1.5 and amount <= 10 EUR or network_decline_share >= 0.7))
       and network_stranger_share >= 0.8
       and (device_is_new or not known(device_is_new)) and kind == payment
     points: 0.9
     reason: "about {network_strangers - network_strangers % 1|number} new customers or devices on this network within an hour"
 
   - id: crowd_on_merchant
-    description: Card testing through proxies, with any amounts. An alert closes when its payment is declined.
+    description: >-
+      Card testing through proxies, with any amounts. An alert closes when its payment is declined.
+      Blocked attempts keep the share of declines just below a half.
     when: >-
-      merchant_newcomer_decline_share >= 0.5 and merchant_newcomer_surge >= 4 and merchant_newcomers >= 8
+      merchant_newcomer_decline_share >= 0.48 and merchant_newcomer_surge >= 4 and merchant_newcomers >= 8
       and kind == payment
     decision: review
     reason: "about {merchant_newcomers - merchant_newcomers % 1|number} first-time customers within an hour, most of them declined"
