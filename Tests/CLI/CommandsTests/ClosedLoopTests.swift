@@ -24,8 +24,9 @@ import TrainingCommands
         let late = LifeFigures(learning.days[100...])
         let reference = LifeFigures(untrained.days[100...])
         #expect(late.lostEuros <= 0.8 * reference.lostEuros)
-        // Both are about 120, so they differ by a tenth through chance alone.
-        #expect(10 * late.goodNotApproved <= 11 * reference.goodNotApproved)
+        // Two counts of rare events differ by up to two standard errors through chance alone.
+        let standardError = Double(late.goodNotApproved + reference.goodNotApproved).squareRoot()
+        #expect(Double(late.goodNotApproved - reference.goodNotApproved) <= 2 * standardError)
         for attack in [FraudPattern.blatantCardTest, .blatantTakeover] {
             let before = try #require(reference.patterns[attack])
             let after = try #require(late.patterns[attack])
