@@ -538,6 +538,24 @@ let package = Package(
     swiftLanguageModes: [.v6]
 )
 
+// SwiftPM compiles a module again only when a module that it names has changed. But its code also depends on the sizes of
+// types from further below, so a build after an edit there would crash. Therefore each target names all that are below it.
+let ownDependencies: [String: [String]] = Dictionary(
+    uniqueKeysWithValues: package.targets.map { target in
+        (target.name, target.dependencies.compactMap { if case .byNameItem(let name, _) = $0 { name } else { nil } })
+    })
+
+for target in package.targets {
+    var named = Set(ownDependencies[target.name] ?? [])
+    var unvisited = named.sorted()
+    while let name = unvisited.popLast() {
+        for below in ownDependencies[name] ?? [] where named.insert(below).inserted {
+            target.dependencies.append(.byName(name: below))
+            unvisited.append(below)
+        }
+    }
+}
+
 // For chaos/sanitize, which needs only a few of the tests.
 if let names = Context.environment["REDOUBT_TEST_TARGETS"]?.split(separator: " ") {
     package.targets.removeAll { $0.isTest && !names.contains($0.name[...]) }
