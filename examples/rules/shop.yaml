@@ -161,8 +161,9 @@ rules:
     when: >-
       user_payments == 0 and kind == payment
       and (amount_rank >= 0.9 and merchant_amount_z <= -2 and amount <= 10 EUR
-      and (device_surge >= 9 or network_surge >= 9 and network_stranger_share >= 0.9
-      or ip_surge >= 20 and ip_stranger_share >= 0.9)
+      and (device_surge >= 9
+      or (network_surge >= 9 and network_stranger_share >= 0.9 or ip_surge >= 20 and ip_stranger_share >= 0.9)
+      and fallback(merchant_newcomer_authorised_share, 0) < 0.6)
       or device_decline_share >= 0.7 and (device_users >= 6 or device_strangers_of_day >= 13)
       or fallback(device_payments, 0) == 0 and network_decline_share * network_payments >= 9
       and (network_decline_share >= 0.75 and network_strangers_of_day >= 13
@@ -192,14 +193,17 @@ rules:
     reason: "about {device_strangers - device_strangers % 1|number} new customers on this device within an hour"
 
   - id: crowd_on_network
-    description: The same from changing devices. Students on one campus pay ordinary amounts, and most go through.
+    description: The same from changing devices. Students on one campus pay ordinary amounts, or most of them are authorised.
     when: >-
       ((ip_surge >= 8 or network_surge >= 8)
       and amount_rank >= 0.97 and amount <= 5 EUR and merchant_amount_z <= -2
+      and fallback(merchant_newcomer_authorised_share, 0) < 0.6
       or network_surge >= 4 and device_is_new
       or network_surge >= 3 and user_payments == 0
       and network_users >= 4
-      and (amount_rank >= 0.95 and merchant_amount_z <= -1.5 and amount <= 10 EUR or network_decline_share >= 0.7))
+      and (amount_rank >= 0.95 and merchant_amount_z <= -1.5 and amount <= 10 EUR
+      and fallback(merchant_newcomer_authorised_share, 0) < 0.6
+      or network_decline_share >= 0.7))
       and network_stranger_share >= 0.8
       and (device_is_new or not known(device_is_new)) and kind == payment
     points: 0.9

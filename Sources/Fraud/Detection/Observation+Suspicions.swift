@@ -18,7 +18,8 @@ extension Observation {
     /// Whether it is a newcomer's ordinary payment, in a crowd on one network that mostly goes through.
     var isInOrdinaryCrowd: Bool {
         guard version >= .v0_5, features[.networkSurge] >= 2.5, features[.userPayments] == 0 else { return false }
-        return 0.02...0.9 ~= features[.amountRank] && features[.networkDeclineShare] < 0.6
+        let isCheapOffer = features[.merchantNewcomerAuthorisedShare] >= 0.6
+        return (0.02...0.9 ~= features[.amountRank] || isCheapOffer) && features[.networkDeclineShare] < 0.6
             && features[.merchantNewcomerDeclineShare] < 0.55 && !isClearable
     }
 }

@@ -170,6 +170,13 @@ extension Profiles {
         revise(from: outcome.before, to: outcome.after)
     }
 
+    private mutating func foldAuthorisation(of payment: PaymentEvent, by payer: Payer) {
+        guard version >= .v0_5, payment.kind == .payment, !payment.isMerchantInitiated,
+            Newcomers.countsAsAuthorised(payment, payer.visit)
+        else { return }
+        changeMerchant(payment.merchantKey) { $0.newcomers?.addAuthorised(payment) }
+    }
+
     /// Either the course changes, or the verdict.
     private mutating func revise(from before: PaymentFacts, to after: PaymentFacts) {
         let payment = after.event
@@ -183,6 +190,7 @@ extension Profiles {
         {
             changeUser(payment.userKey) { $0.foldCard(of: payment) }
         }
+        if before.event.outcome == nil { foldAuthorisation(of: payment, by: payer) }
         guard changesCourse || before.verdict != after.verdict else { return }
         foldAccounts(from: before, to: after)
         if payment.kind == .payment {

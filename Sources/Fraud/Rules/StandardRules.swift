@@ -16,7 +16,7 @@ extension RuleProgram {
         }
     }
 
-    /// The numbers are sensible defaults, not fitted to a data set.
+    /// The numbers are round defaults. Those of the attacks were chosen on generated businesses.
     public static let standardText = firstRules + attackRules + originRules + detailRules + lastRules
 
     /// The rules of version 0.4 have these, `originRules` and `lastRules` too.
@@ -184,8 +184,9 @@ extension RuleProgram {
             when: >-
               user_payments == 0 and kind == payment
               and (amount_rank >= 0.9 and merchant_amount_z <= -2 and amount <= 10 EUR
-              and (device_surge >= 9 or network_surge >= 9 and network_stranger_share >= 0.9
-              or ip_surge >= 20 and ip_stranger_share >= 0.9)
+              and (device_surge >= 9
+              or (network_surge >= 9 and network_stranger_share >= 0.9 or ip_surge >= 20 and ip_stranger_share >= 0.9)
+              and fallback(merchant_newcomer_authorised_share, 0) < 0.6)
               or device_decline_share >= 0.7 and (device_users >= 6 or device_strangers_of_day >= 13)
               or fallback(device_payments, 0) == 0 and network_decline_share * network_payments >= 9
               and (network_decline_share >= 0.75 and network_strangers_of_day >= 13
@@ -211,14 +212,17 @@ extension RuleProgram {
             points: 0.9
             reason: "about {device_strangers - device_strangers % 1|number} new customers on this device within an hour"
           - id: crowd_on_network
-            description: The same from changing devices. Students on one campus pay ordinary amounts, and most go through.
+            description: The same from changing devices. Students on one campus pay ordinary amounts, or most of them are authorised.
             when: >-
               ((ip_surge >= 8 or network_surge >= 8)
               and amount_rank >= 0.97 and amount <= 5 EUR and merchant_amount_z <= -2
+              and fallback(merchant_newcomer_authorised_share, 0) < 0.6
               or network_surge >= 4 and device_is_new
               or network_surge >= 3 and user_payments == 0
               and network_users >= 4
-              and (amount_rank >= 0.95 and merchant_amount_z <= -1.5 and amount <= 10 EUR or network_decline_share >= 0.7))
+              and (amount_rank >= 0.95 and merchant_amount_z <= -1.5 and amount <= 10 EUR
+              and fallback(merchant_newcomer_authorised_share, 0) < 0.6
+              or network_decline_share >= 0.7))
               and network_stranger_share >= 0.8
               and (device_is_new or not known(device_is_new)) and kind == payment
             points: 0.9

@@ -61,6 +61,34 @@ struct NewcomerTests {
         #expect(reasons.contains { $0.code == "crowd_on_network" } == isSuspect)
     }
 
+    @Test(arguments: [(Int64(3_00), PaymentOutcome?.some(.authorised), false), (3_00, nil, true), (1_00, .authorised, true)])
+    mutating func `cheaper ones pass if they are reported as authorised`(
+        cents: Int64, reported: PaymentOutcome?, isTest: Bool
+    ) {
+        for number in Int64(0)..<30 {
+            var payment = newcomer(number, amount: cents).from(ip: 9)
+            profiles.fold(payment)
+            let before = PaymentFacts(payment)
+            payment.outcome = reported
+            profiles.fold(OutcomeEvent(before, becomes: payment))
+        }
+        let last = outcome(of: newcomer(30, amount: cents).from(ip: 9))
+        #expect(last.blocks == isTest)
+        #expect(last.reasons.isEmpty != isTest)
+    }
+
+    @Test func `an authorisation counts the same with its payment and later`() {
+        var payment = newcomer(0, amount: 3_00)
+        var later = profiles
+        later.fold(payment)
+        let before = PaymentFacts(payment)
+        payment.outcome = .authorised
+        later.fold(OutcomeEvent(before, becomes: payment))
+        var atOnce = profiles
+        atOnce.fold(payment)
+        for each in [later, atOnce] { #expect(each[.merchantNewcomerAuthorisedShare, of: newcomer(1, amount: 3_00)] == 0.5) }
+    }
+
     @Test mutating func `a sale is not blocked`() {
         #expect(blocked(of: 0..<300) { $0 % 3 == 0 }.isEmpty)
         #expect(profiles[.merchantNewcomerSurge, of: newcomer(301)] > 100)
@@ -84,6 +112,20 @@ struct NewcomerTests {
             profiles.fold(order.with(card: isSameCard ? guest : 1 + attempt).declined)
         }
         #expect((profiles[.merchantNewcomerDeclineShare, of: newcomer(20)] == 0) == isSameCard)
+    }
+
+    @Test(arguments: [(UInt64(4), Int64(1_00), true), (10, 1_00, false), (4, 40_00, false)])
+    mutating func `one in five is enough for that, among their own amounts`(every: UInt64, cents: Int64, isOutage: Bool) {
+        for guest in UInt64(1)...40 {
+            let time = Self.start + 2 * Int64(guest)
+            profiles.fold(event(user: 0, amount: 1_00, device: 100 + guest, atSeconds: time).declined)
+            guard guest.isMultiple(of: every) else { continue }
+            for second: Int64 in 0...1 {
+                let order = event(user: 0, amount: cents, device: guest, atSeconds: time + second)
+                profiles.fold(order.with(card: guest).declined)
+            }
+        }
+        #expect((profiles[.merchantNewcomerDeclineShare, of: newcomer(20)] == 0) == isOutage)
     }
 
     @Test mutating func `a guest's retries are one newcomer`() {

@@ -107,6 +107,10 @@ extension Feature {
         ("merchant_newcomer_surge", .times, "first-time users of the merchant against the usual number"),
         ("merchant_newcomer_decline_share", .share, "share of declines among the merchant's first-time users"),
         ("merchant_regular_decline_share", .share, "share of declines among the merchant's returning users"),
+        (
+            "merchant_newcomer_authorised_share", .share,
+            "share of the merchant's small first payments that were authorised"
+        ),
     ]
 
     private static let ofConduct: [Description] = [

@@ -165,6 +165,7 @@ public enum Feature: UInt8, CaseIterable, Sendable {
 
     // See `Newcomers`.
     case merchantNewcomers, merchantNewcomerSurge, merchantNewcomerDeclineShare, merchantRegularDeclineShare
+    case merchantNewcomerAuthorisedShare
 
     /// See `UserState+Visits`.
     case isRenewal
@@ -194,7 +195,7 @@ public struct FeatureVector: Sendable {
     /// Means unknown. Known values are higher, except for `amountZ` and `merchantAmountZ`, which are 0 if unknown.
     @inlinable public static var unknown: Float { -1 }
 
-    @usableFromInline var values: InlineArray<162, Float>
+    @usableFromInline var values: InlineArray<163, Float>
 
     /// All zero.
     public init() { values = InlineArray(repeating: 0) }

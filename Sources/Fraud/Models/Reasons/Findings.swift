@@ -358,7 +358,8 @@ extension Feature {
             .emailFrauds, .addressUsers, .addressFrauds, .payeeUsers, .payeeFrauds, .cardFraudShare, .emailFraudShare,
             .addressFraudShare, .payeeFraudShare:
             .linkedFrauds
-        case .merchantNewcomers, .merchantNewcomerSurge, .merchantNewcomerDeclineShare, .merchantRegularDeclineShare:
+        case .merchantNewcomers, .merchantNewcomerSurge, .merchantNewcomerDeclineShare, .merchantRegularDeclineShare,
+            .merchantNewcomerAuthorisedShare:
             .newcomers
         case .cardSurge, .emailSurge, .addressSurge, .payeeSurge: .detailCrowd
         case .userCards7d: .cards

@@ -6,11 +6,17 @@ import RecordStore
 ///
 /// A card test through proxies has nothing in common but its merchant. There it shows as a surge of newcomers of whom most
 /// are declined. A sale has the surge without the declines. In an outage returning customers are declined too, and
-/// people try the same card again. Small and other amounts are counted apart, so that honest newcomers don't suffer from a test with small ones.
+/// people try the same card again. Small and other amounts are counted apart, so that honest newcomers don't suffer from a
+/// test with small ones.
+///
+/// Few declines prove nothing, because a business may not report them. So a crowd with small amounts, which is what a test
+/// looks like, shows that it is honest by its authorised payments.
 ///
 /// All counts are whole numbers in fixed periods, so a decline has the same effect whenever it is reported.
 struct Newcomers: BitwiseCopyable, Sendable {
     private static let smallEuros = 10.0
+    /// Less is a test even if the cards work.
+    private static let cheapOffers = 2...smallEuros
     private static let hoursOfWeek: Int32 = 168
     /// The share of declines begins as if so many attempts had gone through.
     private static let presumedSuccesses: Float = 4
@@ -25,12 +31,14 @@ struct Newcomers: BitwiseCopyable, Sendable {
     /// Counts of the latest period, and of the one before.
     private struct Tally: BitwiseCopyable, Sendable {
         enum Count: Int {
-            case customers, attempts, declines, stopped
+            case customers, attempts, declines, stopped, authorised
+            /// Further attempts with the same order and card.
+            case retries
         }
 
         var period: Int32 = 0
-        var latest = SIMD4<UInt32>.zero
-        var before = SIMD4<UInt32>.zero
+        var latest = InlineArray<6, UInt32>(repeating: 0)
+        var before = InlineArray<6, UInt32>(repeating: 0)
 
         mutating func add(_ count: Count, in own: Int32) {
             // Period 0 means that nothing was counted.
@@ -59,8 +67,6 @@ struct Newcomers: BitwiseCopyable, Sendable {
     private var hours = InlineArray<2, Tally>(repeating: Tally())
     private var weeks = InlineArray<2, Tally>(repeating: Tally())
     private var regulars = Tally()
-    /// Newcomers' further attempts with the same order and card.
-    private var retries = Tally()
     /// The first hour that was counted.
     private var firstHour = Int32.max
 
@@ -71,13 +77,23 @@ struct Newcomers: BitwiseCopyable, Sendable {
         firstHour = min(firstHour, hour)
         add(.attempts, event, visit)
         if event.outcome == .declined { add(.declines, event, visit) }
-        if repetition == .withSameCard { retries.add(.attempts, in: hour) }
+        if Self.countsAsAuthorised(event, visit) { addAuthorised(event) }
+        if repetition == .withSameCard { hours[Self.band(of: event)].add(.retries, in: hour) }
         guard visit.acquaintance == .first, repetition == .none else { return }
         add(.customers, event, visit)
         weeks[Self.band(of: event)].add(.customers, in: hour / Self.hoursOfWeek)
     }
 
     mutating func addDecline(_ event: borrowing PaymentEvent, _ visit: Visit) { add(.declines, event, visit) }
+
+    /// Only first payments for cheap offers do, so that most outcomes leave their merchant's profile alone.
+    static func countsAsAuthorised(_ event: borrowing PaymentEvent, _ visit: Visit) -> Bool {
+        event.outcome == .authorised && cheapOffers.contains(event.amountEuros) && visit.acquaintance == .first
+    }
+
+    mutating func addAuthorised(_ event: borrowing PaymentEvent) {
+        hours[0].add(.authorised, in: Moment(event.timeUpToArrival).hour)
+    }
 
     /// Only while `isAttacked`: otherwise each payment of a shop would wait for the decision about the one before.
     mutating func addStopped(_ event: borrowing PaymentEvent, _ visit: Visit) { add(.stopped, event, visit) }
@@ -102,7 +118,18 @@ struct Newcomers: BitwiseCopyable, Sendable {
         features[.merchantNewcomers] = state.customers
         features[.merchantNewcomerSurge] = state.surge
         features[.merchantNewcomerDeclineShare] = state.declineShare
-        features[.merchantRegularDeclineShare] = regularDeclineShare(at: Moment(event.timeUpToArrival))
+        let moment = Moment(event.timeUpToArrival)
+        features[.merchantRegularDeclineShare] = regularDeclineShare(at: moment)
+        if Self.cheapOffers.contains(event.amountEuros) {
+            features[.merchantNewcomerAuthorisedShare] = authorisedShare(at: moment)
+        }
+    }
+
+    private func authorisedShare(at moment: Moment) -> Float {
+        let hour = hours[0].moved(to: moment.hour)
+        let part = 1 - moment.hourFraction
+        let authorised = hour.sum(.authorised, part: part)
+        return authorised / (authorised + hour.sum(.declines, part: part) + 1)
     }
 
     private func regularDeclineShare(at moment: Moment) -> Float {
@@ -127,7 +154,7 @@ struct Newcomers: BitwiseCopyable, Sendable {
         let declineShare = min(hour.sum(.declines, part: part) / (max(answered, 0) + Self.presumedSuccesses), 1)
         let isOutage =
             regularDeclineShare(at: moment) >= 0.45
-            || retries.moved(to: moment.hour).sum(.attempts, part: part) >= max(0.5 * customers, 4)
+            || hour.sum(.retries, part: part) >= max(0.2 * customers, 2)
         return (customers, customers / (1 + usual), isOutage ? 0 : declineShare)
     }
 }
@@ -136,10 +163,10 @@ struct Newcomers: BitwiseCopyable, Sendable {
 extension Newcomers {
     func encode(into writer: inout ProfileWriter) {
         writer.write(firstHour)
-        for tally in [hours[0], hours[1], weeks[0], weeks[1], regulars, retries] {
+        for tally in [hours[0], hours[1], weeks[0], weeks[1], regulars] {
             writer.writeVarint(UInt64(tally.period))
             guard tally.period > 0 else { continue }
-            for index in 0..<4 {
+            for index in tally.latest.indices {
                 writer.writeVarint(UInt64(tally.latest[index]))
                 writer.writeVarint(UInt64(tally.before[index]))
             }
@@ -150,7 +177,7 @@ extension Newcomers {
         func tally() throws(MalformedBytes) -> Tally {
             var tally = Tally(period: Int32(clamping: try reader.readVarint()))
             guard tally.period > 0 else { return tally }
-            for index in 0..<4 {
+            for index in tally.latest.indices {
                 tally.latest[index] = UInt32(clamping: try reader.readVarint())
                 tally.before[index] = UInt32(clamping: try reader.readVarint())
             }
@@ -160,6 +187,5 @@ extension Newcomers {
         for band in 0..<2 { hours[band] = try tally() }
         for band in 0..<2 { weeks[band] = try tally() }
         regulars = try tally()
-        retries = try tally()
     }
 }
