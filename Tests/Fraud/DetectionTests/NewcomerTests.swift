@@ -61,7 +61,9 @@ struct NewcomerTests {
         #expect(reasons.contains { $0.code == "crowd_on_network" } == isSuspect)
     }
 
-    @Test(arguments: [(Int64(3_00), PaymentOutcome?.some(.authorised), false), (3_00, nil, true), (1_00, .authorised, true)])
+    @Test(arguments: [
+        (Int64(3_00), PaymentOutcome?.some(.authorised), false), (3_00, nil, true), (1_00, .authorised, true),
+    ])
     mutating func `cheaper ones pass if they are reported as authorised`(
         cents: Int64, reported: PaymentOutcome?, isTest: Bool
     ) {
@@ -86,7 +88,9 @@ struct NewcomerTests {
         later.fold(OutcomeEvent(before, becomes: payment))
         var atOnce = profiles
         atOnce.fold(payment)
-        for each in [later, atOnce] { #expect(each[.merchantNewcomerAuthorisedShare, of: newcomer(1, amount: 3_00)] == 0.5) }
+        for each in [later, atOnce] {
+            #expect(each[.merchantNewcomerAuthorisedShare, of: newcomer(1, amount: 3_00)] == 0.5)
+        }
     }
 
     @Test mutating func `a sale is not blocked`() {
@@ -114,8 +118,9 @@ struct NewcomerTests {
         #expect((profiles[.merchantNewcomerDeclineShare, of: newcomer(20)] == 0) == isSameCard)
     }
 
-    @Test(arguments: [(UInt64(4), Int64(1_00), true), (10, 1_00, false), (4, 40_00, false)])
-    mutating func `one in five is enough for that, among their own amounts`(every: UInt64, cents: Int64, isOutage: Bool) {
+    @Test(arguments: [(UInt64(3), Int64(1_00), true), (10, 1_00, false), (3, 40_00, false)])
+    mutating func `one in five is enough for that, among their own amounts`(every: UInt64, cents: Int64, isOutage: Bool)
+    {
         for guest in UInt64(1)...40 {
             let time = Self.start + 2 * Int64(guest)
             profiles.fold(event(user: 0, amount: 1_00, device: 100 + guest, atSeconds: time).declined)

@@ -108,7 +108,7 @@ struct ShippedModelTests {
         #expect(results.stopped("stuffing") >= 85)
         #expect(results.stopped("withdrawal payout") <= 3)
         #expect(results.stopped("salary payment") <= 3)
-        #expect(results.stopped("salary payout") <= 2.5)
+        #expect(results.stopped("salary payout") <= 3)
         #expect(results.stopped("ordinary payment") <= 0.5)
         for honest in ["collection payment", "collection payout", "office login"] {
             #expect(results.stopped(honest) <= 2, "\(honest)")

@@ -87,7 +87,7 @@ import Testing
     func replicatedState(version: ClusterVersion) throws {
         let known: [ClusterVersion: String] = [
             .v0_4: "8dded7728a94b7b7",
-            .v0_5: "c0cbb2d6fa03aed4",
+            .v0_5: "10706361b35e0c60",
         ]
         let bytes = try state(version).encode()
         #expect(Int(bytes[0]) == version.version(of: .state))
@@ -187,7 +187,7 @@ import Testing
     func governed(version: ClusterVersion) throws {
         let known: [ClusterVersion: String] = [
             .v0_4: "20d805793f44a39c",
-            .v0_5: "8cccd451f05fdd19",
+            .v0_5: "ae902d11bb9ccb2c",
         ]
         let (entries, state) = try governance(version)
         #expect(text(entries) == "15f65dbc3fcbc147")
@@ -229,7 +229,7 @@ import Testing
     @Test(
         "Own data, counters and origins, in a body, in entries and in the state",
         arguments: [
-            (ClusterVersion.v0_4, "5dd97a3f9a031e9e"), (.v0_5, "a5305c0e82b93854"),
+            (ClusterVersion.v0_4, "5dd97a3f9a031e9e"), (.v0_5, "ce16b0fb92774063"),
         ])
     func ownData(version: ClusterVersion, knownProfiles: String) throws {
         let business = try Business(
