@@ -5,7 +5,7 @@ package import Security
 
 /// The backups of one cluster in a target. All calls block. docs/internals/backups.md describes the files.
 package struct Archive: Sendable {
-    enum Folder: String {
+    enum Folder: String, CaseIterable {
         case full, parts, log, digests, erasures, pieces, merged, needs, privacy, damage
 
         /// A name is two or three numbers.
@@ -95,10 +95,16 @@ package struct Archive: Sendable {
 
     func read(_ folder: Folder, _ name: String) throws -> BackupFile.Opened {
         let path = path(folder, name)
+        // Pruning may have deleted it, so that leaves no note.
         guard let bytes = try folder == .log ? logBytes(named: name) : target.read(path) else {
             throw BackupError.damage("\(path) is missing")
         }
-        return try BackupFile.open(bytes, name: path, sealer: sealer)
+        do {
+            return try BackupFile.open(bytes, name: path, sealer: sealer)
+        } catch let error as BackupError {
+            tryToNote(error, about: name)
+            throw error
+        }
     }
 
     // MARK: Digests

@@ -33,6 +33,8 @@ package struct ArchiveCheck: Encodable, Sendable {
         faults = unreadable.map { "\($0.error)" }
         if let ambiguity = try archive.timelines(of: readable).ambiguity { faults.append(ambiguity) }
         let stored = try StoredPieces(archive)
+        // A check needs no write access. It names the piece below in any case.
+        if let last = readable.last { try? archive.noteMissingPiece(of: last, in: stored) }
         // Each piece is read once, and named once.
         var (sound, named): (Set<UInt128>, Set<UInt128>) = ([], [])
         for full in readable {

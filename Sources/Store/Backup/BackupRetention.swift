@@ -91,7 +91,7 @@ extension Archive {
                 for name in try names(in: folder, before: oldest) { removal.remove(folder, name) }
             }
         }
-        for name in try outdatedDamageNotes() { removal.remove(.damage, name) }
+        for name in try outdatedDamageNotes(heededBy: readable.last) { removal.remove(.damage, name) }
         if let reason = removal.firstReason {
             throw BackupError("\(removal.left) old files are not deleted: \(reason)")
         }

@@ -38,6 +38,8 @@ package struct FullBackup: Codable, Equatable, Sendable {
     let recordCatalog: Data?
     /// The number of erasures before its entry whose customers may still be in its records.
     package let unsweptErasures: Int?
+    /// 16 bytes for each note of damage that it has heeded: see `DamageNotes`.
+    let heededNotes: Data?
 
     package var hasRecords: Bool { recordCatalog != nil }
 
@@ -118,7 +120,8 @@ package final class FullBackupWriter: Sendable {
             pieceTags: try snapshot.pieces.map { try pieces.checkedTags(of: $0, records?.catalog) },
             partHashes: parts.withLock { $0.hashes }, log: log, sealingKeyID: sealingKeyID.rawValue,
             capacities: capacities, timeline: timeline, erasures: privacy?.erasuresBackedUp,
-            recordCatalog: records.map { Data($0.catalog.encoded) }, unsweptErasures: records?.unsweptErasures)
+            recordCatalog: records.map { Data($0.catalog.encoded) }, unsweptErasures: records?.unsweptErasures,
+            heededNotes: try pieces.heededNotes())
         if full.pieceTags != nil { try archive.recordNeeds(of: full) }
         try archive.create(.full, name, Array(try JSONEncoder().encode(full)))
         return full
@@ -154,6 +157,7 @@ extension Archive {
                 let content = try BackupFile.open(bytes, name: path(.full, name), sealer: sealer).content
                 readable.append(try JSONDecoder().decode(FullBackup.self, from: Data(content)))
             } catch let error as BackupError where error.isDamage || bytes != nil {
+                tryToNote(error, about: name)
                 unreadable.append((name, error))
             }
         }

@@ -11,7 +11,9 @@ struct PieceStock {
     private let lastBegin: UInt64
     private let inherited: Set<UInt128>
     private let stored: StoredPieces
-    private let noted: Set<String>
+    /// The names of the files that were found damaged.
+    let noted: Set<String>
+    let hasNewDamage: Bool
 
     /// - Parameter time: when the new backup began.
     init(_ archive: Archive, time: UInt64) throws {
@@ -20,7 +22,9 @@ struct PieceStock {
         lastBackup = try archive.fullBackups(after: Archive.name(lastBegin)).readable.last
         inherited = Set(lastBackup?.tags ?? [])
         stored = try StoredPieces(archive)
+        if let lastBackup { try archive.noteMissingPiece(of: lastBackup, in: stored) }
         noted = try archive.notedDamage()
+        hasNewDamage = archive.hasUnheeded(noted, after: lastBackup)
     }
 
     /// Whether it has a file that pruning spares: one of the last full backup, or of an attempt since then.
@@ -36,12 +40,15 @@ struct PieceStock {
         do { return try stored.rows(of: tag) } catch let error as BackupError where error.isDamage { return nil }
     }
 
-    /// Reads some of them, and leaves out those that are damaged.
+    /// Reads some of them, or all after any damage. Leaves out those that are damaged.
     func usable(among tags: [UInt128]) throws -> Set<UInt128> {
         let spared: Set<UInt128> = Set(tags).filter(isSpared)
-        let due: Set<UInt128> = spared.filter { isNoted($0) || hasTurn($0) }
+        let due: Set<UInt128> = spared.filter { hasNewDamage || isNoted($0) || hasTurn($0) }
         let read = due.union(spared.shuffled().prefix(Self.samples))
-        return spared.subtracting(try read.filter { try soundContent(of: $0) == nil })
+        let damaged: Set<UInt128> = try read.filter { try soundContent(of: $0) == nil }
+        // Damage with a note is no news: the backup that has heeded the note has read all.
+        let rest: Set<UInt128> = damaged.allSatisfy(isNoted) ? [] : spared.subtracting(read)
+        return spared.subtracting(damaged).subtracting(try rest.filter { try soundContent(of: $0) == nil })
     }
 
     /// A tag is a hash, and so gives each piece its own moment of the week.

@@ -21,7 +21,7 @@ struct RecordBackup {
         self.source = source
         self.pieces = pieces
         self.pace = pace
-        stock = try PieceStock(pieces.archive, time: pieces.time)
+        stock = try pieces.stock()
         summaries = try source.summaries()
     }
 

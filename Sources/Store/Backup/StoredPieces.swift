@@ -128,10 +128,14 @@ extension UInt128 {
 package final class PieceWriter: PieceSink {
     /// Their tags fill a file.
     private static let mostPieces = 3_000_000
+    /// Further notes count as new for the next backup.
+    private static let mostNotes = 100_000
 
     let archive: Archive
     let time: UInt64
     private let written = Mutex(0)
+    /// What it knew of damage before it trusted any piece.
+    private let firstStock = Mutex<(notes: Set<String>, readsAll: Bool)?>(nil)
 
     init(_ archive: Archive, time: UInt64) {
         self.archive = archive
@@ -140,12 +144,27 @@ package final class PieceWriter: PieceSink {
 
     var writtenBytes: Int { written.withLock { $0 } }
 
+    /// For the `FullBackup`. A backup that has read all pieces has also repaired the damage that it found on the way.
+    func heededNotes() throws -> Data? {
+        guard let first = firstStock.withLock({ $0 }), !first.notes.isEmpty else { return nil }
+        let notes = first.readsAll ? try archive.notedDamage() : first.notes
+        var tags = ByteWriter(reservingCapacity: 16 * min(notes.count, Self.mostNotes))
+        for name in notes.sorted().prefix(Self.mostNotes) { tags.write(archive.tag(of: name)) }
+        return Data(tags.bytes)
+    }
+
+    func stock() throws -> PieceStock {
+        let stock = try PieceStock(archive, time: time)
+        firstStock.withLock { if $0 == nil { $0 = (stock.noted, stock.hasNewDamage) } }
+        return stock
+    }
+
     package func lacking(among pieces: [PieceSummary]) throws -> [PieceSummary] {
         guard pieces.count <= Self.mostPieces else {
             throw BackupError("the tables have \(pieces.count) pieces, and a backup holds \(Self.mostPieces)")
         }
         let tags = pieces.map { archive.tag(of: $0.digest) }
-        let usable = try PieceStock(archive, time: time).usable(among: tags)
+        let usable = try stock().usable(among: tags)
         return pieces.indices.filter { !usable.contains(tags[$0]) }.map { pieces[$0] }
     }
 

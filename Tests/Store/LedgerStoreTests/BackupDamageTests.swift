@@ -19,7 +19,7 @@ import struct Security.SealingKey
         }
     }
 
-    @Test func `a damaged piece is written again once it is noted, and found within a week`() async throws {
+    @Test func `a backup that meets a damaged piece reads all, and writes the damaged ones again`() async throws {
         let cluster = try BackedUpCluster()
         try await cluster.backUp(paying: 1)
         let sound = try cluster.files("pieces")
@@ -29,8 +29,6 @@ import struct Security.SealingKey
         }
         for piece in all { try writer(afterMicroseconds: 1).add(piece.rows, as: piece.summary) }
         for file in try cluster.files("pieces") where !sound.contains(file) { try TestSnapshots.write([], to: file) }
-        #expect(try writer(afterMicroseconds: 2).lacking(among: all.map(\.summary)).count == 8)
-        #expect(try writer(afterMicroseconds: 7 * 86_400_000_000).lacking(among: all.map(\.summary)).count == 40)
         #expect(try writer(afterMicroseconds: 2).lacking(among: all.map(\.summary)).count == 40)
 
         try TestSnapshots.write([], to: sound[0])
@@ -38,6 +36,47 @@ import struct Security.SealingKey
         try await cluster.backUp()
         try cluster.archive.prune(BackupRetention(), nowMicroseconds: cluster.now)
         #expect(try cluster.faults().isEmpty && cluster.files("damage").isEmpty)
+    }
+
+    /// Hides one damaged piece among 40, and says how often 10 backups notice it.
+    private func findings(in cluster: BackedUpCluster, afterMicroseconds time: Int64 = 2) throws -> Int {
+        let (all, before, notes) = (try pieces(), try cluster.files("pieces"), try cluster.files("damage"))
+        let writer = FullBackupWriter(cluster.archive, nowMicroseconds: cluster.now + 1).pieces
+        for piece in all { try writer.add(piece.rows, as: piece.summary) }
+        let added = try cluster.files("pieces").filter { !before.contains($0) }
+        defer { for file in added { try? FileSystem.remove(file) } }
+        try TestSnapshots.write([], to: added[0])
+        return try (0..<10).count { _ in
+            let next = FullBackupWriter(cluster.archive, nowMicroseconds: cluster.now + time).pieces
+            let lacking = try next.lacking(among: all.map(\.summary))
+            for file in try cluster.files("damage") where !notes.contains(file) { try FileSystem.remove(file) }
+            return lacking.count == 1
+        }
+    }
+
+    @Test func `a single damaged piece is found within a week`() async throws {
+        let cluster = try BackedUpCluster()
+        try await cluster.backUp(paying: 1)
+        #expect(try findings(in: cluster) < 10)
+        #expect(try findings(in: cluster, afterMicroseconds: 7 * 86_400_000_000) == 10)
+    }
+
+    @Test(arguments: [("pieces", false), ("pieces", true), ("log", false), ("parts", false)])
+    func `after any damage the next backup trusts no piece, and the one after it does again`(
+        folder: String, isMissing: Bool
+    ) async throws {
+        let cluster = try BackedUpCluster()
+        for _ in 0..<2 { try await cluster.backUp(paying: 1) }
+        let file = try #require(try cluster.files(folder).last)
+        if isMissing { try FileSystem.remove(file) } else { try TestSnapshots.write([], to: file) }
+        #expect(try !cluster.faults().isEmpty)
+        try cluster.archive.prune(BackupRetention(), nowMicroseconds: cluster.now)
+        #expect(try findings(in: cluster) == 10)
+        #expect(try cluster.archive.hasUnheededDamage())
+        try await cluster.backUp(paying: 1)
+        #expect(try !cluster.archive.hasUnheededDamage())
+        try cluster.archive.prune(BackupRetention(), nowMicroseconds: cluster.now)
+        #expect(try findings(in: cluster) < 10)
     }
 
     @Test func `missing files undo no erasure and no hold`() async throws {
