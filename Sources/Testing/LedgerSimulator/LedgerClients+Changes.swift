@@ -70,7 +70,8 @@ extension LedgerClients {
         let holds = UInt32(privacy.holds.count)
         return .retention(
             privacy.retention.map {
-                RetentionPosition(policy: $0, holds: holds, occurredAtMicroseconds: world.time.now)
+                RetentionPosition(
+                    policy: $0, holds: holds, occurredAtMicroseconds: world.time.now, isDeleting: holds == 0)
             })
     }
 

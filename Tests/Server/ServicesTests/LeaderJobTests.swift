@@ -108,6 +108,22 @@ import Testing
         #expect(try await late.storedCount() == 0)
     }
 
+    @Test func `retention deletes two rows without a rest for each payment that comes`() async throws {
+        try await shop.importing(try (0..<100).map { try shop.payment($0, amount: 9, daysAgo: 31) }, as: "old")
+        _ = try await shop.coordinator.privacy.setRetention(
+            RetentionPolicy(days: 30, fraudDays: 30, legitimateDays: 30), author: "ada")
+        try await shop.node.settle()
+        var job = RetentionJob(JobContext(shop.coordinator, rowsPerSecond: 100))
+        // The payments that come must not be in a partition that is dropped.
+        try await shop.pay([shop.payment(100, amount: 9)])
+        while try await shop.storedCount() == 101 { _ = try await job.step() }
+        #expect(try await shop.storedCount() == 91)
+        try await shop.pay((101..<131).map { try shop.payment($0, amount: 9) })
+        #expect(try await job.step() == JobStep(rows: nil))
+        #expect(try await shop.storedCount() == 91 + 30 - 60)
+        #expect(try await job.step() == JobStep(rows: 10))
+    }
+
     /// With their labels, the 30 oldest payments stay.
     @Test func `the next leader does not read again the payments that retention has kept`() async throws {
         let payments = try (0..<40).map { try shop.payment($0, amount: 9, daysAgo: 100 - $0) }
@@ -126,6 +142,7 @@ import Testing
         var next = runner(RetentionJob.self, rowsPerSecond: 100)
         while try await position() == times[19] { try #require(await next.takeTurn()) }
         #expect(try await position() == times[28])
+        #expect(try await shop.coordinator.control().bookmarks.retention?.isDeleting == false)
         while await next.takeTurn() {}
         #expect(try await shop.storedCount() == 30)
         #expect(try await shop.coordinator.control().bookmarks.retention == nil)

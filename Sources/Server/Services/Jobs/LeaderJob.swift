@@ -29,7 +29,7 @@ extension LeaderJob {
 
 /// What a step has done.
 package struct JobStep: Sendable, Equatable {
-    /// The rows that count against the job's rate. Nil if the step has given way by itself, and needs no rest.
+    /// The rows that count against the job's rate. Nil if the step needs no rest, for example because it has given way by itself.
     package let rows: Int?
     /// How much of the job's present work is done, 0...1. Nil if the job can't tell.
     package let progress: Double?

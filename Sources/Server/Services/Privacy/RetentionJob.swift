@@ -12,12 +12,17 @@ import Raft
 /// finds the next range in its own PostgreSQL and proposes a small entry. Every node then deletes its own rows at that
 /// entry, so their digests stay equal.
 ///
-/// If payments expire faster than they are deleted, a pass never ends. Months expire at midnight UTC, so a pass looks for
-/// partitions again then, and the job catches up.
+/// A job's share of time would delete far fewer payments than a busy cluster takes. So each payment that comes during a pass
+/// earns the job two rows, which it deletes without a rest. Months expire at midnight UTC, so a pass that is still under way
+/// looks for partitions again then.
 package struct RetentionJob: LeaderJob {
     package static let name = "retention"
     private static let passInterval = Duration.seconds(3_600)
     private static let dropTimeout = Duration.seconds(60)
+    private static let creditPerPayment = 2
+    /// What the job can save up, and spend in one step.
+    private static let maximumCredit = 200_000
+    private static let maximumRowsPerStep = 20_000
 
     private struct Pass {
         let policy: RetentionPolicy
@@ -32,6 +37,17 @@ package struct RetentionJob: LeaderJob {
         /// Nil after the end.
         var place: Expiry.Place? = .start
         var deleted = 0
+        var isDeleting = false
+        /// Rows that payments have earned.
+        var credit = 0
+        /// The cluster's number of payments when the credit last grew.
+        var payments: UInt64?
+
+        mutating func earnCredit(payments now: UInt64) {
+            let earned = creditPerPayment * Int(now - min(payments ?? now, now))
+            credit = min(credit + earned, maximumCredit)
+            payments = now
+        }
     }
 
     private let context: JobContext
@@ -41,7 +57,8 @@ package struct RetentionJob: LeaderJob {
         self.context = context
         guard let saved = coordinator.known(\.bookmarks.retention) else { return }
         let place = Expiry.Place(occurredAtMicroseconds: saved.occurredAtMicroseconds, id: Expiry.Place.start.id)
-        pass = Pass(policy: saved.policy, holds: Int(saved.holds), day: today, place: place)
+        pass = Pass(
+            policy: saved.policy, holds: Int(saved.holds), day: today, place: place, isDeleting: saved.isDeleting)
     }
 
     private var coordinator: Coordinator { context.coordinator }
@@ -52,7 +69,8 @@ package struct RetentionJob: LeaderJob {
         guard let pass, let place = pass.place else { return .retention(nil) }
         return .retention(
             RetentionPosition(
-                policy: pass.policy, holds: UInt32(pass.holds), occurredAtMicroseconds: place.occurredAtMicroseconds))
+                policy: pass.policy, holds: UInt32(pass.holds), occurredAtMicroseconds: place.occurredAtMicroseconds,
+                isDeleting: pass.isDeleting))
     }
 
     package mutating func step() async throws -> JobStep? {
@@ -67,7 +85,10 @@ package struct RetentionJob: LeaderJob {
         let query = ExpiryQuery(pass.policy, heldUsers: privacy.heldUsers, at: now, after: place)
         if try await dropPartition(query, in: &pass, sparing: privacy.heldUsers) { return JobStep(rows: 0) }
 
-        let scan = try await store.scanExpiry(query, limit: context.rowsPerStep, atLeast: coordinator.foldedIndex)
+        pass.earnCredit(payments: coordinator.known(\.transactionCount))
+        let isEarned = pass.credit >= context.rowsPerStep
+        let limit = isEarned ? min(pass.credit, Self.maximumRowsPerStep) : context.rowsPerStep
+        let scan = try await store.scanExpiry(query, limit: limit, atLeast: coordinator.foldedIndex)
         let rows = scan.expired.count + (try await store.expiredDeadLetters(pass.policy, at: now, limit: 1_000))
         if rows > 0 {
             let scope = Expiry.Scope.rows(after: place, through: scan.last ?? place, count: UInt32(rows))
@@ -75,11 +96,13 @@ package struct RetentionJob: LeaderJob {
             guard try await commit(expiry) != nil else { return JobStep(rows: 0) }
         }
         pass.deleted += rows
+        pass.isDeleting = !scan.expired.isEmpty
+        if isEarned { pass.credit -= limit }
         pass.place = scan.last ?? (rows > 0 ? place : nil)
         if pass.place == nil, pass.deleted > 0 {
             coordinator.logger.notice("expired rows are deleted", metadata: ["rows": "\(pass.deleted)"])
         }
-        return JobStep(rows: rows)
+        return JobStep(rows: isEarned ? nil : rows)
     }
 
     /// A new policy begins a new pass at once. A released hold or a new day begins one as soon as the last has ended.

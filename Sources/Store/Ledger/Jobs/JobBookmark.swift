@@ -43,11 +43,14 @@ public struct RetentionPosition: Sendable, Equatable {
     public let holds: UInt32
     /// The payments that occurred before this time are done.
     public let occurredAtMicroseconds: Int64
+    /// False while the pass only finds payments that stay, however old those are.
+    public let isDeleting: Bool
 
-    public init(policy: RetentionPolicy, holds: UInt32, occurredAtMicroseconds: Int64) {
+    public init(policy: RetentionPolicy, holds: UInt32, occurredAtMicroseconds: Int64, isDeleting: Bool) {
         self.policy = policy
         self.holds = holds
         self.occurredAtMicroseconds = occurredAtMicroseconds
+        self.isDeleting = isDeleting
     }
 }
 
@@ -95,10 +98,12 @@ extension JobBookmarks: ByteCodable {
 }
 
 extension RetentionPosition: ByteCodable {
-    public func encode(into writer: inout ByteWriter) { writer.put(policy, holds, occurredAtMicroseconds) }
+    public func encode(into writer: inout ByteWriter) { writer.put(policy, holds, occurredAtMicroseconds, isDeleting) }
 
     public init(from reader: inout ByteReader) throws(MalformedBytes) {
-        try self.init(policy: reader.next(), holds: reader.next(), occurredAtMicroseconds: reader.next())
+        try self.init(
+            policy: reader.next(), holds: reader.next(), occurredAtMicroseconds: reader.next(),
+            isDeleting: reader.next())
     }
 }
 
