@@ -47,7 +47,18 @@ public struct RecordExpiry: Sendable {
 extension Profiles {
     /// The customers' marks stay in the profiles of origins until a sweep has found them.
     public mutating func removeUsers(_ keys: [UInt64]) {
-        for key in keys { erase(user: key) }
+        for key in keys {
+            erase(user: key)
+            if version >= .v0_5 { erase(payee: key) }
+        }
+    }
+
+    /// An erasure has a merchant's key if its customer has received transfers. That profile shows them.
+    private mutating func erase(payee: UInt64) {
+        let key = RecordKey(.merchant, payee)
+        guard records.read(key, { $0.merchant != nil }) else { return }
+        records.update(key) { record, _ in record.merchant = nil }
+        records.noteErasure(of: key)
     }
 
     private mutating func erase(user: UInt64) {

@@ -22,6 +22,12 @@ extension Request {
         throw .forbiddenSearch(by: "\"\(name)\"")
     }
 
+    /// False for a transfer or a payout in a viewer's search by merchant, which would undo the mask. A seller has both kinds.
+    func mayFind(_ view: TransactionView) -> Bool {
+        seesPersonalData || !view.transaction.hasPersonAsMerchant
+            || query["merchant"] == nil && query["merchant_id"] == nil
+    }
+
     func shown(_ view: TransactionView) -> TransactionView {
         guard !seesPersonalData else { return view }
         var view = view
@@ -90,11 +96,12 @@ extension Responder {
     }
 
     /// A payee's profile shows what that person has received. It may outlast the events, so a viewer gets only the profile
-    /// of a merchant that the stored events show to be a shop.
+    /// of a merchant that the stored events show to be a shop, and that has received no transfer.
     func checkProfile(ofMerchant merchant: String, _ request: Request) async throws {
         guard !request.seesPersonalData else { return }
         let samples = try await newestEvents(ofMerchantNamed: merchant, orWithID: merchant, request)
-        if samples.allSatisfy(\.isEmpty) || samples.contains(where: \.areOfPayee) {
+        let hasTransfers = try await services.labels.hasReceivedTransfers(merchant)
+        if samples.allSatisfy(\.isEmpty) || samples.contains(where: \.areOfPayee) || hasTransfers {
             throw Problem.forbiddenSearch(by: "a merchant that may be a payee")
         }
     }
@@ -132,7 +139,7 @@ extension Problem {
 
 extension Transaction {
     /// The merchant of such an event is a customer or a bank account.
-    fileprivate var hasPersonAsMerchant: Bool {
-        channel == PaymentChannel.transfer.name || eventKind == .payout || eventKind == .incoming
+    var hasPersonAsMerchant: Bool {
+        channel == PaymentChannel.transfer.name || [.payout, .incoming, .accountChange].contains(eventKind)
     }
 }

@@ -4,6 +4,7 @@ import Coordinator
 import Detection
 import HTTPTypes
 import Ledger
+import LedgerStore
 import NIOHTTP1
 import Security
 import Services
@@ -13,7 +14,7 @@ extension Route {
     /// The GET routes that take a token and show no personal data. Any other is recorded, so that a new route can't be
     /// forgotten.
     static let impersonalPaths: Set<String> = [
-        "/activity", "/activity/totals", "/merchants/{id}/profile",
+        "/activity", "/activity/totals",
         "/alerts/counts", "/alerts/statistics", "/alerts/budget", "/observing",
         "/rules", "/rules/history", "/rules/backtest", "/rules/backtest/{id}", "/counters",
         "/rules/vocabulary", "/rates",
@@ -54,9 +55,15 @@ final class AuditNotes: Sendable {
         }
     }
 
+    /// The answer shows these events: their customers, and the payees of transfers and payouts.
+    func name(peopleOf views: [TransactionView]) {
+        let payees = views.filter(\.transaction.hasPersonAsMerchant).compactMap(\.transaction.merchantID)
+        name(.user, Array(Set(views.map(\.customer) + payees)).sorted())
+    }
+
     /// - Parameter kind: of the list; nil if it is not known here.
     func name(entries: [String], of kind: String?) {
-        if kind == nil || kind == "user" { name(.user, entries) }
+        if [nil, "user", "merchant", "payee"].contains(kind) { name(.user, entries) }
         if kind == nil || kind == "device" { name(.device, entries) }
         if kind == nil || kind == "ip" { name(.address, entries.filter(Transaction.isAddress)) }
     }
@@ -194,7 +201,8 @@ extension Request {
         let template = route?.path ?? ""
         for (place, parameter) in (route?.parameterNames ?? []).enumerated() {
             guard let value = try? name(place) else { continue }
-            if place == 0, template.hasPrefix("/users/") {
+            // Any merchant may be a payee.
+            if place == 0, template.hasPrefix("/users/") || template.hasPrefix("/merchants/") {
                 names.append((.user, value))
             } else if template.hasPrefix("/blocks/") {
                 // Somebody may put the blocked value there by mistake.
@@ -211,6 +219,7 @@ extension Request {
         guard !rawQuery.isEmpty else { return (plain, names) }
         let personal: [(String, LinkGraph.Kind)] = [
             ("user_id", .user), ("device_id", .device), ("ip", .address), ("contains", .user), ("contains", .device),
+            ("merchant_id", .user), ("merchant", .user),
         ]
         for (parameter, kind) in personal {
             if let value = query[parameter] { names.append((kind, value)) }

@@ -32,7 +32,7 @@ final class MemoryAudit: Sendable {
 
 extension MemoryBackend {
     /// Those since the last call.
-    fileprivate func newRecords(withLogins: Bool = false) async -> [AuditRecord] {
+    func newRecords(withLogins: Bool = false) async -> [AuditRecord] {
         await recorder.flush()
         return auditLog.committed.withLock { exchange(&$0, with: []) }.filter { withLogins || $0.kind != .login }
     }

@@ -36,7 +36,8 @@ struct ViewerTests {
         }
     }
 
-    @Test("The other party of a transfer or a payout is hidden", arguments: [nil, "payout", "incoming"])
+    @Test(
+        "The other party of a transfer or a payout is hidden", arguments: [nil, "payout", "incoming", "account_change"])
     func otherParty(kind: String?) async throws {
         var payment = ["merchant": "Grace Hopper", "merchant_id": "customer-8"]
         payment["kind"] = kind
@@ -51,20 +52,23 @@ struct ViewerTests {
     }
 
     @Test(
-        "A search by a payee is refused, and one by a shop that also pays out is not",
+        "A search by a payee is refused, and one by a seller leaves out transfers and payouts",
         arguments: [
             "/transactions?merchant=m", "/transactions?merchant_id=m", "/alerts?merchant=m", "/cases?merchant=m",
             "/merchants/m/profile",
         ])
     func searchByPayee(target: String) async throws {
         try await TestGateway.run(on: .own) { (gateway: TestGateway) async throws -> Void in
-            try await gateway.pay(["merchant": "m", "merchant_id": "m", "kind": "payout"])
+            try await gateway.alertOnLargePayments()
+            try await gateway.pay(["merchant": "m", "merchant_id": "m", "kind": "payout", "amount": "500"])
             try await gateway.pay(["merchant": "m", "merchant_id": "m", "channel": "transfer"])
             let refusal = try await gateway.request("GET", target, token: .roles([.viewer]))
             #expect(refusal.status == 403 && refusal.text.contains("a payee"))
             #expect(try await gateway.request("GET", target, token: .roles([.analyst])).status == 200)
             try await gateway.pay(["merchant": "m", "merchant_id": "m"])
-            #expect(try await gateway.request("GET", target, token: .roles([.viewer])).status == 200)
+            let mixed = try await gateway.request("GET", target, token: .roles([.viewer]))
+            #expect(mixed.status == (target.hasSuffix("/profile") ? 403 : 200))
+            #expect(!mixed.text.contains(#""merchant":"***""#))
         }
     }
 

@@ -16,5 +16,7 @@ import Testing
         _ = try await shop.coordinator.privacy.erase(id, author: "ada") { [] }
         let erasure = try #require(try await shop.coordinator.control().privacy.erasures.last)
         #expect(erasure.userKeys.contains(shop.node.blindIndex.merchant(id: id)) == isPayee)
+        let profile = try await shop.coordinator.labels.merchantProfile(id, consistency: .linearizable)
+        #expect((profile == nil) == isPayee)
     }
 }

@@ -96,11 +96,13 @@ extension Responder {
                 }
                 return cursor
             })
-        request.notes?.name(.user, page.records.map(\.transaction.customer))
+        request.notes?.name(peopleOf: page.records.map(\.transaction))
         var json = JSONWriter(capacity: 64 + page.records.count * 768)
         json.object { json in
             json.name("alerts")
-            json.array(page.records) { json, alert in json.object { $0.writeFields(of: request.shown(alert)) } }
+            json.array(page.records.filter { request.mayFind($0.transaction) }) { json, alert in
+                json.object { $0.writeFields(of: request.shown(alert)) }
+            }
             json.field("next_cursor", nullable: page.next?.description)
         }
         return Reply(.ok, json.bytes)
@@ -112,7 +114,7 @@ extension Responder {
         else {
             throw Problem(.notFound, "there is no alert \(id)")
         }
-        request.notes?.name(.user, [alert.transaction.customer])
+        request.notes?.name(peopleOf: [alert.transaction])
         return Reply(.ok, try request.shown(alert).document(with: request.shown(reviews)))
     }
 
@@ -183,7 +185,7 @@ extension Responder {
         guard let alert else {
             return Reply(.noContent, completeFields: [.cacheControl: "no-store"], body: ByteBuffer())
         }
-        request.notes?.name(.user, [alert.transaction.customer])
+        request.notes?.name(peopleOf: [alert.transaction])
         return Reply(.ok, alert.document)
     }
 

@@ -14,7 +14,7 @@ extension Responder {
         }
         let listing = try await services.backtests.backtestPayments(
             String(request.parameter), group: request.query["group"] ?? "stopped", label: label)
-        request.notes?.name(.user, listing.payments.map { $0.view.customer })
+        request.notes?.name(peopleOf: listing.payments.map(\.view))
         let payments = listing.payments.map { listed -> BacktestPayments.Payment in
             let view = request.shown(listed.view)
             let payment = view.transaction

@@ -29,12 +29,13 @@ extension Responder {
         let filter = try caseFilter(request, order: .newest)
         try await checkSearchByMerchant(request)
         let page = try await services.cases.cases(try request.query.page(filter) { try CaseCursor($0) })
-        let documents = try page.cases.map { try request.document(of: $0) { _ in } }
+        let found = page.cases.filter { request.mayFind($0.top.transaction) }
+        let documents = try found.map { try request.document(of: $0) { _ in } }
         var json = JSONWriter(capacity: 128 + documents.count * 1_280)
         json.object { json in
             json.name("cases")
             json.array(documents) { json, document in json.json(document) }
-            json.field("total", page.total)
+            json.field("total", page.total - (page.cases.count - found.count))
             json.field("next_cursor", nullable: page.next?.description)
             json.field("covers_from", nullable: page.coversFromMicroseconds.map { RFC3339.text($0) })
         }
@@ -84,7 +85,7 @@ extension Responder {
 extension Request {
     /// Also names in the audit log whom the case shows.
     fileprivate func document(of view: CaseView, _ more: (inout JSONWriter) -> Void) throws -> [UInt8] {
-        notes?.name(.user, [view.top.transaction.customer])
+        notes?.name(peopleOf: [view.top.transaction])
         for link in view.summary.links { notes?.name(entries: [link.value], of: link.kind.rawValue) }
         let summary = try JSONDocument.encode(shown(view.summary))
         var json = JSONWriter(capacity: 1_280)
@@ -99,7 +100,7 @@ extension Request {
     }
 
     fileprivate func reply(with detail: CaseDetail) throws -> Reply {
-        notes?.name(.user, detail.alerts.map(\.transaction.customer) + detail.payments.map(\.customer))
+        notes?.name(peopleOf: detail.alerts.map(\.transaction) + detail.payments)
         let amounts = try JSONDocument.encode(detail.paymentAmounts)
         let bytes = try document(of: detail.head) { json in
             json.name("alerts")

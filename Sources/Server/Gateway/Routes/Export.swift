@@ -39,7 +39,7 @@ extension Responder {
         }
         return try await withTaskExecutorPreference(globalConcurrentExecutor) { () async throws -> Reply in
             let page = try await services.exports.export(query)
-            request.notes?.name(.user, Array(Set(page.records.lazy.map(\.customer))))
+            request.notes?.name(peopleOf: page.records)
             let given = ["from", "to", "decision", "label"].compactMap { name in
                 request.query[name].map { "\(name)=\($0)" }
             }

@@ -104,11 +104,11 @@ extension Responder {
 
     func merchantProfile(_ request: Request) async throws -> Reply {
         let id = try request.name()
+        try await checkProfile(ofMerchant: id, request)
         guard let answer = try await services.labels.merchantProfile(id, consistency: try request.query.consistency())
         else {
             throw Problem(.notFound, "nothing is known of the merchant \"\(id)\"")
         }
-        try await checkProfile(ofMerchant: id, request)
         return try .json(answer)
     }
 }

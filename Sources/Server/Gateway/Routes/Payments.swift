@@ -161,7 +161,7 @@ extension Responder {
         else {
             throw Problem(.notFound, "there is no transaction \(id)")
         }
-        request.notes?.name(.user, [view.customer])
+        request.notes?.name(peopleOf: [view])
         var json = JSONWriter(capacity: 768)
         json.write(request.shown(view))
         return Reply(.ok, json.bytes)
@@ -194,11 +194,11 @@ extension Responder {
     private func paymentPage(
         _ page: Page<TransactionView, TransactionCursor>, scanned: ScanProgress?, _ request: Request
     ) -> Reply {
-        request.notes?.name(.user, page.records.map(\.customer))
+        request.notes?.name(peopleOf: page.records)
         var json = JSONWriter(capacity: 64 + page.records.count * 512)
         json.object { json in
             json.name("transactions")
-            json.array(page.records) { $0.write(request.shown($1)) }
+            json.array(page.records.filter(request.mayFind)) { $0.write(request.shown($1)) }
             json.field("next_cursor", nullable: page.next?.description)
             guard let scanned else { return }
             json.name("scanned")

@@ -91,6 +91,7 @@ extension Responder {
             return (try? TransactionCursor(text)).map { .payments($0) }
         }
         let export = try await services.privacy.export(user, after: cursor)
+        request.notes?.name(peopleOf: export.payments)
         let (profile, hold) = (try JSONDocument.encode(export.profile), try JSONDocument.encode(export.hold))
         let lists = try JSONDocument.encode(export.lists)
         let alerts = try export.alerts.map { try $0.alert.document(with: $0.reviews) }

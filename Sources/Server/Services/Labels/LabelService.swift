@@ -105,6 +105,14 @@ public struct LabelService: LedgerService {
         return answer
     }
 
+    /// Whether the merchant with this id is a customer, whose profile as a merchant counts transfers.
+    public func hasReceivedTransfers(_ id: String) async throws(BackendError) -> Bool {
+        let keys = blindIndex.keys(of: id, in: .user)
+        return try await coordinator.read { state, _ in
+            keys.contains { state.profiles[account: $0]?.hasTransfers == true }
+        }
+    }
+
     private func profile<Profile: Sendable>(
         _ consistency: ReadConsistency, _ find: @escaping @Sendable (borrowing Profiles) -> Profile?
     ) async throws(BackendError) -> (Profile, index: UInt64)? {

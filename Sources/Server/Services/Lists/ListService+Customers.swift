@@ -34,11 +34,7 @@ extension ListService {
     private func payeeKeys(ofUser id: String, _ registry: DetectionRegistry) async throws(BackendError) -> [UInt64] {
         let key = blindIndex.merchant(id: id.inNormalForm)
         if registry.list(BlockKind.merchant.list)?[key] != nil { return [key] }
-        let own = blindIndex.keys(of: id, in: .user)
-        let isPayee = try await coordinator.read { state, _ in
-            own.contains { state.profiles[account: $0]?.hasTransfers == true }
-        }
-        return isPayee ? [key] : []
+        return try await coordinator.labels.hasReceivedTransfers(id) ? [key] : []
     }
 
     private func textKeys(ofUser id: String, _ registry: DetectionRegistry) -> [UInt64] {
