@@ -46,3 +46,11 @@ node_configuration() {
 }
 
 join_section() { printf 'cluster:\n  join: true\n'; }
+
+# never_found_again FILE NUMBER HOST:PORT: with that other member. A founder that is alone in its configuration would found a
+# second cluster of the same name after the loss of its data.
+never_found_again() {
+    ! grep -qE '^[^#]*\bjoin: true' "$1" || return 0
+    printf '%s\n' "$(<"$1")" --- "# With an empty disk this node joins the others." "cluster: { join: true }" \
+        "peers: { $2: \"$3\" }" | write_private "$1"
+}

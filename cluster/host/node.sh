@@ -7,7 +7,7 @@ source "$REPOSITORY/cluster/configuration.sh"
 
 KEYS=$BASE/keys
 # What the node itself reads, besides ca.crt. The authority's key and the tokens are root's alone.
-NODE_SECRETS=(node.crt node.key sealing.key token.secret token.secret.d backup.key)
+NODE_SECRETS=(node.crt node.key sealing.key token.secret token.secret.d backup.key s3-credentials)
 
 # --- The record: which node this host is. An invitation has one too. ---
 
@@ -60,7 +60,7 @@ make_user() {
 
 hand_files_to_node() {
     local name
-    chown redoubt: "$BASE/node.yaml"
+    if [[ -e $BASE/node.yaml ]]; then chown redoubt: "$BASE/node.yaml"; fi
     chmod 644 "$KEYS/ca.crt"
     for name in "${NODE_SECRETS[@]}"; do
         if [[ -e $KEYS/$name ]]; then chown -hR redoubt: "$KEYS/$name"; fi
@@ -112,21 +112,33 @@ make_own_postgres() {
         printf '%s\n' "listen_addresses = ''" "wal_compression = lz4" "$(<"$REPOSITORY/cluster/postgres/redoubt.conf")" |
             install -m 644 /dev/stdin "$settings"
     fi
-    DATABASE="postgresql:///redoubt?host=/var/run/postgresql&port=$POSTGRES_PORT&user=redoubt"
+    DATABASE=$(own_database redoubt)
 }
+
+own_database() { echo "postgresql:///$1?host=/var/run/postgresql&port=$POSTGRES_PORT&user=redoubt"; }
 
 start_own_postgres() {
     systemctl start "postgresql@$POSTGRES_VERSION-redoubt"
     as_postgres psql --no-psqlrc --quiet --set ON_ERROR_STOP=1 --host /var/run/postgresql --port "$POSTGRES_PORT" <<'SQL'
 SELECT 'CREATE ROLE redoubt LOGIN IN ROLE pg_monitor' WHERE NOT EXISTS (SELECT FROM pg_roles WHERE rolname = 'redoubt') \gexec
 SELECT 'CREATE ROLE redoubt_reader LOGIN CONNECTION LIMIT 10 IN ROLE pg_read_all_data' WHERE to_regrole('redoubt_reader') IS NULL \gexec
-SELECT 'CREATE DATABASE redoubt OWNER redoubt' WHERE NOT EXISTS (SELECT FROM pg_database WHERE datname = 'redoubt') \gexec
+SELECT format('CREATE DATABASE %I OWNER redoubt', name) FROM unnest('{redoubt,redoubt_scratch}'::text[]) name
+WHERE NOT EXISTS (SELECT FROM pg_database WHERE datname = name) \gexec
 SQL
 }
 
-# Once: afterwards the file is the operator's. It gets its name only when the program accepts it.
+# replace_configuration ADVICE: by standard input, if the program accepts that as the service's user.
+replace_configuration() {
+    local draft=$BASE/node.yaml.draft
+    write_private "$draft"
+    chown redoubt: "$draft"
+    "$BINARY" node --check --config "$draft" >/dev/null || fail "$1, and run this command again"
+    mv "$draft" "$BASE/node.yaml"
+}
+
+# Once: afterwards the file is the operator's.
 write_configuration() {
-    local defaults=$BASE/defaults.yaml draft=$BASE/node.yaml.draft member number address
+    local defaults=$BASE/defaults.yaml member number address
     local -a members peers=(peer="$NUMBER=$(with_port "$PEER_PORT")")
     read -ra members <<<"$MEMBERS"
     [[ ! -e $BASE/node.yaml ]] || return 0
@@ -143,37 +155,45 @@ write_configuration() {
         echo "---"
         node_configuration cluster="$(<"$BASE/cluster-id")" node="$NUMBER" join="$MEMBERS" listen="$(with_port "$PORT")" \
             keys="$KEYS" postgres="$DATABASE" url="$NUMBER=$(node_url)" "${peers[@]}"
-    } | write_private "$draft"
-    "$BINARY" node --check --config "$draft" >/dev/null || fail "correct $defaults, and run this command again"
-    mv "$draft" "$BASE/node.yaml"
+    } | replace_configuration "correct $defaults"
     say "  wrote $BASE/node.yaml"
-}
-
-# never_found_again NUMBER HOST:PORT: with that other member. A founder that is alone in its configuration would found a second
-# cluster of the same name after the loss of its data.
-never_found_again() {
-    local file=$BASE/node.yaml
-    ! grep -qE '^[^#]*\bjoin: true' "$file" || return 0
-    printf '%s\n' "$(<"$file")" --- "# With an empty disk this node joins the others." "cluster: { join: true }" \
-        "peers: { $1: \"$2\" }" | write_private "$file"
-    chown redoubt: "$file"
 }
 
 # write_host_environment MEMBERS: this host's node comes first.
 write_host_environment() {
-    local member urls
+    local member urls list=/var/lib/redoubt/urls
     urls=$(node_url)
     for member in $1; do
         [[ -z ${member##*,} || "$urls " == *"${member##*,} "* ]] || urls+=" ${member##*,}"
     done
     {
-        echo "# For root's commands: source it. \`redoubt setup\` writes it again, with the present members."
+        echo "# For root's commands: source it. \`redoubt setup\` writes it again."
         printf 'export REDOUBT_URLS=%q\n' "$urls"
+        echo "# The node keeps a list of the present members."
+        printf 'if [ -s %q ]; then\n' "$list"
+        # shellcheck disable=SC2016
+        printf '    REDOUBT_URLS=$( (echo %q; cat %q) | awk '"'!seen[\$0]++'"' | paste -s -d " ")\nfi\n' "$(node_url)" "$list"
         printf 'export REDOUBT_CACERT=%q\n' "$KEYS/ca.crt"
         printf 'export REDOUBT_TOKEN=%q\n' "$(<"$KEYS/operator.token")"
         printf 'export REDOUBT_INGEST_TOKEN=%q\n' "$(<"$KEYS/ingest.token")"
         printf 'export REDOUBT_CONFIG=%q\n' "$BASE/node.yaml"
     } | write_private "$BASE/env"
+}
+
+# write_scrape_configuration MEMBERS: besides this host's node. The alerts need the job's name and the label node.
+write_scrape_configuration() {
+    local member url
+    {
+        echo "# A configuration of Prometheus for the members that this host knew when \`redoubt setup\` last ran here."
+        echo "global: { scrape_interval: 10s, evaluation_interval: 10s }"
+        echo "rule_files: [$(yaml_text "${BINARY%/bin/*}/share/redoubt/rules.yml")]"
+        printf '%s\n' "scrape_configs:" "  - job_name: redoubt" "    scheme: https" \
+            "    tls_config: { ca_file: $(yaml_text "$KEYS/ca.crt") }" "    static_configs:"
+        for member in $(printf '%s\n' "$NUMBER,,$(node_url)" "${1// /$'\n'}" | sort -t , -k 1,1 -nu); do
+            url=${member##*,}
+            [[ -z $url ]] || echo "      - { targets: [\"${url#https://}\"], labels: { node: \"${member%%,*}\" } }"
+        done
+    } | install -m 644 /dev/stdin "$BASE/prometheus.yml"
 }
 
 # --- The service ---
@@ -189,9 +209,11 @@ service_property() { systemctl show --value --property "$1" redoubt.service; }
 
 # Does not wait, because a node that joins is not ready before it is admitted.
 start_service() {
+    systemctl daemon-reload
     systemctl enable --quiet redoubt.service
     # A node that failed waits for its next try. It gets that now, so that its last failure is not taken for a new one.
-    if [[ $(service_property SubState) == auto-restart ]]; then systemctl stop redoubt.service; fi
+    if [[ -e $BASE/restart-pending || $(service_property SubState) == auto-restart ]]; then systemctl stop redoubt.service; fi
+    rm -f "$BASE/restart-pending"
     systemctl start --no-block redoubt.service
 }
 

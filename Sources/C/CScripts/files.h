@@ -3,6 +3,7 @@
 #embed FILE(../../../cluster/add)
 #embed FILE(../../../cluster/configuration.sh)
 #embed FILE(../../../cluster/down)
+#embed FILE(../../../cluster/host/backup.sh)
 #embed FILE(../../../cluster/host/defaults.yaml)
 #embed FILE(../../../cluster/host/node.sh)
 #embed FILE(../../../cluster/host/setup)

@@ -15,7 +15,11 @@ struct NodeCommand: AsyncParsableCommand {
     @Option(name: .long, help: ArgumentHelp("The node's configuration, a YAML file.", valueName: "file"))
     var config: String
 
-    @Flag(name: .long, help: "Check the configuration and the files that it names, and start nothing.")
+    @Flag(
+        name: .long,
+        help:
+            "Check the configuration and the files that it names, and start nothing. Root reads them as the data directory's owner."
+    )
     var check = false
 
     func run() async throws {

@@ -2,6 +2,7 @@ import Basics
 import Foundation
 import LedgerStore
 package import Raft
+import Replica
 
 /// The files of a node and their paths.
 package struct DataDirectory: Sendable {
@@ -124,7 +125,13 @@ package struct DataDirectory: Sendable {
     func setMembers(_ membership: Membership, index: LogIndex) throws { try members.write(membership, index: index) }
 
     /// To be called from one queue.
-    func remember(_ membership: Membership, index: LogIndex) throws { try members.remember(membership, index: index) }
+    func remember(_ membership: Membership, index: LogIndex) throws {
+        try members.remember(membership, index: index)
+        // A line for each member. The file `env` of `redoubt setup` reads it, and so knows members that join later.
+        let known = knownMembers
+        let urls = known.members.sorted { $0.number < $1.number }.compactMap { known.contact(of: $0)?.url }
+        try FileSystem.replace(path + "/urls", by: Array(urls.filter { !$0.isEmpty }.map { $0 + "\n" }.joined().utf8))
+    }
 
     // MARK: Restore
 

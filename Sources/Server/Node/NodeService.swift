@@ -21,13 +21,27 @@ import UnixSignals
 /// Runs one node of the cluster.
 public enum NodeService {
     /// Reads the configuration and the files that it names, and starts nothing. Throws what would keep the node from
-    /// starting.
+    /// starting. A process of root first becomes the node's user, for good.
     public static func check(configurationPath: String) async throws {
+        let dataDirectory = try NodeConfiguration.load(path: configurationPath).dataDirectory
+        guard let user = ServiceUser(owning: [dataDirectory, configurationPath]) else {
+            return try checkFiles(configurationPath)
+        }
+        try user.become()
+        do {
+            try checkFiles(configurationPath)
+        } catch {
+            throw ConfigurationError(file: configurationPath, key: "", reason: "as the user \(user.name): \(error)")
+        }
+    }
+
+    private static func checkFiles(_ configurationPath: String) throws {
         let configuration = try NodeConfiguration.load(path: configurationPath)
         _ = try KeyRing.load(path: configuration.sealingKeyPath)
         _ = try TokenKeyWatch(configuration.tokens, logger: Logger(label: "check") { _ in SwiftLogNoOpLogHandler() })
         for path in configuration.ipDatabases { _ = try IPDatabase(path: path) }
         _ = try configuration.backup?.archive(of: configuration.clusterID)
+        try configuration.backup?.checkAccess()
         try PeerTransport.check(configuration.transport(as: configuration.nodeID, knowing: .none))
         try Gateway.check(configuration.gatewayConfiguration)
     }

@@ -22,7 +22,8 @@ import Testing
     @Test(arguments: [
         "demo", "demo --no-sample --port-offset 100", "demo kill 2", "demo down --wipe", "setup",
         "setup --address fraud-1.example --name 10.0.0.9", "setup invite 2 --address fd00::2 --output file",
-        "setup join file --no-start",
+        "setup join file --no-start", "setup --backup /mnt/backups", "setup --backup s3://vault/fraud",
+        "demo --nodes 1",
     ])
     func take(line: String) { #expect(fault(line) == nil) }
 
@@ -32,6 +33,7 @@ import Testing
         ("setup --address 10.0.0.1:8443", "without a port"), ("setup --address 10.0.0.256", "--address"),
         ("setup --address 0.0.0.0", "others can reach"), ("setup --name a,b", "--name"),
         ("setup --cluster-id Fraud", "lower-case"), ("setup --port 443", "--port"), ("setup --port 7100", "differ"),
+        ("setup --backup backups", "whole path"), ("setup --backup /mnt/a%b", "letters"), ("demo --nodes 2", "1 or 3"),
         ("setup invite 0 --address host --output file", "number"),
     ])
     func refuse(line: String, reason: String) { #expect(fault(line)?.contains(reason) == true) }

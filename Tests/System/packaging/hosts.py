@@ -84,6 +84,8 @@ class Host:
         self._group = own_control_group() / f"redoubt-test-{os.getpid()}-{folder.name}"
         self._process: subprocess.Popen[bytes] | None = None
         self._pid = 0
+        # A folder of this machine, which the next boot mounts at /mnt/backups.
+        self.backups: Path | None = None
         folder.mkdir()
 
     def boot(self) -> None:
@@ -92,7 +94,7 @@ class Host:
         enter = ["sh", "-c", 'echo $$ >"$0/cgroup.procs" && exec "$@"', self._group]
         # The host ends with this process, however that ends.
         tied = ["setpriv", "--pdeathsig", "KILL", "unshare", "--fork", "--kill-child", *NAMESPACES]
-        boot = [Path(__file__).with_name("boot"), self._folder, ":".join(map(str, self._layers))]
+        boot = [Path(__file__).with_name("boot"), self._folder, ":".join(map(str, self._layers)), self.backups or ""]
         words = [str(word) for word in (*enter, *tied, *boot)]
         process = self._process = subprocess.Popen(words, stdin=subprocess.DEVNULL, start_new_session=True)
 

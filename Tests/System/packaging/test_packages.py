@@ -22,9 +22,17 @@ from tutorial import follow_tutorial
 from waiting import eventually
 
 INSTALL = "apt-get install --yes --no-install-recommends"
+PUBLIC_FILES = ("defaults.yaml", "keys/ca.crt", "prometheus.yml")
 NODE = "/etc/redoubt/env"
 DEMO = "~/.local/state/redoubt-demo/env"
 PAYMENT = '{"user_id":"ada","amount":12.50,"currency":"EUR","merchant":"Corner Books","location":"Berlin, DE"}'
+
+# One payment after the other at the first host, with the status and the seconds of each answer.
+LOAD = (
+    "while true; do curl -s -o /dev/null --cacert /etc/redoubt/keys/ca.crt -H @/etc/redoubt/keys/ingest.header "
+    '-H "Prefer: wait" --json @/root/payment -w "%{http_code} %{time_total}\\n" https://192.0.2.1:8443/transactions '
+    ">>/root/answers; done"
+)
 
 
 class Shared:
@@ -109,9 +117,10 @@ class HostTest(unittest.TestCase):
             print(shared.lack)
             self.skipTest("needs root and namespaces")
 
-    def host(self, number: int, layers: list[Path] | None = None) -> Host:
+    def host(self, number: int, layers: list[Path] | None = None, backups: Path | None = None) -> Host:
         folder = shared.folder / f"host-{number}"
         host = Host(folder, layers or shared.with_libraries, shared.network, number)
+        host.backups = backups
         self.addCleanup(shutil.rmtree, folder)
         self.addCleanup(host.power_off)
         host.boot()
@@ -135,13 +144,13 @@ class TestHosts(HostTest):
         self.check_refusals(host)
         databases = host.run("pg_lsclusters")
 
-        host.run("redoubt setup")
+        self.assertIn("Warning: nothing is backed up", host.run("redoubt setup"))
         self.check_ready(host)
         payment = pay(host)
         self.assertIn("active", host.run(f"source {NODE}; redoubt model list"))
         self.check_confinement(host)
         readable = host.run("find /etc/redoubt -type f -perm /077 | sort")
-        self.assertEqual(readable.split(), ["/etc/redoubt/defaults.yaml", "/etc/redoubt/keys/ca.crt"])
+        self.assertEqual(readable.split(), [f"/etc/redoubt/{name}" for name in PUBLIC_FILES])
         host.run("cat /etc/redoubt/keys/ca.key", user="redoubt", fails=True)
 
         host.run("echo '# changed by hand' | tee -a /etc/redoubt/node.yaml /etc/redoubt/defaults.yaml")
@@ -162,6 +171,7 @@ class TestHosts(HostTest):
         eventually("the reload", lambda: ask(host, "/cluster/report")["awaiting_restart"])
         self.check_stored(host, payment)
 
+        self.check_later_backup(host)
         host.run("apt-get remove --yes redoubt")
         self.assertEqual(host.service("ActiveState"), "inactive")
         host.run(f"{INSTALL} /srv/later.deb && systemctl start redoubt")
@@ -171,12 +181,22 @@ class TestHosts(HostTest):
         self.assertEqual(host.run("find /etc /usr /var /tmp -name '*redoubt*' ! -path '/var/cache/*'"), "")
         self.assertEqual(host.run("pg_lsclusters"), databases)
 
+    def check_later_backup(self, host: Host) -> None:
+        self.assertIn("does not survive the loss of that disk", host.run("redoubt setup --backup '/srv/my copies'"))
+        self.assertTrue(redoubt(host, "backup list")["full_backups"])
+        check = "redoubt node --check --config /etc/redoubt/node.yaml"
+        host.run("chown root: /etc/redoubt/keys/backup.key")
+        self.assertRegex(host.run(check, fails=True), "as the user redoubt: .*backup.key.*Permission denied")
+        host.run(f"redoubt setup && {check}")
+
     def check_refusals(self, host: Host) -> None:
         self.assertIn("Only root", host.run("redoubt setup", user="nobody", fails=True))
         for words, reason in {
             "--address 192.0.2.77": "not an address of this host",
             "--address only-here": "no other host reaches",
             "--postgres-file /etc/hostname": "postgresql://",
+            "--backup /root/backups": "can't see",
+            "--backup s3://vault": "AWS_ACCESS_KEY_ID",
             "join /etc/hostname": "no invitation",
             "join /srv/missing": "cannot be read",
             "invite 2 --address 192.0.2.2 --output /root/invitation": "is no node",
@@ -265,6 +285,35 @@ class TestHosts(HostTest):
             self.check_stored(host, payment)
         self.assertEqual(len(redoubt(third, "verify")["nodes"]), 3)
 
+    def test_a_backup_moves_to_a_bucket_on_two_hosts(self) -> None:
+        first, second = self.host(1), self.host(2)
+        for host in (first, second):
+            host.run(f"{INSTALL} /srv/redoubt.deb")
+        shutil.copy(str(shutil.which("minio")), second.path("/srv/minio"))
+        server = "-E MINIO_ROOT_USER=tests -E MINIO_ROOT_PASSWORD=made-up-secret -E MINIO_UPDATE=off -E HOME=/srv"
+        second.run(f"mkdir -p /srv/s3/vault && systemd-run {server} /srv/minio server /srv/s3")
+        first.run(f"curl -fs --retry 60 --retry-all-errors --retry-delay 1 {second.address}:9000/minio/health/cluster")
+        first.run(f"redoubt setup --address {first.address} --backup /srv/backups")
+        self.invite(first, second, 2)
+        self.assertIn("Mount that folder", second.run("redoubt setup join /root/invitation", fails=True))
+
+        aws = f"AWS_ENDPOINT_URL=http://{second.address}:9000 AWS_ACCESS_KEY_ID=tests AWS_SECRET_ACCESS_KEY="
+        before = first.run("cat /etc/redoubt/node.yaml")
+        for wrong in ("wrong redoubt setup --backup s3://vault/a", "made-up-secret redoubt setup --backup s3://no/a"):
+            self.assertIn("stays as it is", first.run(aws + wrong, fails=True))
+        self.assertEqual(first.run("cat /etc/redoubt/node.yaml"), before)
+        first.run(f"{aws}made-up-secret redoubt setup --backup s3://vault/a")
+        self.invite(first, second, 2)
+        second.run("redoubt setup join /root/invitation")
+
+        self.assertIn("invite each of them again", first.run("redoubt setup --backup s3://vault/b"))
+        self.invite(first, second, 2)
+        second.run("redoubt setup join /root/invitation")
+        pay(second)
+        redoubt(second, "backup now")
+        self.assertEqual(redoubt(second, "backup status")["target"], "s3://vault/b")
+        self.assertEqual(redoubt(second, "backup list")["full_backups"][-1]["transactions"], 1)
+
     def invite(self, founder: Host, host: Host, number: int) -> None:
         founder.run(f"redoubt setup invite {number} --address {host.address} --output /root/invitation")
         self.assertEqual(founder.run("stat -c %a /root/invitation"), "600")
@@ -311,6 +360,59 @@ class TestHosts(HostTest):
         host = self.host(1)
         host.run(f"{INSTALL} /srv/redoubt.deb")
         self.check_demo(host, "redoubt", "root")
+
+
+@only_full
+class TestInstallationPage(HostTest):
+    def test_one_node_with_a_backup_grows_under_load_and_is_restored(self) -> None:
+        page = (REPOSITORY / "docs/start/installation.md").read_text()
+
+        def blocks(heading: str) -> list[str]:
+            section = page.split(f"\n## {heading}\n")[1].split("\n## ")[0]
+            return re.findall(r"(?ms)^```sh\n(.*?)^```", section)
+
+        (file_server := shared.folder / "file-server").mkdir()
+        first, second, third, spare = hosts = [self.host(number, backups=file_server) for number in (1, 2, 3, 4)]
+        for host in hosts:
+            host.run(f"{INSTALL} /srv/redoubt.deb")
+        found, pay_and_ask, keep_keys = blocks("Set up one node")
+        self.assertNotIn("nothing is backed up", first.run(found))
+        self.assertIn("\nProtected, with no problems.\n", first.run(pay_and_ask))
+        first.run(keep_keys)
+
+        invite, join = blocks("Grow to three nodes")
+        first.path("/root/payment").write_text(PAYMENT)
+        first.path("/root/load").write_text(LOAD)
+        first.run("systemd-run --unit load bash /root/load")
+        eventually("the load", lambda: first.run("cat /root/answers || true"))
+        for host, number in ((second, 2), (third, 3)):
+            first.run(invite.replace("invite 2", f"invite {number}").replace(second.address, host.address))
+            shutil.move(first.path("/root/invitation"), host.path("/root/invitation"))
+            host.run(join)
+        answers = first.run("systemctl stop load; cat /root/answers").splitlines()
+        self.assertEqual({answer.split()[0] for answer in answers}, {"200"})
+        print(f"{len(answers)} payments while it grew, the slowest in {max(float(a.split()[1]) for a in answers)} s")
+        for host in (first, second, third):
+            status = redoubt(host, "cluster status")
+            self.assertEqual((status["verdict"], status["problems"], len(status["members"])), ("protected", [], 3))
+        for host in (first, third):
+            self.assertEqual(host.run("grep -c 'targets: ' /etc/redoubt/prometheus.yml"), "3")
+        if shutil.which("promtool"):
+            run("promtool", "check", "config", "--syntax-only", third.path("/etc/redoubt/prometheus.yml"))
+
+        payment = pay(second)
+        redoubt(third, "backup now")
+        stored = redoubt(third, "verify")["nodes"][0]["transactions"]
+        self.assertGreater(stored, len(answers))
+        shutil.copy(first.path("/root/redoubt-keys.tar"), spare.path("/root"))
+        for host in (first, second, third):
+            host.power_off()
+        spare.run(*blocks("Restore"))
+        self.check_stored(spare, payment)
+        self.assertEqual(redoubt(spare, "verify")["nodes"][0]["transactions"], stored)
+        redoubt(spare, "backup now")
+        pay(spare)
+        self.assertEqual(redoubt(spare, "cluster status")["problems"], [])
 
 
 class TestPackedFiles(ClusterTest):

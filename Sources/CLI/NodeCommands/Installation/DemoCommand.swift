@@ -6,13 +6,14 @@ import Foundation
 struct DemoCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "demo",
-        abstract: "Run three nodes with their PostgreSQLs on this machine, to try Redoubt.",
+        abstract: "Run one node or three with their PostgreSQLs on this machine, to try Redoubt.",
         discussion: """
             The cluster gets the model that ships and sample payments. It listens on 127.0.0.1 only, and runs in the \
             background until `redoubt demo down`. It needs the programs of PostgreSQL 15 or later, curl and openssl. \
             Run the command again at any time: it keeps all data and starts what does not run.
 
-              redoubt demo
+              redoubt demo --nodes 1      # enough for a small shop
+              redoubt demo add 2 && redoubt demo add 3
               redoubt demo kill 2
               redoubt demo status
               redoubt demo down --wipe
@@ -45,6 +46,16 @@ struct DemoCommand: ParsableCommand {
             valueName: "number"))
     var portOffset: Int?
 
+    @Option(
+        name: .long,
+        help: ArgumentHelp("With up: how many nodes a new cluster has, 1 or 3. Default: 3.", valueName: "number"))
+    var nodes: Int?
+
+    @Option(
+        name: .long, help: ArgumentHelp("With up: back up to a folder or to s3://BUCKET.", valueName: "target"),
+        completion: .directory)
+    var backup: String?
+
     @Flag(name: .long, help: "With up: no model and no sample payments.")
     var noSample = false
 
@@ -58,9 +69,10 @@ struct DemoCommand: ParsableCommand {
         }
         try check("The node's number", node, in: 1...9)
         try check("--port-offset", portOffset, in: 0...11_000)
-        guard action == .up || (!noSample && portOffset == nil) else {
-            throw ValidationError("--no-sample and --port-offset go with up.")
+        guard action == .up || (!noSample && portOffset == nil && nodes == nil && backup == nil) else {
+            throw ValidationError("--nodes, --backup, --no-sample and --port-offset go with up.")
         }
+        guard [nil, 1, 3].contains(nodes) else { throw ValidationError("--nodes must be 1 or 3.") }
         guard action == .down || !wipe else { throw ValidationError("--wipe goes with down.") }
     }
 
@@ -81,6 +93,8 @@ struct DemoCommand: ParsableCommand {
         if let portOffset { environment["REDOUBT_PORT_OFFSET"] = "\(portOffset)" }
         var arguments = ["--", "\(scripts)/cluster/\(action)"]
         if let node { arguments.append("\(node)") }
+        if let nodes { arguments += ["--nodes", "\(nodes)"] }
+        if let backup { arguments += ["--backup", backup] }
         if noSample { arguments.append("--no-model") }
         if wipe { arguments.append("--wipe") }
         try ClusterScripts.becomeBash(arguments, environment: environment)

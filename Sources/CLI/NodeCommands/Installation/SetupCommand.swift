@@ -13,7 +13,7 @@ struct SetupCommand: ParsableCommand {
             The first host founds a cluster of one node, and invites the others. Run these commands as root. They \
             write to /etc/redoubt, keep what is there, and go on where they were interrupted.
 
-              redoubt setup --address 10.0.0.1
+              redoubt setup --address 10.0.0.1 --backup /mnt/backups
               redoubt setup invite 2 --address 10.0.0.2 --output node-2.invitation
               redoubt setup join node-2.invitation      # on the second host
             """,
@@ -76,7 +76,9 @@ struct SetupHostOptions: ParsableArguments {
             valueName: "file"), completion: .file())
     var postgresFile: String?
 
-    @Flag(name: .long, help: "Write the files and start nothing. The same command without this flag does the rest.")
+    @Flag(
+        name: .long,
+        help: "Prepare everything, but do not start the node. The same command without this flag does the rest.")
     var noStart = false
 
     @Option(name: .long, help: ArgumentHelp("How long to wait until the node is ready.", valueName: "seconds"))
@@ -105,7 +107,7 @@ struct SetupFoundCommand: ParsableCommand {
         abstract: "Found a cluster with this host as node 1.",
         discussion: """
             Makes the certificate authority, the keys and tokens, starts the service, and activates the model that \
-            ships. Run it again to renew a certificate that has less than 90 days left.
+            ships. Run it again to add a backup, or to renew a certificate that has less than 90 days left.
             """)
 
     @Option(
@@ -118,6 +120,13 @@ struct SetupFoundCommand: ParsableCommand {
     @Option(name: .long, help: ArgumentHelp("The cluster's name. Default: a random one.", valueName: "name"))
     var clusterId: String?
 
+    @Option(
+        name: .long,
+        help: ArgumentHelp(
+            "Back up to a folder, or to s3://BUCKET with the credentials and the region in the AWS_ variables.",
+            valueName: "target"), completion: .directory)
+    var backup: String?
+
     @OptionGroup var ports: SetupPortOptions
     @OptionGroup var host: SetupHostOptions
 
@@ -126,11 +135,16 @@ struct SetupFoundCommand: ParsableCommand {
         if let clusterId, clusterId.wholeMatch(of: /[a-z0-9-]{1,64}/) == nil {
             throw ValidationError("--cluster-id must be 1 to 64 lower-case letters, digits and hyphens.")
         }
+        if let backup, backup.wholeMatch(of: /(\/|s3:\/\/)[A-Za-z0-9 ._@+=\/-]+/) == nil {
+            throw ValidationError(
+                "--backup must be a folder's whole path or s3://BUCKET/FOLDER, of letters, digits, spaces and ._@+=/-")
+        }
     }
 
     func run() throws {
         try SetupCommand.perform(
-            "found", ports.settings(address: address), host.settings, ["SETUP_CLUSTER_ID": clusterId])
+            "found", ports.settings(address: address), host.settings,
+            ["SETUP_CLUSTER_ID": clusterId, "SETUP_BACKUP": backup])
     }
 }
 

@@ -45,6 +45,14 @@ package struct BackupSettings: Sendable {
         return FolderTarget(path: folder, pace: Pace(bytesPerSecond: max(32 << 20, 2 * bytesPerSecond)))
     }
 
+    /// Throws if this process may not use the folder or the credentials. A folder that is missing may be made or mounted later.
+    func checkAccess() throws {
+        if let folder, access(folder, R_OK | W_OK | X_OK) != 0, errno != ENOENT {
+            throw FileError.lastSystemError(folder, "write to")
+        }
+        if let path = s3.credentialsPath, access(path, R_OK) != 0 { throw FileError.lastSystemError(path, "read") }
+    }
+
     package func archive(of clusterID: String, in opened: (any BackupTarget)? = nil) throws -> Archive {
         Archive(target: try opened ?? openTarget(), clusterID: clusterID, key: try SealingKey.load(path: keyPath))
     }
