@@ -504,6 +504,81 @@ tests:
               summary: Node 2 can't write (database).
               description: "`redoubt cluster status` says why. The node goes on by itself when there is space."
 
+  - name: problems that leave the business unprotected, or soon will
+    interval: 1m
+    input_series:
+      - { series: 'redoubt_problem{node="2",kind="observing"}', values: "0x1 1x63 0x3" }
+      - { series: 'redoubt_problem{node="2",kind="token_refused"}', values: "0x1 1x63 0x3" }
+      - { series: 'redoubt_problem{node="2",kind="token_expires"}', values: "0x1 1x63 0x3" }
+      - { series: 'redoubt_problem{node="2",kind="no_payments"}', values: "0x1 1x63 0x3" }
+      - { series: 'redoubt_problem{node="2",kind="no_backup"}', values: "0x1 1x63 0x3" }
+      - { series: 'redoubt_problem{node="2",kind="job"}', values: "0x1 1x63 0x3" }
+      - { series: 'redoubt_problem{node="2",kind="retention"}', values: "0x1 1x63 0x3" }
+    alert_rule_test:
+      - { eval_time: 6m, alertname: RedoubtObserving, exp_alerts: [] }
+      - eval_time: 7m
+        alertname: RedoubtObserving
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: The cluster only observes, and approves every payment.
+              description: When you trust the decisions, run `redoubt observe off`. Silence this alert until then.
+      - { eval_time: 67m, alertname: RedoubtObserving, exp_alerts: [] }
+      - { eval_time: 3m, alertname: RedoubtTokenRefused, exp_alerts: [] }
+      - eval_time: 4m
+        alertname: RedoubtTokenRefused
+        exp_alerts:
+          - exp_labels: { severity: critical, node: "2", kind: token_refused }
+            exp_annotations:
+              summary: Node 2 refuses payments because of their token.
+              description: The checkout lets those orders through. `redoubt cluster status` says what is wrong with the token.
+      - { eval_time: 67m, alertname: RedoubtTokenRefused, exp_alerts: [] }
+      - { eval_time: 6m, alertname: RedoubtTokenExpires, exp_alerts: [] }
+      - eval_time: 7m
+        alertname: RedoubtTokenExpires
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: A token that posts payments expires within 14 days.
+              description: "`redoubt cluster status` names its subject. Give the checkout a new one."
+      - { eval_time: 67m, alertname: RedoubtTokenExpires, exp_alerts: [] }
+      - { eval_time: 4m, alertname: RedoubtNoPayments, exp_alerts: [] }
+      - eval_time: 5m
+        alertname: RedoubtNoPayments
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: No payments come.
+              description: Check that the checkout reaches the nodes, or Kafka.
+      - { eval_time: 67m, alertname: RedoubtNoPayments, exp_alerts: [] }
+      - { eval_time: 16m, alertname: RedoubtNoBackup, exp_alerts: [] }
+      - eval_time: 17m
+        alertname: RedoubtNoBackup
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: The cluster, or one of its nodes, has no backup target.
+              description: "`redoubt cluster status` says how to give it one."
+      - { eval_time: 67m, alertname: RedoubtNoBackup, exp_alerts: [] }
+      - { eval_time: 3m, alertname: RedoubtJobFails, exp_alerts: [] }
+      - eval_time: 4m
+        alertname: RedoubtJobFails
+        exp_alerts:
+          - exp_labels: { severity: warning, node: "2", kind: job }
+            exp_annotations:
+              summary: A background job of node 2 keeps failing.
+              description: "`redoubt cluster status` names the job and the cause."
+      - { eval_time: 67m, alertname: RedoubtJobFails, exp_alerts: [] }
+      - { eval_time: 61m, alertname: RedoubtRetentionBehind, exp_alerts: [] }
+      - eval_time: 62m
+        alertname: RedoubtRetentionBehind
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: Retention has been more than a day behind for an hour.
+              description: Payments are kept longer than the policy says. `redoubt cluster status` says how much longer.
+      - { eval_time: 67m, alertname: RedoubtRetentionBehind, exp_alerts: [] }
+
   - name: a state without room to merge
     interval: 10s
     input_series:

@@ -167,6 +167,58 @@ groups:
           summary: Node {{ $labels.node }} has lost its PostgreSQL {{ $value | humanize }} times in 10 minutes.
           description: Check that PostgreSQL's log.
 
+  - name: redoubt-protection
+    rules:
+      - alert: RedoubtObserving
+        expr: max(redoubt_problem{kind="observing"}) == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: The cluster only observes, and approves every payment.
+          description: When you trust the decisions, run `redoubt observe off`. Silence this alert until then.
+      - alert: RedoubtTokenRefused
+        expr: redoubt_problem{kind="token_refused"} == 1
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: Node {{ $labels.node }} refuses payments because of their token.
+          description: The checkout lets those orders through. `redoubt cluster status` says what is wrong with the token.
+      - alert: RedoubtTokenExpires
+        expr: max(redoubt_problem{kind="token_expires"}) == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: A token that posts payments expires within 14 days.
+          description: "`redoubt cluster status` names its subject. Give the checkout a new one."
+      - alert: RedoubtNoPayments
+        expr: max(redoubt_problem{kind="no_payments"}) == 1
+        for: 3m
+        labels: { severity: critical }
+        annotations:
+          summary: No payments come.
+          description: Check that the checkout reaches the nodes, or Kafka.
+      - alert: RedoubtNoBackup
+        expr: max(redoubt_problem{kind="no_backup"}) == 1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: The cluster, or one of its nodes, has no backup target.
+          description: "`redoubt cluster status` says how to give it one."
+      - alert: RedoubtJobFails
+        expr: redoubt_problem{kind="job"} == 1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: A background job of node {{ $labels.node }} keeps failing.
+          description: "`redoubt cluster status` names the job and the cause."
+      - alert: RedoubtRetentionBehind
+        expr: max(redoubt_problem{kind="retention"}) == 1
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: Retention has been more than a day behind for an hour.
+          description: Payments are kept longer than the policy says. `redoubt cluster status` says how much longer.
+
   - name: redoubt-certificates
     rules:
       - alert: RedoubtCertificateExpiresSoon

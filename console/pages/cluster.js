@@ -45,6 +45,12 @@ async function load(signal) {
   return { cluster: { ...cluster, members: nodes.get(cluster.leader)?.members ?? cluster.members }, nodes }
 }
 
+function problemLine({ detail, next_step = '' }, place) {
+  // Every second part is a command, between backticks.
+  const step = next_step.split('`').map((part, index) => (index % 2 ? h('code', null, part) : part))
+  return h('p', null, h('strong', { class: 'bad' }, `${place}: ${detail}.`), ' ', ...step)
+}
+
 function content({ cluster, nodes }) {
   const away = cluster.members.filter(member => !member.reachable)
   const isReady = cluster.leader && !away.length
@@ -61,17 +67,8 @@ function content({ cluster, nodes }) {
           ]
         : 'No leader is known, so nothing can be written. A majority of the nodes must run: start one that does not.',
     ),
-    cluster.paused &&
-      h(
-        'p',
-        { class: 'lead bad' },
-        'The cluster was restored. Webhooks and Kafka wait for ',
-        h('code', null, 'redoubt cluster resume'),
-        '.',
-      ),
-    ...[...nodes].flatMap(([id, { problems = [] }]) =>
-      problems.map(({ detail }) => h('p', { class: 'bad' }, `Node ${id}: ${detail}.`)),
-    ),
+    ...(cluster.cluster_problems ?? []).map(problem => problemLine(problem, 'Cluster')),
+    ...[...nodes].flatMap(([id, { problems = [] }]) => problems.map(problem => problemLine(problem, `Node ${id}`))),
     h('section', { class: 'sheet' }, members(cluster, nodes), isOperator() && actions(cluster, nodes)),
     h(
       'p',

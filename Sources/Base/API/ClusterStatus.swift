@@ -22,8 +22,10 @@ public struct ClusterStatus: Codable, Equatable, Sendable {
     public var postgres: Postgres
     public var membership: Membership
     public var members: [Member]
-    /// Nil if there are none.
+    /// This node's own; nil if there are none.
     public var problems: [Problem]?
+    /// Those of the whole cluster; nil before version 0.5.
+    public var clusterProblems: [Problem]?
     /// The last one since the node started.
     public var repair: RepairStatus?
     /// Nil unless one is under way.
@@ -58,25 +60,6 @@ public struct ClusterStatus: Codable, Equatable, Sendable {
         self.postgres = postgres
         self.membership = membership
         self.members = members
-    }
-
-    /// Something at this node that an operator must repair.
-    public struct Problem: Codable, Equatable, Sendable {
-        /// Later versions may add some.
-        public static let kinds = [
-            "log_disk", "state", "database", "clock", "content", "unchecked", "lock", "log_time", "one_device",
-            "one_ip", "shard", "kafka", "state_room",
-        ]
-
-        public var kind, detail: String
-        /// The node is not ready and does not lead meanwhile.
-        public var takesOutOfService: Bool
-
-        public init(kind: String, detail: String, takesOutOfService: Bool = true) {
-            self.kind = kind
-            self.detail = detail
-            self.takesOutOfService = takesOutOfService
-        }
     }
 
     public struct Postgres: Codable, Equatable, Sendable {

@@ -4886,6 +4886,15 @@ components:
           type: integer
           description: After a repair from a named node, how many fewer payments there are than this node has stored.
         failure: { type: string }
+    ClusterProblem:
+      type: object
+      required: [kind, detail, takes_out_of_service]
+      properties:
+        kind: { type: string, examples: [log_disk, state, database, clock, content, unchecked, lock, log_time, one_device, one_ip, shard, kafka, state_room, disk_room, job, token_refused, token_expires, no_leader, member_away, two_voters, observing, no_payments, no_backup, backup, retention, paused] }
+        detail: { type: string }
+        next_step: { type: string, description: What to do about it. }
+        takes_out_of_service: { type: boolean, description: The node is not ready and does not lead. }
+        ends_protection: { type: boolean, description: Fraud may get through unjudged meanwhile. }
     Cluster:
       type: object
       required: [cluster_id, node, maintenance, term, membership, members, postgres]
@@ -4910,13 +4919,11 @@ components:
         problems:
           description: What an operator must repair at this node; absent if there is nothing.
           type: array
-          items:
-            type: object
-            required: [kind, detail, takes_out_of_service]
-            properties:
-              kind: { type: string, examples: [log_disk, state, database, clock, content, unchecked, lock, log_time, one_device, one_ip, shard, kafka, state_room] }
-              detail: { type: string }
-              takes_out_of_service: { type: boolean, description: The node is not ready and does not lead. }
+          items: { $ref: "#/components/schemas/ClusterProblem" }
+        cluster_problems:
+          description: What is wrong with the whole cluster, as far as this node knows. Absent before version 0.5.
+          type: array
+          items: { $ref: "#/components/schemas/ClusterProblem" }
         repair: { $ref: "#/components/schemas/Repair" }
         shard:
           description: Present if several clusters share the Kafka topic.

@@ -12,6 +12,7 @@ public import Services
 /// module above this one. Many requests call it concurrently, from any thread.
 public protocol GatewayBackend: Sendable {
     var recorder: AuditRecorder { get }
+    var checkoutTokens: CheckoutTokens { get }
 
     /// Every health check reads this, so it must be cheap.
     var health: NodeHealth { get }

@@ -177,8 +177,10 @@ final class RequestHandler: ChannelDuplexHandler, RemovableChannelHandler {
             if mayWait, let refresh = responder.keyRefresh(after: error, of: request) {
                 return begin(request, after: refresh, context)
             }
+            responder.watchToken(of: request, refusedWith: error)
             return refuse(request, error, context)
         }
+        responder.watchToken(of: request, refusedWith: nil)
         audit.admitted(request)
         connection.noteUse(isBusy: request.route?.access.needsToken == true)
         state = .reading(request)

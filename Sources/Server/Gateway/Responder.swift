@@ -184,7 +184,7 @@ final class Responder: Sendable {
             throw .unauthorized(error.description, isTokenInvalid: true)
         }
         // After the verifier's cache, so a revocation counts for cached tokens too.
-        if services.access.isRevoked(principal) { throw .unauthorized("the token is revoked", isTokenInvalid: true) }
+        if services.access.isRevoked(principal) { throw .unauthorized(Self.revokedDetail, isTokenInvalid: true) }
         return principal
     }
 

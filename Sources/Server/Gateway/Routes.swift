@@ -61,6 +61,7 @@ final class Route: Sendable {
     let query: Set<String>
     /// Nil if a body is ignored.
     let body: Body?
+    let takesPayments: Bool
     let keeps: Kept
     let handler: Handler
     /// What the audit log calls its requests; nil if it does not record them.
@@ -81,10 +82,9 @@ final class Route: Sendable {
         self.query = query
         self.body = body
         self.handler = handler
+        takesPayments = method == .POST && ["/transactions", "/transactions/batch"].contains(path)
         // Payments have keys of their own kind.
-        self.keeps =
-            method == .GET || ["/transactions", "/transactions/batch"].contains(path) || !access.needsToken
-            ? .nothing : keeps
+        self.keeps = method == .GET || takesPayments || !access.needsToken ? .nothing : keeps
         auditKind = Self.auditKind(method, path, access)
         loadKind = LoadShedder.Kind(method, path, access)
         customer = CustomerPlace(path: path, query: query)

@@ -138,6 +138,6 @@ extension KafkaBacklog {
         }
         if outOfOrder { detail += ", and payments are judged out of order" }
         if let cause { detail += ": \(cause)" }
-        return ClusterStatus.Problem(kind: "kafka", detail: detail, takesOutOfService: false)
+        return ClusterStatus.Problem(.kafka, detail)
     }
 }

@@ -1,3 +1,4 @@
+internal import API
 internal import Gateway
 internal import Glibc
 internal import LedgerStore
@@ -23,6 +24,17 @@ final class DiskSpace: Sendable {
 
     /// A server that can't write its own log ends, and so can't say why.
     var isDatabaseFull: Bool { Self.bytes(at: database.withLock { $0 }).map { $0.free < 16 << 20 } == true }
+
+    /// A disk that has both is named once.
+    var problems: [ClusterStatus.Problem] {
+        var problems: [ClusterStatus.Problem] = []
+        var sizes: Set<Int64> = []
+        for (disk, path) in [("the data directory's disk", log), ("PostgreSQL's disk", database.withLock { $0 })] {
+            guard let (free, all) = Self.bytes(at: path), free < all / 10, sizes.insert(all).inserted else { continue }
+            problems.append(.init(.diskRoom, "\(disk) has less than a tenth free: \(free >> 20) of \(all >> 20) MiB"))
+        }
+        return problems
+    }
 
     private static func bytes(at path: String?) -> (free: Int64, all: Int64)? {
         var found = statvfs()

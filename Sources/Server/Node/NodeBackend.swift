@@ -33,6 +33,9 @@ struct NodeBackend: GatewayBackend, NodePart {
     let stateWatch: StateWatch
     let shardWatch: ShardWatch
     let leaderJobs: LeaderJobs
+    let checkoutTokens = CheckoutTokens()
+
+    var clusterProblems: ClusterProblems { ClusterProblems(core: core, scheduler: scheduler) }
 
     var mayLackStreamedPayments: Bool { streams?.problems.isEmpty == false }
 
@@ -69,32 +72,42 @@ struct NodeBackend: GatewayBackend, NodePart {
         if let text = store.progress.installation { return "this node receives a snapshot: \(text)" }
         let state = store.state
         if overview.membership.contains(node), state != .ready {
-            return "PostgreSQL: \(Self.words(for: state).detail ?? "not connected")"
+            return "PostgreSQL: \((Self.words(for: state).detail ?? "not connected").trimmingPrefix("PostgreSQL: "))"
         }
         if let waiting { return waiting }
         return overview.membership.isVoter(node) ? nil : "this node has no vote yet"
     }
 
+    /// Health checks don't ask for these, because none takes the node out of service.
+    private var otherProblems: [ClusterStatus.Problem] {
+        let tokens = checkoutTokens.problems(
+            nowSeconds: coordinator.clock.now / 1_000_000, payments: coordinator.known(\.transactionCount),
+            isRevoked: core.access.isRevoked)
+        let all: [[ClusterStatus.Problem]] = [
+            coordinator.intakeWatch.problems, streams?.problems ?? [], shardWatch.problems, tokens, space.problems,
+            core.failingJobs.problems(with: leaderJobs.failures), [scheduler?.targetWatch.problem].compactMap(\.self),
+        ]
+        return all.flatMap(\.self)
+    }
+
     /// What an operator must repair.
     private func problems(_ overview: ReplicaOverview.Content) -> [ClusterStatus.Problem] {
         var found: [ClusterStatus.Problem] = []
-        if overview.disk == .full { found.append(.init(kind: "log_disk", detail: "the log's disk is full")) }
-        if let detail = core.stateProblem { found.append(.init(kind: "state", detail: detail)) }
+        if overview.disk == .full { found.append(.init(.logDisk, "the log's disk is full", takesOutOfService: true)) }
+        if let detail = core.stateProblem { found.append(.init(.state, detail, takesOutOfService: true)) }
         let progress = store.progress
         let obstacle =
             progress.obstacle ?? (progress.state != .ready && space.isDatabaseFull ? "PostgreSQL's disk is full" : nil)
-        if let obstacle { found.append(.init(kind: "database", detail: obstacle)) }
+        if let obstacle { found.append(.init(.database, obstacle, takesOutOfService: true)) }
         let standing = coordinator.clock.standing
         if let detail = standing.problem {
-            found.append(.init(kind: "clock", detail: detail, takesOutOfService: standing.isOff))
+            found.append(.init(.clock, detail, takesOutOfService: standing.isOff))
         }
-        if let detail = progress.lockWait {
-            found.append(.init(kind: "lock", detail: detail, takesOutOfService: false))
-        }
+        if let detail = progress.lockWait { found.append(.init(.lock, detail)) }
         if standing == .agreed, let time = coordinator.futureLogTime {
             let detail =
                 "the cluster's clock was ahead: entries are dated \(RFC3339.text(time)), and nothing expires until then"
-            found.append(.init(kind: "log_time", detail: detail, takesOutOfService: false))
+            found.append(.init(.logTime, detail))
         }
         return found + stateWatch.problems + scrubber.problems
     }
@@ -149,9 +162,9 @@ struct NodeBackend: GatewayBackend, NodePart {
                 committed: overview.isMembershipCommitted),
             members: membership.members.sorted { $0.number < $1.number }.map { member($0, overview) })
         result.paused = coordinator.backups.isPaused == true ? true : nil
-        let problems =
-            problems(overview) + coordinator.intakeWatch.problems + (streams?.problems ?? []) + shardWatch.problems
+        let problems = problems(overview) + otherProblems
         result.problems = problems.isEmpty ? nil : problems
+        result.clusterProblems = clusterProblems.all
         if !ThisProgram.isOptimised { result.unoptimised = true }
         result.repair = core.transfer.repair.status
         let shard = core.shard

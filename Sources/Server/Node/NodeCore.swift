@@ -33,6 +33,7 @@ final class NodeCore: Sendable {
     /// What the log takes of the state's disk during an erasure: it begins a segment before it can remove the old ones.
     let logReserveBytes: Int
     let log: RaftLog
+    let failingJobs = FailingJobs()
     private let end: ProcessEnd
 
     init(

@@ -39,8 +39,9 @@ enum NodeMetrics {
         let resealing = gauge("redoubt_is_resealing", "1 while stored rows are put under a new sealing key, else 0.")
         let training = gauge("redoubt_training_failing", "1 if the last step of the cluster's training failed, else 0.")
         let offset = gauge("redoubt_clock_offset_seconds", "How far this node's clock is off the majority's, or 0.")
+        let retentionLag = gauge("redoubt_retention_lag_seconds", "How far retention is behind while it deletes, or 0.")
         let allocations = gauge("redoubt_allocations", "Memory allocations since the node started.")
-        registry.describe("redoubt_problem", "1 while this node has a problem of this kind, else 0.")
+        registry.describe("redoubt_problem", "1 while this node or its cluster has a problem of this kind, else 0.")
         registry.describe("redoubt_job_failing_seconds", "Time for which a job of the leader has failed, or 0.")
         registry.describe("redoubt_state_records", "Records in the state's store: one for each key and each id.")
         registry.describe("redoubt_state_disk_bytes", "Size of the files of the state's store.")
@@ -84,15 +85,17 @@ enum NodeMetrics {
             } else {
                 offset.set(Int64(0))
             }
-            for kind in ClusterStatus.Problem.kinds {
-                let isThere = status.problems?.contains { $0.kind == kind } == true
+            let problems = (status.problems ?? []) + (status.clusterProblems ?? [])
+            for kind in ClusterStatus.Problem.Kind.allCases.map(\.rawValue) {
+                let isThere = problems.contains { $0.kind == kind }
                 registry.gauge("redoubt_problem", [("kind", kind)]).set(Int64(isThere ? 1 : 0))
             }
             for job in LeaderJobs.names {
-                let failing = backend.leaderJobs.failure(of: job).map { ContinuousClock.now - $0.since } ?? .zero
+                let failing = backend.leaderJobs.failures[job].map { ContinuousClock.now - $0.since } ?? .zero
                 registry.gauge("redoubt_job_failing_seconds", [("job_name", job)]).set(failing.components.seconds)
             }
             erasing.set(max(0, now - (coordinator.privacy.pendingErasureMicroseconds ?? now)) / 1_000_000)
+            retentionLag.set(backend.clusterProblems.retentionLagSeconds)
             resealing.set(Int64(coordinator.known(\.rotation).map { $0.end == nil } == true ? 1 : 0))
             answersDropped.set(Int64(clamping: coordinator.known(\.droppedAnswers)))
             waiting.set(Int64(coordinator.requestsWaiting))

@@ -110,7 +110,7 @@ struct MembershipGoalTests {
             NodeObservation(endpoint: endpoints[0], report: .success(first), isReady: true),
             NodeObservation(endpoint: endpoints[1], report: .failure(.timeout(endpoints[1])), isReady: false),
         ])
-        let lines = summary.text.components(separatedBy: "\n")
+        let lines = summary.text.components(separatedBy: "\n\n")[1].components(separatedBy: "\n")
         #expect(lines[1].hasPrefix("1     leader       5     1000    1000     0    connected   yes"))
         #expect(lines[2].hasPrefix("-     unreachable  -"))
         #expect(lines.contains("https://n4:8444: no answer in time"))

@@ -46,6 +46,7 @@ final class MemoryBackend: GatewayBackend {
     let state: Mutex<State>
     let auditLog = MemoryAudit()
     let recorder: AuditRecorder
+    let checkoutTokens = CheckoutTokens()
 
     init() {
         recorder = auditLog.makeRecorder()

@@ -158,7 +158,7 @@ class Restores(ClusterTest):
         eventually("the old cluster's alert", lambda: delivered in received and old.stored() == 501)
         self.assertEqual(new.redoubt("verify")["transactions"], 301)
         self.assertNotIn(waiting, received)
-        self.assertIn("redoubt cluster resume", new.run(PROGRAM, "cluster", "status"))
+        self.assertIn("then run `redoubt cluster resume`", new.run(PROGRAM, "cluster", "status"))
 
         old.kill_all()
         highest = max(received.values())

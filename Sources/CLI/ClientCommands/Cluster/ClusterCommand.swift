@@ -17,10 +17,12 @@ struct ClusterCommand: AsyncParsableCommand {
 struct ClusterStatusCommand: AdministrationCommand {
     static let configuration = CommandConfiguration(
         commandName: "status",
-        abstract: "Show members, roles, indexes and PostgreSQL states.",
+        abstract: "Say whether the business is protected, and what to do about each problem.",
         discussion: """
-            Asks every node and shows each one's own answer. Exit code: 0 when there is a leader and every node is \
-            ready, 1 otherwise.
+            Asks every node. The verdict and the problems come first, then members, roles, indexes and PostgreSQL states.
+
+            Exit code: 0 when there is a leader and every node is ready, 1 otherwise. It does not follow the verdict, \
+            which --json has as `verdict`.
             """)
 
     @OptionGroup var administration: AdministrationOptions
@@ -45,6 +47,8 @@ package struct ClusterSummary: CommandResult {
         let error: String?
     }
 
+    let verdict: ClusterVerdict.Kind
+    let problems: [ClusterVerdict.Finding]
     let leader, term: UInt64?
     /// The version whose formats the cluster uses.
     let clusterVersion: String?
@@ -53,10 +57,21 @@ package struct ClusterSummary: CommandResult {
     let members: [Member]
     /// What the table does not show.
     let notes: [String]
+    private let verdictText: String
+    /// Programs find these among the notes. People have them in the verdict.
+    private let notesOfProblems: [String]
+
+    private enum CodingKeys: CodingKey {
+        case verdict, problems, leader, term, clusterVersion, membership, members, notes
+    }
 
     package init(_ observations: [NodeObservation]) {
         let reports = observations.compactMap(\.status)
         let latest = reports.latest
+        let judged = ClusterVerdict(observations)
+        verdict = judged.kind
+        problems = judged.findings
+        verdictText = judged.text
         let commitIndex = reports.map(\.commitIndex).max() ?? 0
         leader = latest?.leader
         term = leader == nil ? nil : latest?.term
@@ -67,7 +82,11 @@ package struct ClusterSummary: CommandResult {
             reports.first { $0.foldedIndex > 0 && $0.clusterVersion != nil } ?? reports.first { $0.foldedIndex > 0 }
         let used = informed.map { $0.clusterVersion ?? Self.silentVersion }
         clusterVersion = used
-        notes = latest.map { Self.notes(reports, latest: $0) + Self.upgradeNotes(reports, clusterVersion: used) } ?? []
+        notesOfProblems = reports.flatMap { report in
+            (report.problems ?? []).map { "Node \(report.node): \($0.detail)." }
+        }
+        let others = latest.map { Self.notes(reports, latest: $0) + Self.upgradeNotes(reports, clusterVersion: used) }
+        notes = notesOfProblems + (others ?? [])
     }
 
     package var isFailure: Bool { leader == nil || members.contains { !$0.ready } }
@@ -81,7 +100,7 @@ package struct ClusterSummary: CommandResult {
                     $0.appliedIndex, $0.lag, $0.postgres, $0.ready ? "yes" : "no", $0.url,
                 ]
             })
-        var lines = [table] + members.compactMap(\.error) + notes
+        var lines = [verdictText, "", table] + members.compactMap(\.error) + notes.dropFirst(notesOfProblems.count)
         if let membership { lines.append((membership.committed ? "" : "Not committed yet: ") + membership.text) }
         lines.append(leader.map { "Leader: node \($0), term \(term ?? 0)" } ?? "No leader known.")
         return lines.joined(separator: "\n")
@@ -125,7 +144,6 @@ package struct ClusterSummary: CommandResult {
             notes.append("The cluster was restored. Webhooks and Kafka wait for `redoubt cluster resume`.")
         }
         for report in reports {
-            notes += (report.problems ?? []).map { "Node \(report.node): \($0.detail)." }
             guard let identity = report.identity, identity.state != .member else { continue }
             notes.append(
                 "Node \(report.node) is \(identity.state.rawValue)" + (identity.reason.map { ": \($0)" } ?? ""))
@@ -138,7 +156,7 @@ package struct ClusterSummary: CommandResult {
             }
             if member.role == .learner || member.snapshot != nil {
                 let text = MembershipGoal.catchingUp(member, commitIndex: latest.commitIndex).text
-                notes.append(text.prefix(1).uppercased() + text.dropFirst())
+                notes.append(text.capitalisedFirst)
             }
         }
         return notes

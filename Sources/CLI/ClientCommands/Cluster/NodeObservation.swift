@@ -8,6 +8,7 @@ package struct NodeObservation: Sendable {
     package let report: Result<ClusterStatus, HTTPSError>
     /// `GET /health/ready` was answered with success.
     package let isReady: Bool
+    package var reasonNotReady: String?
 
     package init(endpoint: HTTPSEndpoint, report: Result<ClusterStatus, HTTPSError>, isReady: Bool) {
         self.endpoint = endpoint
@@ -45,8 +46,10 @@ extension ClusterClient {
             guard cluster.isSuccess else {
                 throw HTTPSError.refused(endpoint, status: cluster.status, cluster.problem)
             }
-            return NodeObservation(
+            var observation = NodeObservation(
                 endpoint: endpoint, report: .success(try cluster.decoded()), isReady: ready.isSuccess)
+            observation.reasonNotReady = (try? ready.decoded(as: [String: String].self))?["reason"]
+            return observation
         } catch {
             let failure = error as? HTTPSError ?? .malformed(endpoint, String(describing: error))
             return NodeObservation(endpoint: endpoint, report: .failure(failure), isReady: false)

@@ -20,14 +20,13 @@ struct Job: Service {
 extension NodePart {
     /// Repeats the work until the task is cancelled. Logs an error once, for as long as it stays the same.
     func repeating(_ trouble: Logger.Message, _ work: () async throws -> Void) async {
-        var known: String?
         while await sleepUntilNext(FileWatch.interval) {
             do {
                 try await work()
-                known = nil
+                core.failingJobs.record("\(trouble)", reason: nil)
             } catch {
-                if known != "\(error)", !Task.isCancelled { logger.warning(trouble, metadata: ["reason": "\(error)"]) }
-                known = "\(error)"
+                let isNew = core.failingJobs.record("\(trouble)", reason: "\(error)")
+                if isNew, !Task.isCancelled { logger.warning(trouble, metadata: ["reason": "\(error)"]) }
             }
         }
     }

@@ -40,7 +40,7 @@ final class ShardWatch: NodePart {
                 "the \(count) partitions of \(topic) are no multiple of \(shard.count) shards, "
                     + "so kafka.partitioner gives customers to the wrong cluster")
         }
-        return details.sorted().map { .init(kind: "shard", detail: $0, takesOutOfService: false) }
+        return details.sorted().map { .init(.shard, $0) }
     }
 
     /// Runs until the task is cancelled.

@@ -48,7 +48,7 @@ final class StateWatch: NodePart {
         } else {
             return []
         }
-        return [ClusterStatus.Problem(kind: "state_room", detail: detail, takesOutOfService: false)]
+        return [ClusterStatus.Problem(.stateRoom, detail)]
     }
 
     private func report(_ latest: StoreStatus, after before: StoreStatus) {
@@ -75,10 +75,15 @@ final class StateWatch: NodePart {
     /// Reads all records again and again. That finds damage in those that no payment reads, while other nodes have them.
     func keepScrubbing() async {
         let pace = Pace(bytesPerSecond: configuration.limits.scrubBytesPerSecond, share: store.backgroundShare)
+        var next = 0
+        // In turns, because a job counts as failing until its next success.
         await repeating("the state's store can't be checked") {
-            var next = 0
-            while next < RecordKey.shardCount { next += try await scrubShards(from: next, pace) }
-            try await Task.sleep(for: .seconds(configuration.limits.scrubRestSeconds))
+            if next == RecordKey.shardCount {
+                try await Task.sleep(for: .seconds(configuration.limits.scrubRestSeconds))
+                next = 0
+            }
+            let end = ContinuousClock.now + .seconds(30)
+            while next < RecordKey.shardCount, .now < end { next += try await scrubShards(from: next, pace) }
         }
     }
 

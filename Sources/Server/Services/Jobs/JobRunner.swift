@@ -13,6 +13,11 @@ package struct JobRunner: Sendable {
         package let reason: String
         /// The first error after the last step that succeeded.
         package let since: ContinuousClock.Instant
+
+        package init(reason: String, since: ContinuousClock.Instant) {
+            self.reason = reason
+            self.since = since
+        }
     }
 
     package struct Intervals: Sendable {

@@ -20,12 +20,12 @@ package final class LeaderJobs: Sendable {
     package static var names: [String] { lanes.joined().map { $0.name } }
 
     private let context: JobContext
-    private let failures = Mutex<[String: JobRunner.Failure]>([:])
+    private let latestFailures = Mutex<[String: JobRunner.Failure]>([:])
 
     package init(_ context: JobContext) { self.context = context }
 
-    /// Nil unless this node leads, and the job's last step has failed.
-    package func failure(of name: String) -> JobRunner.Failure? { failures.withLock { $0[name] } }
+    /// The jobs whose last step has failed, by name. Empty unless this node leads.
+    package var failures: [String: JobRunner.Failure] { latestFailures.withLock { $0 } }
 
     /// Returns when the task is cancelled.
     package func run() async {
@@ -47,7 +47,7 @@ package final class LeaderJobs: Sendable {
         for index in runners.indices {
             if await runners[index].takeTurn() { hadWork = true }
             let runner = runners[index]
-            failures.withLock { $0[runner.name] = runner.failure }
+            latestFailures.withLock { $0[runner.name] = runner.failure }
         }
         return hadWork
     }

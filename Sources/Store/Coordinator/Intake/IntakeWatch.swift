@@ -57,21 +57,16 @@ public final class IntakeWatch: Sendable {
     package var problems: [ClusterStatus.Problem] {
         let ring = state.withLock { $0.ring }
         guard ring.count >= Self.minimumPayments else { return [] }
-        func problem(_ kind: String, _ subject: String, _ hashes: [Int], advice: String) -> ClusterStatus.Problem? {
+        func problem(_ kind: ClusterStatus.Problem.Kind, _ subject: String, _ hashes: [Int]) -> ClusterStatus.Problem? {
             let most = Dictionary(hashes.map { ($0, 1) }, uniquingKeysWith: +).values.max() ?? 0
             guard 2 * most > ring.count else { return nil }
             let detail =
-                "one \(subject) has \(most) of this node's last \(ring.count) payments, and GET /activity/busiest "
-                + "names it. \(advice)"
-            return ClusterStatus.Problem(kind: kind, detail: detail, takesOutOfService: false)
+                "one \(subject) has \(most) of this node's last \(ring.count) payments, and GET /activity/busiest names it"
+            return ClusterStatus.Problem(kind, detail)
         }
         return [
-            problem(
-                "one_device", "device", ring.compactMap(\.device),
-                advice: "If it is no real device, run `redoubt placeholders add device_id VALUE`"),
-            problem(
-                "one_ip", "private IP address", ring.compactMap(\.address),
-                advice: "If it is a proxy's, send the customer's, or run `redoubt placeholders add ip VALUE`"),
+            problem(.oneDevice, "device", ring.compactMap(\.device)),
+            problem(.oneIP, "private IP address", ring.compactMap(\.address)),
         ].compactMap(\.self)
     }
 }

@@ -37,7 +37,7 @@ package final class DamageReport: TransferPart {
     var dispute: Comparison? { content.withLock { $0.dispute } }
 
     var problem: ClusterStatus.Problem? {
-        problem(of: damage) ?? dispute.map { .init(kind: "content", detail: $0.dispute, takesOutOfService: false) }
+        problem(of: damage) ?? dispute.map { .init(.content, $0.dispute) }
     }
 
     /// A node without a second voter goes on despite a bad page: it gives no wrong rows, and nobody could take over.
@@ -46,7 +46,7 @@ package final class DamageReport: TransferPart {
         let isAlone = replica.overview.current.membership.voters == [node]
         let command = "redoubt cluster repair \(node.number)" + (isAlone ? " --from \(node.number)" : "")
         return .init(
-            kind: "content", detail: "this node's PostgreSQL \(words): run `\(command)`",
+            .content, "this node's PostgreSQL \(words): run `\(command)`",
             takesOutOfService: !isAlone || damage.piece != nil || damage.lacksRows)
     }
 

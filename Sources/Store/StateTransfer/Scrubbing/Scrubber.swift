@@ -225,7 +225,7 @@ package final class Scrubber: TransferPart {
                 "this node's tables are a copy of node \(source)'s, and are not compared with another's yet")
         }
         return [damageReport.problem].compactMap(\.self)
-            + unchecked.map { .init(kind: "unchecked", detail: $0, takesOutOfService: false) }
+            + unchecked.map { .init(.unchecked, $0) }
     }
 
     /// The time since a piece was last compared; zero while there is no member to compare with.

@@ -30,6 +30,8 @@ final class BackupScheduler: Service, NodePart {
     private let configurationPath: String
     let archive: Archive
     let shipper: LogShipper
+    let targetWatch: TargetWatch
+    let startMicroseconds: Int64
     private let members: MembershipManager
     /// The last witness that had another digest.
     private let dissenter = Mutex<NodeID?>(nil)
@@ -47,6 +49,8 @@ final class BackupScheduler: Service, NodePart {
         archive.ownTimeline = { core.coordinator.known(\.timeline) }
         self.archive = archive
         shipper = LogShipper(core, archive, settings)
+        targetWatch = TargetWatch(core, archive)
+        startMicroseconds = core.coordinator.clock.now
         self.members = members
     }
 
@@ -64,6 +68,7 @@ final class BackupScheduler: Service, NodePart {
                 group.addTask { while await Self.pause() { await self.shipper.recordDigests() } }
                 group.addTask { await self.assignNode() }
                 group.addTask { await self.keepUp() }
+                group.addTask { await self.targetWatch.run() }
                 group.addTask { await self.removeLeftovers() }
                 group.addTask { await self.perform(.full, firstRetry: .seconds(5)) { try await self.makeFull() } }
                 group.addTask { await self.perform(.test, firstRetry: .seconds(60)) { try await self.testRestore() } }
