@@ -514,6 +514,12 @@ tests:
       - { series: 'redoubt_problem{node="2",kind="no_backup"}', values: "0x1 1x63 0x3" }
       - { series: 'redoubt_problem{node="2",kind="job"}', values: "0x1 1x63 0x3" }
       - { series: 'redoubt_problem{node="2",kind="retention"}', values: "0x1 1x63 0x3" }
+      - { series: 'redoubt_is_leader{node="2"}', values: "1x70" }
+      # A follower with an old view raises nothing.
+      - { series: 'redoubt_is_leader{node="3"}', values: "0x70" }
+      - { series: 'redoubt_problem{node="3",kind="observing"}', values: "1x70" }
+      - { series: 'redoubt_problem{node="3",kind="no_payments"}', values: "1x70" }
+      - { series: 'redoubt_problem{node="3",kind="retention"}', values: "1x70" }
     alert_rule_test:
       - { eval_time: 6m, alertname: RedoubtObserving, exp_alerts: [] }
       - eval_time: 7m

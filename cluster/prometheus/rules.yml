@@ -169,8 +169,9 @@ groups:
 
   - name: redoubt-protection
     rules:
+      # A follower that is cut off or behind has an old view, so only the leader's counts.
       - alert: RedoubtObserving
-        expr: max(redoubt_problem{kind="observing"}) == 1
+        expr: max(redoubt_problem{kind="observing"} and ignoring (kind) redoubt_is_leader == 1) == 1
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -191,7 +192,7 @@ groups:
           summary: A token that posts payments expires within 14 days.
           description: "`redoubt cluster status` names its subject. Give the checkout a new one."
       - alert: RedoubtNoPayments
-        expr: max(redoubt_problem{kind="no_payments"}) == 1
+        expr: max(redoubt_problem{kind="no_payments"} and ignoring (kind) redoubt_is_leader == 1) == 1
         for: 3m
         labels: { severity: critical }
         annotations:
@@ -212,7 +213,7 @@ groups:
           summary: A background job of node {{ $labels.node }} keeps failing.
           description: "`redoubt cluster status` names the job and the cause."
       - alert: RedoubtRetentionBehind
-        expr: max(redoubt_problem{kind="retention"}) == 1
+        expr: max(redoubt_problem{kind="retention"} and ignoring (kind) redoubt_is_leader == 1) == 1
         for: 1h
         labels: { severity: warning }
         annotations:

@@ -24,7 +24,7 @@ public struct ClusterStatus: Codable, Equatable, Sendable {
     public var members: [Member]
     /// This node's own; nil if there are none.
     public var problems: [Problem]?
-    /// Those of the whole cluster; nil before version 0.5.
+    /// The problems of the whole cluster; nil before version 0.5.
     public var clusterProblems: [Problem]?
     /// The last one since the node started.
     public var repair: RepairStatus?

@@ -26,7 +26,7 @@ public final class CheckoutTokens: Sendable {
     private static let invalidInARow = 3
     /// So many refusals within a minute are a problem although other payments come.
     private static let refusalsOfCheckout = 5
-    /// Those that expire first are kept.
+    /// Beyond this number, the subjects whose tokens expire first are kept.
     private static let maximumSubjects = 100
 
     private struct State {

@@ -8,16 +8,19 @@ internal import Security
 /// Erasures, and the requests that test what a leader still remembers of the customer's last payment.
 extension LedgerClients {
     func erase(at machine: LedgerMachine, _ node: LedgerMachine.Process) {
-        var user = random.pick(Self.userKeys)
+        var name = random.pick(Self.users)
         if random.chance(percent: 40) {
-            user = Keys.blindIndex.index(memory.visitor, in: .user)
+            name = memory.visitor
             memory.visitor = "visitor-\(calls)"
         }
+        let user = Keys.blindIndex.index(name, in: .user)
+        // A customer who has received transfers is also known as their payee.
+        let asPayee = random.chance(percent: 50) ? [Keys.blindIndex.merchant(id: name)] : []
         let ends = zip(Self.partitions, memory.topic).map {
             StreamEnd($0, StreamPosition(clusterID: Self.clusterID, nextOffset: Int64($1.count)))
         }
         let erasure = PrivacyChange.erase(
-            request: nextNumber(), userKeys: [user], payments: 0, unread: ends)
+            request: nextNumber(), userKeys: [user] + asPayee, payments: 0, unread: ends)
         guard let last = memory.payments.suffix(16).last(where: { $0.record(node).userKey == user })
         else { return send(.change(author: "ada", erasure), to: machine) }
         // The model knows an import by its first label.

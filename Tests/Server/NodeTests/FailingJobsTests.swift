@@ -3,7 +3,8 @@ import Services
 import Testing
 
 @Test func `a job is a problem from a minute after its first failure until it succeeds`() {
-    let (jobs, start) = (FailingJobs(), ContinuousClock.now)
+    let jobs = FailingJobs()
+    let start = ContinuousClock.now
     let leaderJobs = ["retention": JobRunner.Failure(reason: "no lock", since: start + .seconds(30))]
     func details(at seconds: Int) -> [String] {
         jobs.problems(with: leaderJobs, now: start + .seconds(seconds)).map(\.detail)

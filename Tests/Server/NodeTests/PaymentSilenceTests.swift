@@ -2,7 +2,7 @@ import Node
 import Testing
 
 @Suite struct `A silence of payments` {
-    /// Of a business whose last minute is the present one.
+    /// How long a silence is unusual, given the payments of each minute up to the present one.
     private func seconds(_ minutes: [Int]) -> Int64? {
         let hours = stride(from: 0, to: minutes.count, by: 60).map { minutes[$0...].prefix(60).reduce(0, +) }
         return PaymentSilence(minutes: minutes.suffix(1_440), hours: hours).unusualSeconds

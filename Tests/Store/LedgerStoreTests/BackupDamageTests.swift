@@ -40,7 +40,9 @@ import struct Security.SealingKey
 
     /// Hides one damaged piece among 40, and says how often 10 backups notice it.
     private func findings(in cluster: BackedUpCluster, afterMicroseconds time: Int64 = 2) throws -> Int {
-        let (all, before, notes) = (try pieces(), try cluster.files("pieces"), try cluster.files("damage"))
+        let all = try pieces()
+        let before = try cluster.files("pieces")
+        let notes = try cluster.files("damage")
         let writer = FullBackupWriter(cluster.archive, nowMicroseconds: cluster.now + 1).pieces
         for piece in all { try writer.add(piece.rows, as: piece.summary) }
         let added = try cluster.files("pieces").filter { !before.contains($0) }

@@ -132,13 +132,7 @@ class State(ClusterTest):
 
     @unittest.skipUnless(has_namespaces(), NEEDS_ROOT)
     def test_the_room_that_the_status_asks_for_is_enough_for_an_erasure(self):
-        data = self.nodes.home / "node-3/data"
-        self.nodes.shell("stop_node 3")
-        before = data.rename(data.with_name("before"))
-        data.mkdir()
-        run("mount", "--no-mtab", "-t", "tmpfs", "-o", "size=300m,mode=700", "tmpfs", data)
-        self.addCleanup(run, "umount", "--no-mtab", "--lazy", data)
-        run("cp", "--archive", f"{before}/.", data)
+        data = self.move_to_small_disk(self.nodes, 3, megabytes=300)
         self.nodes.shell("start_node 3")
         eventually("the node", lambda: is_ready(self.nodes, 3))
 

@@ -106,13 +106,7 @@ class Status(ClusterTest):
     @unittest.skipUnless(has_namespaces(), NEEDS_ROOT)
     def test_missing_room(self):
         self.begin()
-        data = self.nodes.home / "node-1/data"
-        self.nodes.shell("stop_node 1")
-        before = data.rename(data.with_name("before"))
-        data.mkdir()
-        run("mount", "--no-mtab", "-t", "tmpfs", "-o", "size=400m,mode=700", "tmpfs", data)
-        self.addCleanup(run, "umount", "--no-mtab", "--lazy", data)
-        run("cp", "--archive", f"{before}/.", data)
+        data = self.move_to_small_disk(self.nodes, 1, megabytes=400)
         self.nodes.script("start", 1)
         # The state has no files before its first checkpoint.
         eventually("the node", lambda: self.nodes.request("GET", "/health/ready")[0] == 200)

@@ -288,6 +288,17 @@ class ClusterTest(unittest.TestCase):
         cluster.wait_for("test")
         return cluster
 
+    def move_to_small_disk(self, cluster: Cluster, node: int, megabytes: int) -> Path:
+        """Stops the node, and returns its data directory, which is now a file system of that size. Needs root."""
+        data = cluster.home / f"node-{node}/data"
+        cluster.shell(f"stop_node {node}")
+        before = data.rename(data.with_name("before"))
+        data.mkdir()
+        run("mount", "--no-mtab", "-t", "tmpfs", "-o", f"size={megabytes}m,mode=700", "tmpfs", data)
+        self.addCleanup(run, "umount", "--no-mtab", "--lazy", data)
+        run("cp", "--archive", f"{before}/.", data)
+        return data
+
     def receive(self, cluster: Cluster, take: Callable[[Any], object]) -> None:
         """Gives the cluster a webhook, whose alerts go to `take`."""
 

@@ -16,7 +16,7 @@ struct ClusterVerdict {
     }
 
     let kind: Kind
-    /// Those that end the protection come first.
+    /// Findings that end the protection come first.
     let findings: [Finding]
     private let hasAnswer: Bool
 
