@@ -15,7 +15,7 @@ extension LedgerClients {
         }
         let user = Keys.blindIndex.index(name, in: .user)
         // A customer who has received transfers is also known as their payee.
-        let asPayee = random.chance(percent: 50) ? [Keys.blindIndex.merchant(id: name)] : []
+        let asPayee = Self.users.firstIndex(of: name).map { [Self.payeeKeys[$0]] } ?? []
         let ends = zip(Self.partitions, memory.topic).map {
             StreamEnd($0, StreamPosition(clusterID: Self.clusterID, nextOffset: Int64($1.count)))
         }

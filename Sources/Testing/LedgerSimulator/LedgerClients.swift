@@ -11,6 +11,8 @@ internal import Security
 final class LedgerClients: @unchecked Sendable {
     static let users = (0..<6).map { "user-\($0)" }
     static let userKeys = users.map { Keys.blindIndex.index($0, in: .user) }
+    /// The keys that the same customers have as payees of transfers.
+    static let payeeKeys = users.map { Keys.blindIndex.merchant(id: $0) }
     static let lists = ["blocked_users", "trusted_users"]
     static let partitions = (0..<2).map { StreamPartition(topic: "payments", number: $0) }
 

@@ -2,10 +2,13 @@ internal import Basics
 internal import Detection
 internal import Ledger
 
-/// What the records must have , and what they must not.
+/// What the records must have, and what they must not.
 extension LedgerModel {
-    /// Takes over  the profiles that retention may end.
+    /// Takes over the profiles that retention may end.
     mutating func noteLosses(in state: LedgerState, by command: Command) throws(Violation) {
+        if version >= .v0_5, case .change(_, _, PrivacyChange.erase(_, let keys, _, _)) = command {
+            try require(keys.allSatisfy { state.profiles[merchant: $0] == nil }, "erasure: a payee's profile stays")
+        }
         guard case .change(let time, _, let sweep as RecordSweep) = command else { return }
         if sweep.deleted.contains(where: { $0.kind == .id }) { count(Counted.idSwept) }
         for user in LedgerClients.userKeys

@@ -182,7 +182,8 @@ struct LedgerModel {
                 paymentsOfUsers[user] = nil
                 forgottenPayments[user] = nil
                 lastPayments[user] = nil
-                erasedUsers.insert(user)
+                // A payee's key stays in the profiles of those who paid it.
+                if !LedgerClients.payeeKeys.contains(user) { erasedUsers.insert(user) }
                 for end in ends ?? [] {
                     let before = unread[end.partition]?[user] ?? 0
                     unread[end.partition, default: [:]][user] = max(before, end.position.nextOffset)

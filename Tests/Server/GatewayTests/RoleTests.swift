@@ -19,7 +19,7 @@ struct RoleTests {
     /// These routes of analysts are open to the application too.
     private static let labels: Set = ["POST /transactions/{id}/label", "POST /labels"]
     private static let viewer: Set = [
-        "GET /transactions", "GET /transactions/{id}", "GET /merchants/{id}/profile", "GET /activity",
+        "GET /transactions", "GET /transactions/{id}", "GET /activity",
         "GET /activity/totals", "GET /report",
         "GET /cases", "GET /cases/{id}",
         "GET /rates",
@@ -31,6 +31,8 @@ struct RoleTests {
         "GET /rules/vocabulary", "GET /models/{id}/artifact", "GET /cluster", "GET /counters",
     ]
     private static let analyst: Set = [
+        // A viewer gets this only for a merchant that is known to be a shop, which `ViewerTests` checks.
+        "GET /merchants/{id}/profile",
         "GET /rules/suggestions",
         "GET /allowances", "POST /transactions/{id}/allowance", "DELETE /transactions/{id}/allowance",
         "GET /blocks", "POST /blocks", "GET /blocks/setting", "GET /placeholders", "DELETE /transactions/{id}/label",

@@ -1,3 +1,4 @@
+import API
 import Node
 import Services
 import Testing
