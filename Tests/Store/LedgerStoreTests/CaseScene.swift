@@ -63,6 +63,13 @@ final class CaseScene {
         log.append(.outcomes(timeMicroseconds: TestCommands.start, [outcome]))
     }
 
+    func report(_ outcome: PaymentOutcome, of id: TransactionID, _ store: LedgerStore) async throws {
+        let payment = try await store.payments([id], atLeast: .zero, deadline: soon).payments[id]!
+        let report = OutcomeReport(id: id, outcome: outcome, code: nil)
+        let logged = LedgerOutcome(report, userKey: payment.userKey, ruling: payment.ruling, body: payment.body)
+        log.append(.outcomes(timeMicroseconds: TestCommands.start, [logged]))
+    }
+
     func assign(_ id: TransactionID, to name: String) {
         review(id, .assigned, by: name, revision: 1)
     }

@@ -30,6 +30,28 @@ import Testing
         #expect(try await store.cases(CaseFilter(AlertFilter(decision: .review)), limit: 1).total == 0)
     }
 
+    /// With more outcomes than alerts, the index looks up every block instead of reading the outcomes.
+    @Test(arguments: [0, 6])
+    func `of one block waits for a verdict while its payment is charged`(otherOutcomes: Int) async throws {
+        let scene = CaseScene()
+        let charged = scene.pay("ada", .block, outcome: .authorised)
+        let late = scene.pay("bob", .block)
+        scene.pay("cem", .block)
+        scene.pay("dan", .block, kind: .login, outcome: .authorised)
+        let others = (0..<otherOutcomes).map { scene.pay("u\($0)", .approve) }
+        let store = try scene.open()
+        defer { store.close() }
+        #expect(try await scene.queue(store).map(\.id) == [charged.description])
+        #expect(try await scene.queue(store).map(\.chargedCount) == [1])
+        for id in others + [late] { try await scene.report(.authorised, of: id, store) }
+        try await scene.report(.declined, of: charged, store)
+        #expect(try await scene.queue(store).map(\.id) == [late.description])
+
+        let restarted = try scene.open()
+        defer { restarted.close() }
+        #expect(try await scene.queue(restarted).map(\.id) == [late.description])
+    }
+
     @Test func `is not made by what many share, by guests, or across days`() async throws {
         let scene = CaseScene()
         for n in 0..<11 { scene.pay("u\(n)", .approve, minute: -200, device: "iPhone", ip: "192.0.2.1") }

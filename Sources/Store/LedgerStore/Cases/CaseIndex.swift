@@ -39,7 +39,10 @@ struct CaseIndex: Sendable {
         let newContent = try marks.text(0, 0)
         let newDeletions = "\(database) \(try marks.text(0, 1))"
         if let content = contents[database], content != newContent { self = CaseIndex(capacity: capacity) }
-        if index > applied, !alerts.isEmpty { try readLateDetails(connection, reader) }
+        if index > applied, !alerts.isEmpty {
+            try readLateDetails(connection, reader)
+            try readLateOutcomes(connection)
+        }
         if newDeletions != deletions || index < applied {
             let all = try read(after: .zero, connection, reader)
             // Fewer payments make no origin public.
@@ -105,12 +108,14 @@ struct CaseIndex: Sendable {
                 """
                 SELECT t.id, \(LaterFacts.body()), (
                     SELECT coalesce(string_agg(reason ->> 'code', ' '), '') FROM jsonb_array_elements(t.reasons) AS reason
-                ) FROM unnest($1::uuid[]) AS w (wanted), \(LedgerStore.transaction(withID: "wanted"))
+                ), o.outcome, o.code
+                FROM unnest($1::uuid[]) AS w (wanted), \(LedgerStore.transaction(withID: "wanted")) \(LaterFacts.outcome())
                 """,
                 [.uuidArray(unknown)])
             for row in 0..<bodies.rowCount {
                 var payment = try CasePayment(try bodies.id(row, 0), try bodies.bytea(row, 1), &reader)
                 payment.rules = try bodies.text(row, 2).split(separator: " ").map { String($0).hashValue }
+                payment.laterOutcome = try bodies.outcome(row, 3, of: payment.id)?.outcome
                 payments[payment.id] = payment
             }
             for row in piece {
@@ -145,6 +150,28 @@ struct CaseIndex: Sendable {
             alerts[known].payment.details = details
         }
         if hasChanged { replaceAlerts(with: Array(alerts[start...])) }
+    }
+
+    /// A blocked payment may have been charged since. If more outcomes have come than there are alerts, looking up every
+    /// block is cheaper than reading them.
+    private mutating func readLateOutcomes(_ connection: PostgresConnection) throws {
+        let news = try connection.query(
+            "SELECT transaction_id FROM outcomes WHERE log_index > $1 LIMIT $2",
+            [.bits(applied.rawValue), .int8(Int64(alerts.count))])
+        var candidates = Array(start..<alerts.count)
+        if news.rowCount < alerts.count {
+            candidates = try (0..<news.rowCount).compactMap { place(of: try news.id($0, 0)) }
+        }
+        let blocks = candidates.filter { alerts[$0].isBlocked }.map { alerts[$0].payment.id.rawValue }
+        guard !blocks.isEmpty else { return }
+        let rows = try connection.query(
+            "SELECT t.id, o.outcome, o.code FROM unnest($1::uuid[]) AS t (id) \(LaterFacts.outcome())",
+            [.uuidArray(blocks)])
+        for row in 0..<rows.rowCount {
+            let id = try rows.id(row, 0)
+            guard let known = place(of: id) else { continue }
+            alerts[known].payment.laterOutcome = try rows.outcome(row, 1, of: id)?.outcome
+        }
     }
 
     private mutating func readReviews(_ connection: PostgresConnection) throws {

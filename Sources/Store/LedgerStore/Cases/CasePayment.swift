@@ -33,6 +33,8 @@ struct CasePayment: Sendable {
     let euros: Double
     /// The outcome that came with it.
     let outcome: PaymentOutcome?
+    /// For an alert, the newest outcome that was reported afterwards. It is kept up to date only for blocks.
+    var laterOutcome: PaymentOutcome?
     /// For an alert, the hash values of its reasons' codes.
     var rules: [Int] = []
 
@@ -116,6 +118,11 @@ struct CaseAlert: Sendable {
     var state = AlertState.open
     var assignee: String?
     var revision: UInt32 = 0
+
+    /// A block has settled its payment, unless the money has moved in spite of it.
+    var needsVerdict: Bool {
+        !isBlocked || payment.kind.movesMoney && (payment.laterOutcome ?? payment.outcome) == .authorised
+    }
 
     /// The most keys that an alert has.
     static let laneCount = 9

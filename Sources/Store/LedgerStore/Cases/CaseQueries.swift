@@ -9,7 +9,7 @@ import Synchronization
 public struct CaseFilter: Sendable, Equatable {
     /// State and assignee are those of the case. One of its alerts must meet all other conditions.
     public var alerts: AlertFilter
-    /// Also cases of one blocked payment, which need no verdict.
+    /// Also cases of one blocked payment that was not charged, which need no verdict.
     public var hasSingleBlocks: Bool
 
     public init(_ alerts: AlertFilter = AlertFilter(), hasSingleBlocks: Bool = false) {

@@ -29,7 +29,7 @@ struct CaseReader {
             // From the end at which the best are, so that few pass the border.
             let number = wanted.order == .newest ? all.count - 1 - step : index.start + step
             guard let one = all[number] else { continue }
-            guard filter.hasSingleBlocks || one.count > 1 || one.blocked == 0 else { continue }
+            guard filter.hasSingleBlocks || one.count > 1 || everyAlert[one.first].needsVerdict else { continue }
             if let state = wanted.state, state != one.state { continue }
             if let assignee = wanted.assignee, assignee != everyAlert[one.holder].assignee ?? "" { continue }
             guard grouping.hasAlert(in: one, where: isWanted) else { continue }
@@ -156,6 +156,7 @@ struct CaseReader {
                 firstAt: RFC3339.text(times.min()!), lastAt: RFC3339.text(times.max()!))
             summary.alertCount = one.count
             summary.blockedCount = one.blocked
+            summary.chargedCount = own.count { $0.isBlocked && $0.needsVerdict }
             summary.customerCount = Set(own.map(\.payment.user)).count
             summary.score = index.alerts[one.top].score
             summary.amounts = Self.sums(own.map(\.payment.amount))
