@@ -140,7 +140,9 @@ struct LedgerModel {
             try follow(change, outcome.decoded(as: PrivacyChange.self), observed)
         case (.change(_, let change as StreamChange, let onlyIfUnknown), _):
             if onlyIfUnknown == nil || offsets[change.partition] == nil { move(change) }
-        default: try settings.follow(observed)
+        default:
+            settings.version = version
+            try settings.follow(observed)
         }
         try require(
             take.command != nil || before == (changes, settings), "durability: a change is answered and has no entry")

@@ -20,6 +20,7 @@ struct ModelSettings: Equatable {
         let format: DeliveryFormat
     }
 
+    var version = ClusterVersion.initial
     var retention: RetentionPolicy?
     var holds: Set<UInt64> = []
     var erasures: Set<UInt64> = []
@@ -102,6 +103,9 @@ struct ModelSettings: Equatable {
             effect == .changed, is: webhooks.removeValue(forKey: name) != nil, "answer: whether a webhook was removed")
     }
 
+    /// The standard rules declare all lists that the clients change.
+    private func isDeclared(list name: String) -> Bool { rules?.contains("\(name): user") ?? true }
+
     /// False if it concerns a list that is not there, or a model that does not allow it.
     @discardableResult
     private mutating func make(_ change: RegistryChange) -> Bool {
@@ -116,6 +120,7 @@ struct ModelSettings: Equatable {
                 lists[name, default: [:]][value.key] = max(details.until ?? .max, before[value.key] ?? 0)
             }
         case .addToList(let name, let values, let details):
+            if lists[name] == nil, version >= .v0_5, isDeclared(list: name) { lists[name] = [:] }
             guard let before = lists[name] else { return false }
             for value in values { lists[name]?[value.key] = details.until ?? before[value.key] ?? .max }
         case .removeFromList(let name, let keys):

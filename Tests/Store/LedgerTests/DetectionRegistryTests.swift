@@ -62,6 +62,17 @@ import Testing
         #expect(change(.deleteList(name: "watched")) == .unchanged(version: 0))
     }
 
+    @Test mutating func `the first entry creates a list that the rules declare, once the upgrade is finished`() {
+        state = LedgerState(version: .v0_4)
+        change(.putRules(text: "lists: {stolen: device}\nrules: []\n", comment: "", restores: nil, expecting: nil))
+        #expect(change(.addToList(name: "stolen", values: [value(1)])) == .refused(.unknownList(name: "stolen")))
+        _ = state.propose(VersionChange(to: .latest), author: "ada", nowMicroseconds: newYear)
+        state.confirm(at: state.applied.next)
+        change(.addToList(name: "stolen", values: [value(1)]))
+        #expect(state.registry.list("stolen")?.kind == .device && state.registry.valueLists["stolen"]?.keys == [1])
+        #expect(change(.addToList(name: "other", values: [value(1)])) == .refused(.unknownList(name: "other")))
+    }
+
     private func details(_ reason: UInt64? = nil, sealed: UInt8 = 1, until: Int64? = nil) -> ListEntryDetails {
         ListEntryDetails(reason: reason.map { SealedText(key: $0, sealed: [sealed]) }, until: until)
     }

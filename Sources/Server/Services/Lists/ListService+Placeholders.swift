@@ -22,7 +22,7 @@ extension ListService {
         let entries: [String]
         switch change {
         case .putList(_, .ip, _, let all, _, _): entries = all
-        case .addToList(let name, let added, _, _) where coordinator.known({ $0.registry.list(name)?.kind }) == .ip:
+        case .addToList(let name, let added, _, _) where coordinator.known({ $0.registry.kind(ofList: name) }) == .ip:
             entries = added
         default: return nil
         }

@@ -156,11 +156,16 @@ public struct RegistryService: LedgerService {
                     details: lists.details(reason: reason, until: until)), nil
             )
         case .addToList(let name, let entries, let reason, let until):
-            let list = try await lists.storedList(name)
+            let registry = try await current().registry
+            guard !DetectionRegistry.isReserved(list: name), let kind = registry.kind(ofList: name) else {
+                throw .notFound(what: "list \"\(name)\"")
+            }
             let details = lists.details(reason: reason, until: until)
-            try lists.refusePlaceholders(among: entries, list.kind)
-            var values = try lists.values(entries, list.kind)
-            if details != ListEntryDetails() { values += try lists.otherSpellings(of: values, entries, in: list) }
+            try lists.refusePlaceholders(among: entries, kind)
+            var values = try lists.values(entries, kind)
+            if details != ListEntryDetails(), let list = registry.list(name) {
+                values += try lists.otherSpellings(of: values, entries, in: list)
+            }
             return (.addToList(name: name, values: values, details: details), nil)
         case .removeFromList(let name, let entries):
             return (

@@ -1,9 +1,14 @@
 import Basics
-import Detection
+package import Detection
 import OrderedCollections
 
 extension DetectionRegistry {
     var valueCount: Int { lists.values.reduce(0) { $0 + $1.values.count } }
+
+    /// Nil if the list can take no entry. From version 0.5 on, the first entry creates a list that the rules declare.
+    package func kind(ofList name: String) -> ListKind? {
+        lists[name]?.kind ?? (version >= .v0_5 ? program.lists[name] : nil)
+    }
 
     mutating func putList(
         _ name: String, _ kind: ListKind, _ description: String, _ values: [ListedValue], _ details: ListEntryDetails,
@@ -32,7 +37,10 @@ extension DetectionRegistry {
     ) throws(RegistryRefusal) -> UInt64? {
         if let kind = BlockKind(list: name) { return try block(kind, values, details, mark) }
         if name == Allowances.list { return try allow(values, details, mark) }
-        guard var list = lists[name] else { throw .unknownList(name: name) }
+        guard var list = lists[name] else {
+            guard let kind = kind(ofList: name) else { throw .unknownList(name: name) }
+            return try putList(name, kind, "", values, details, mark)
+        }
         var news: [ListedValue] = []
         var hasChanged = false
         for value in values {
