@@ -14,6 +14,8 @@ public struct MonthlyReport: Codable, Equatable, Sendable {
     /// docs/analyse/report.md defines them.
     public struct Figures: Codable, Equatable, Sendable {
         public var attempts, authorised, losses, chargebacks, flaggedLosses, stopped, stoppedFrauds, reviews: Total
+        /// Nil from a node of version 0.4.
+        public var blocked, stoppedGood, enforcingCost: Total?
         /// Shares of payments, from 0 to 1. Nil if there is nothing to divide by.
         public var fraudRate, chargebackRate, reviewRate, precision: Double?
 
@@ -91,13 +93,20 @@ extension MonthlyReport {
         "attempts", "authorised", "losses", "chargebacks", "flagged_losses", "stopped", "stopped_frauds", "reviews",
     ]
 
+    /// These come behind the rates, so that the earlier columns keep their places.
+    private static let laterTotalNames = ["blocked", "stopped_good", "enforcing_cost"]
+
+    private static func columns(of totals: [String]) -> [String] {
+        totals.flatMap { ["\($0)_payments", "\($0)_amount"] }
+    }
+
     /// A row for each month, and below it one for the models and for each rule. No cell has text from a payment, and a
     /// rule's id has only letters, digits and underscores, so nothing needs quotes or is a formula.
     public var csv: String {
         let header =
             ["month", "provisional", "part", "rule", "currency"]
-            + Self.totalNames.flatMap { ["\($0)_payments", "\($0)_amount"] }
-            + ["fraud_rate", "chargeback_rate", "review_rate", "precision"]
+            + Self.columns(of: Self.totalNames) + ["fraud_rate", "chargeback_rate", "review_rate", "precision"]
+            + Self.columns(of: Self.laterTotalNames)
         var lines = [header]
         for period in months {
             func add(_ part: String, rule: String = "", _ figures: Figures) {
@@ -115,7 +124,11 @@ extension MonthlyReport.Figures {
     fileprivate var cells: [String] {
         let totals = [attempts, authorised, losses, chargebacks, flaggedLosses, stopped, stoppedFrauds, reviews]
         let rates = [fraudRate, chargebackRate, reviewRate, precision]
-        return totals.flatMap { ["\($0.payments)", $0.amount] } + rates.map { $0.map(Self.decimal) ?? "" }
+        func cells(_ total: MonthlyReport.Total?) -> [String] {
+            total.map { ["\($0.payments)", $0.amount] } ?? ["", ""]
+        }
+        let later = [blocked, stoppedGood, enforcingCost].flatMap(cells)
+        return totals.flatMap(cells) + rates.map { $0.map(Self.decimal) ?? "" } + later
     }
 
     /// With eight decimals, and never with an exponent.

@@ -58,6 +58,22 @@ import Testing
         #expect(total.rules.map(\.id) == ["huge", "large"] && total.rules[0].figures.stopped.amount == "6000.00")
     }
 
+    @Test func `counts a wrong block as good money stopped, and an ignored one as the cost of enforcing`() async throws
+    {
+        try await shop.pay([6_000, 7_000, 8_000].enumerated().map { try shop.payment($0, amount: $1) })
+        try await shop.label(0, .legitimate, source: "review:ada")
+        try await report(.authorised, of: 1)
+        let imported = try [3, 4].map { try shop.payment($0, amount: 9_000, daysAgo: 1) }
+        try await shop.importing(imported, frauds: [4], as: "history")
+        let total = try await report().total
+        for figures in [total.figures, total.rules[0].figures] {
+            #expect(figures.blocked == Total(payments: 5, amount: "39000.00"))
+            #expect(figures.stopped == Total(payments: 1, amount: "8000.00"))
+            #expect(figures.stoppedGood == Total(payments: 1, amount: "6000.00"))
+            #expect(figures.enforcingCost == Total(payments: 2, amount: "16000.00"))
+        }
+    }
+
     @Test func `gives an import with chargebacks the precision that its model gets`() async throws {
         let large = try (0..<8).map { try shop.payment($0, amount: 600, daysAgo: 9) }
         try await shop.importing(large, frauds: [1, 2], as: "history")

@@ -48,9 +48,12 @@ TOTALS: dict[str, Callable[[Row], bool]] = {
     "losses": is_loss,
     "chargebacks": lambda row: is_loss(row) and not row["label_source"].startswith("review:"),
     "flagged_losses": lambda row: is_loss(row) and is_flagged(row),
-    "stopped": is_stopped,
+    "stopped": lambda row: is_stopped(row) and row["label"] != "legitimate",
     "stopped_frauds": lambda row: is_stopped(row) and is_fraud(row),
     "reviews": lambda row: is_flagged(row) and row["decision"] != "block",
+    "blocked": lambda row: row["decision"] == "block",
+    "stopped_good": lambda row: is_stopped(row) and row["label"] == "legitimate",
+    "enforcing_cost": lambda row: row["decision"] == "block" and went_through(row) and not is_fraud(row),
 }
 
 

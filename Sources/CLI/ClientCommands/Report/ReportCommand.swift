@@ -60,6 +60,12 @@ extension MonthlyReport: CommandResult {
         ]
         lines += ["", monthTable]
         if total.provisional { lines.append("* Chargebacks are still coming, so losses and precision may still rise.") }
+        if let good = total.figures.stoppedGood, let cost = total.figures.enforcingCost {
+            lines += [
+                "", "Good money stopped: \(good.amount), by blocks that were found legitimate.",
+                "Enforcing would cost: \(cost.amount), by blocks that went through and are no known fraud.",
+            ]
+        }
         if total.model != nil || !total.rules.isEmpty { lines += ["", ruleTable] }
         return lines.joined(separator: "\n")
     }
@@ -85,12 +91,13 @@ extension MonthlyReport: CommandResult {
     private var ruleTable: String {
         let parts = (total.model.map { [RulePart(id: "(the model alone)", figures: $0)] } ?? []) + total.rules
         return TextTable.text(
-            ["RULE", "ATTEMPTS", "STOPPED", "REVIEWS", "LOSSES", "PRECISION"],
+            ["RULE", "ATTEMPTS", "STOPPED", "REVIEWS", "LOSSES", "PRECISION", "GOOD STOPPED", "COST OF ENFORCING"],
             parts.map { part -> [(any CustomStringConvertible)?] in
                 let figures = part.figures
                 return [
                     part.id, figures.attempts.payments, figures.stopped.amount, figures.reviews.payments,
-                    figures.losses.amount, Self.percent(figures.precision),
+                    figures.losses.amount, Self.percent(figures.precision), figures.stoppedGood?.amount,
+                    figures.enforcingCost?.amount,
                 ]
             })
     }

@@ -42,10 +42,10 @@ extension MonthlyReport.Period {
 
 extension MonthlyReport.Figures {
     fileprivate init(_ sums: [MonthlySum], _ money: ReportMoney) {
-        func total(_ measures: Measures) -> MonthlyReport.Total {
+        func total(_ measures: Measures, where counts: (Measures) -> Bool = { _ in true }) -> MonthlyReport.Total {
             var payments = 0
             var minorUnits: [String: Int128] = [:]
-            for sum in sums where sum.measures.contains(measures) {
+            for sum in sums where sum.measures.contains(measures) && counts(sum.measures) {
                 payments += sum.payments
                 minorUnits[sum.currency, default: 0] += sum.minorUnits
             }
@@ -55,7 +55,11 @@ extension MonthlyReport.Figures {
         self.init(
             attempts: total([]), authorised: total(.authorised), losses: total([.authorised, .fraud]),
             chargebacks: total([.authorised, .reported]), flaggedLosses: total([.authorised, .fraud, .flagged]),
-            stopped: total(.stopped), stoppedFrauds: total([.stopped, .fraud]), reviews: total(.reviewed),
+            stopped: total(.stopped) { !$0.isWronglyStopped }, stoppedFrauds: total([.stopped, .fraud]),
+            reviews: total(.reviewed),
             precision: known > 0 ? Double(total([.flagged, .fraud]).payments) / Double(known) : nil)
+        blocked = total([], where: \.isBlock)
+        stoppedGood = total([], where: \.isWronglyStopped)
+        enforcingCost = total(.authorised) { $0.isBlock && !$0.contains(.fraud) }
     }
 }

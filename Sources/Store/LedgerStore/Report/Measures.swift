@@ -17,8 +17,14 @@ package struct Measures: OptionSet, Hashable, Sendable {
     package static let flagged = Measures(rawValue: 8)
     /// It has a label, or went through and so would get a chargeback.
     package static let known = Measures(rawValue: 16)
+    /// Also a block that was found legitimate, which the report counts apart.
     package static let stopped = Measures(rawValue: 32)
     package static let reviewed = Measures(rawValue: 64)
+
+    /// The decision was block, whether or not it was enforced.
+    package var isBlock: Bool { contains(.flagged) && !contains(.reviewed) }
+    /// It was stopped, and then labelled legitimate.
+    package var isWronglyStopped: Bool { contains([.stopped, .known]) && !contains(.fraud) }
 
     init(_ ruling: Ruling, _ outcome: PaymentOutcome?, _ verdict: Verdict?, source: String?) {
         self = []
