@@ -7,6 +7,8 @@ public struct LinkGraph: Codable, Equatable, Sendable {
     public struct Node: Codable, Equatable, Sendable {
         public var kind: Kind
         public var id: String
+        /// For a customer, that of one of the payments that were read.
+        public var email: String?
         /// The number of links from here to what was asked for.
         public var distance: Int
         public var payments = 0

@@ -36,6 +36,8 @@ public struct RuleVersion: Codable, Equatable, Sendable {
     public var restores: UInt64?
     /// The YAML text; nil in lists of versions.
     public var rules: String?
+    /// Each rule's values by their keys, as the text has them; nil in lists of versions.
+    public var definitions: [[String: String]]?
     /// The hits of the active version.
     public var hits: [Hits]?
     /// Nil in lists of versions.
@@ -72,6 +74,8 @@ public struct RuleValidation: Codable, Equatable, Sendable {
     public var warnings: [RuleWarning]?
     /// The ids of the active rules that this text lacks.
     public var removedRules: [String]?
+    /// The text with the edit that the request had; nil without one.
+    public var text: String?
     public var rules, live, shadow: Int
     public var fingerprint: String
 

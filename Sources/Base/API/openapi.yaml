@@ -94,7 +94,7 @@ paths:
       summary: Lists transactions, newest occurrence first. Role viewer.
       description: >-
         All conditions must hold. After an upgrade or a snapshot a node links its older payments in the background. A page that needs
-        payments which are not linked yet is a 503. With contains, field, label, rule, kind, country, currency or an
+        payments which are not linked yet is a 503. With contains, field, label, rule, kind, country, network, currency or an
         amount the node scans for up to three seconds, so a page may be short or empty and still have a next_cursor.
       parameters:
         - name: user_id
@@ -146,6 +146,10 @@ paths:
         - name: country
           in: query
           description: Its code or name.
+          schema: { type: string }
+        - name: network
+          in: query
+          description: A /24 of IPv4, a /64 of IPv6, or one of its IP addresses.
           schema: { type: string }
         - name: currency
           in: query
@@ -791,6 +795,7 @@ paths:
                       properties:
                         kind: { type: string, enum: [user, device, address] }
                         id: { type: string }
+                        email: { type: string, description: "For a customer, the e-mail address of one of the payments." }
                         distance:
                           type: integer
                           minimum: 0
@@ -1306,13 +1311,13 @@ paths:
           application/yaml:
             schema: { type: string }
           application/json:
-            schema: { type: object, additionalProperties: false, required: [rules], properties: { rules: { type: string } } }
+            schema: { type: object, additionalProperties: false, required: [rules], properties: { rules: { type: string }, edit: { $ref: "#/components/schemas/RuleEdit" } } }
       responses:
         "200":
           description: The rules are valid.
           content:
             application/json:
-              schema: { type: object, required: [valid, rules, live, shadow, fingerprint], properties: { valid: { type: boolean, description: Always true. }, warnings: { type: array, items: { $ref: "#/components/schemas/RuleWarning" } }, removed_rules: { type: array, items: { type: string }, description: The active rules that this text lacks. }, declared: { $ref: "#/components/schemas/RuleWords" }, rules: { type: integer }, live: { type: integer }, shadow: { type: integer }, fingerprint: { type: string } } }
+              schema: { type: object, required: [valid, rules, live, shadow, fingerprint], properties: { valid: { type: boolean, description: Always true. }, warnings: { type: array, items: { $ref: "#/components/schemas/RuleWarning" } }, removed_rules: { type: array, items: { type: string }, description: The active rules that this text lacks. }, text: { type: string, description: "The rules with the edit, if the request has one." }, declared: { $ref: "#/components/schemas/RuleWords" }, rules: { type: integer }, live: { type: integer }, shadow: { type: integer }, fingerprint: { type: string } } }
         "400": { $ref: "#/components/responses/Problem" }
         "401": { $ref: "#/components/responses/Unauthorized" }
         "403": { $ref: "#/components/responses/Problem" }
@@ -1816,6 +1821,7 @@ paths:
       tags: [lists]
       operationId: addEntries
       summary: Adds entries to a list, or changes the reason and the end of existing ones. Role supervisor.
+      description: The first entry creates a list that the active rules declare.
       parameters:
         - $ref: "#/components/parameters/Name"
         - $ref: "#/components/parameters/IfMatch"
@@ -2180,7 +2186,7 @@ paths:
         - { name: sort, in: query, schema: { enum: [newest, oldest, score, expected_loss], default: newest } }
         - name: single_blocks
           in: query
-          description: Also cases of one blocked payment. By default only with `decision=block`.
+          description: Also cases of one blocked payment that was not charged. By default only with `decision=block`.
           schema: { type: boolean }
         - name: state
           in: query
@@ -2271,7 +2277,7 @@ paths:
         - { name: sort, in: query, schema: { enum: [newest, oldest, score, expected_loss], default: score } }
         - name: single_blocks
           in: query
-          description: Also cases of one blocked payment. By default only with `decision=block`.
+          description: Also cases of one blocked payment that was not charged. By default only with `decision=block`.
           schema: { type: boolean }
         - { name: decision, in: query, description: Only cases with such an alert., schema: { enum: [review, block] } }
         - $ref: "#/components/parameters/IdempotencyKey"
@@ -4612,7 +4618,8 @@ components:
         the losses whose label no analyst gave, and flagged_losses those that were flagged: their decision is review,
         block, or a challenge with an alert. reviews are the flagged payments that were not blocked. stopped are
         the payments that did not go through after an enforced block, and the frauds that did not after a review or a
-        challenge. A rate is absent if there is nothing to divide by.
+        challenge. Those that were found legitimate are stopped_good instead. blocked are all with the decision block,
+        enforced or not, and enforcing_cost those of them that went through and are no known fraud. A rate is absent if there is nothing to divide by.
       type: object
       required: [attempts, authorised, losses, chargebacks, flagged_losses, stopped, stopped_frauds, reviews]
       properties:
@@ -4624,6 +4631,9 @@ components:
         stopped: { $ref: "#/components/schemas/ReportTotal" }
         stopped_frauds: { $ref: "#/components/schemas/ReportTotal" }
         reviews: { $ref: "#/components/schemas/ReportTotal" }
+        blocked: { $ref: "#/components/schemas/ReportTotal" }
+        stopped_good: { $ref: "#/components/schemas/ReportTotal" }
+        enforcing_cost: { $ref: "#/components/schemas/ReportTotal" }
         fraud_rate: { type: number, description: The payments of losses divided by those of authorised. }
         chargeback_rate: { type: number, description: The payments of chargebacks divided by those of authorised. }
         review_rate: { type: number, description: The payments of reviews divided by those of attempts. }
@@ -5255,6 +5265,24 @@ components:
         overrides: { type: object, additionalProperties: { type: number }, description: Those that replace built-in rates. }
         changed_at: { type: string, format: date-time }
         changed_by: { type: string }
+    RuleEdit:
+      description: >-
+        Changes the rule with this id in the text, or adds it at the end. Comments and all else stay. A key that is absent
+        keeps its value, and an empty text removes the key.
+      type: object
+      additionalProperties: false
+      required: [id]
+      properties:
+        id: { type: string }
+        description: { type: string }
+        when: { type: string }
+        decision: { type: string }
+        points: { type: string }
+        priority: { type: string }
+        mode: { type: string }
+        reason: { type: string }
+        fields: { type: array, maxItems: 16, items: { type: string }, description: "Own fields to declare if they are not yet, each as `name:type`." }
+        lists: { type: array, maxItems: 16, items: { type: string }, description: "The same for lists, each as `name:kind`." }
     RuleVersion:
       type: object
       required: [version, active, author, comment]
@@ -5268,6 +5296,7 @@ components:
         log_index: { type: integer }
         restores: { type: integer, description: The version whose text it brought back. }
         rules: { type: string, description: YAML. }
+        definitions: { type: array, items: { type: object, additionalProperties: { type: string } }, description: "Each rule's values by their keys, as the text has them." }
         hits:
           description: How often the rules have fired since this version was activated.
           type: array
@@ -5734,6 +5763,7 @@ components:
         last_at: { type: string, format: date-time }
         alert_count: { type: integer }
         blocked_count: { type: integer }
+        charged_count: { type: integer, description: The blocked payments that were authorised all the same. }
         customer_count: { type: integer }
         score: { type: number, description: "The highest, that of `alert`." }
         amounts: { type: array, items: { $ref: "#/components/schemas/CaseAmount" } }

@@ -111,6 +111,25 @@ struct RuleRouteTests {
         }
     }
 
+    @Test("A check makes an edit first, and returns its text")
+    func edit() async throws {
+        try await TestGateway.run(on: .untouched) { gateway in
+            func validate(_ edit: String) async throws -> TestResponse {
+                let body = #"{"rules":"rules: [] # none yet","edit":\#(edit)}"#
+                return try await gateway.request(
+                    "POST", "/rules/validate", headers: ["Content-Type: application/json"], body: Array(body.utf8))
+            }
+            let good = try await validate(
+                #"{"id":"gift","when":"fields.gift","points":"0.2","fields":["gift:boolean"]}"#)
+            let text = "fields:\n  gift: boolean\n\nrules: [{id: gift, when: fields.gift, points: 0.2}] # none yet"
+            #expect(try good.json()["text"] as? String == text)
+            #expect(try await validate(#"{"id":"gift","when":"fields.gift","points":"0.2"}"#).status == 422)
+            #expect(try await validate(#"{"id":"gift","when":"true","points":"0.2","fields":["gift"]}"#).status == 422)
+            let definitions = try await gateway.get("/rules")["definitions"] as? [[String: String]]
+            #expect(definitions?.first?["when"] == "user in list trusted_users")
+        }
+    }
+
     @Test("Rules are rolled back, to a version of choice or the one before")
     func rollback() async throws {
         try await TestGateway.run(on: .own) { gateway in

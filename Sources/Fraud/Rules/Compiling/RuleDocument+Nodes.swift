@@ -56,7 +56,7 @@ extension RuleDocument {
     }
 
     /// Control characters, line separators, and characters that change the direction of text.
-    private static func isUnprintable(_ scalar: Unicode.Scalar) -> Bool {
+    static func isUnprintable(_ scalar: Unicode.Scalar) -> Bool {
         switch scalar.properties.generalCategory {
         case .control, .format, .lineSeparator, .paragraphSeparator: true
         default: false

@@ -30,7 +30,7 @@ extension Responder {
 extension Request {
     /// The conditions of `GET /transactions` that take a scan; nil if there are none.
     func sieve() throws(Problem) -> PaymentSieve? {
-        try checkSearch(by: ["contains", "country", "field"].first { query[$0] != nil })
+        try checkSearch(by: ["contains", "country", "field", "network"].first { query[$0] != nil })
         var sieve = PaymentSieve()
         sieve.part = try query.printable("contains", atMost: 256)
         sieve.rule = try query.printable("rule", atMost: 64)
@@ -43,6 +43,9 @@ extension Request {
         sieve.kind = try query.value("kind", "must be one of \(kinds)") { EventKind(name: $0) }
         sieve.country = try query.value("country", "must be a country's name or code of ISO 3166, such as DE") {
             Country.meant(by: Array($0.utf8))
+        }
+        sieve.network = try query.value("network", "must be a /24 of IPv4, a /64 of IPv6, or one of its IP addresses") {
+            BlockKind.networkName(of: $0)
         }
         sieve.currency = try query.value("currency", "must be a currency code of ISO 4217, such as EUR") {
             Currency($0)

@@ -16,8 +16,7 @@ extension Route {
             .GET, "/transactions", .viewer,
             query: page.union([
                 "merchant_id", "merchant", "device_id", "ip", "decision", "reference", "contains", "label", "course",
-                "rule",
-                "kind", "country", "currency", "min_amount", "max_amount", "field",
+                "rule", "kind", "country", "currency", "min_amount", "max_amount", "field", "network",
             ])
         ) {
             try await $0.transactions($1)

@@ -83,8 +83,12 @@ extension Responder {
 
     func validateRules(_ request: Request) async throws -> Reply {
         var body = RuleRequest()
-        try body.read(request) { _, _ in }
-        let program = try RuleService.program(try body.requiredText(), placeholders: ledger.intake.placeholders)
+        try body.read(request) { body, fields in
+            if fields.isPresent("edit") { body.edit = fields.object("edit") { $0.ruleEdit() } }
+        }
+        let text = try body.requiredText()
+        let edited = try body.edit.map { try RuleService.text(text, with: $0) }
+        let program = try RuleService.program(edited ?? text, placeholders: ledger.intake.placeholders)
         var answer = RuleValidation(
             rules: program.rules.count, live: program.rules.count { $0.mode == .live },
             shadow: program.rules.count { $0.mode == .shadow }, fingerprint: program.fingerprint)
@@ -92,6 +96,7 @@ extension Responder {
         let findings = await services.rules.findings(in: program)
         answer.warnings = findings.warnings
         answer.removedRules = findings.removed
+        answer.text = edited
         return try .json(answer)
     }
 
@@ -130,10 +135,33 @@ extension Responder {
     }
 }
 
+extension DocumentFields {
+    fileprivate mutating func ruleEdit() -> RuleEdit? {
+        var edit = string("id").map(RuleEdit.init)
+        for key in RuleEdit.keys {
+            let value = optionalString(key)
+            edit?.values[key] = value
+        }
+        for section in RuleEdit.Declaration.sections {
+            // Each declaration parses the text once more.
+            for text in optionalNames(section, count: 0...16, maxLength: 128) ?? [] {
+                let parts = text.split(separator: ":").map(String.init)
+                guard parts.count == 2 else {
+                    note(section, "must hold texts such as \"card:id\"")
+                    break
+                }
+                edit?.declarations.append(RuleEdit.Declaration(section: section, name: parts[0], type: parts[1]))
+            }
+        }
+        return edit
+    }
+}
+
 /// The body of a request about rules: YAML, or a JSON object with the YAML in the field "rules".
 private struct RuleRequest {
     var text: String?
     var comment: String?
+    var edit: RuleEdit?
     var version: UInt64?
     var asTheyWere = false
     var fromMicroseconds: Int64?

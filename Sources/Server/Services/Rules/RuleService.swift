@@ -16,6 +16,7 @@ public struct RuleService: LedgerService {
         let found = try await ruleVersions(consistency).first { version == nil ? $0.active : $0.version == version }
         guard var found else { throw .notFound(what: "rules version \(version ?? 0)") }
         found.warnings = found.rules.flatMap(warnings(inStored:))
+        found.definitions = found.rules.flatMap { try? RuleEdit.rules(in: $0) }
         if found.active {
             found.hits = try await coordinator.read { state, _ in Self.listed(state.hitsByRule) }
         }
@@ -73,6 +74,15 @@ public struct RuleService: LedgerService {
         return .putRules(
             text: found.rules ?? "", comment: "roll back to version \(target)", restores: target,
             expecting: active.version)
+    }
+
+    /// Throws `invalidRules` if the edit can't be made in this text.
+    package static func text(_ text: String, with edit: RuleEdit) throws(BackendError) -> String {
+        do throws(RuleError) {
+            return try edit.apply(to: text)
+        } catch {
+            throw .invalidRules([InputFault(line: error.line, column: error.column, detail: error.reason)])
+        }
     }
 
     /// The most faults of rules that are listed.

@@ -270,9 +270,15 @@ private struct LinkWalk {
         return Array(next.prefix(bounds.nodesPerStep))
     }
 
+    private mutating func example(of end: LinkEnd) throws(PostgresError) -> (
+        id: TransactionID, transaction: Transaction
+    )? {
+        guard let id = examples[end], let payment = payments[id] else { return nil }
+        return (id, try reader.transaction(id, payment.body))
+    }
+
     private mutating func name(of end: LinkEnd) throws(PostgresError) -> String {
-        guard let id = examples[end], let payment = payments[id] else { return "" }
-        let transaction = try reader.transaction(id, payment.body)
+        guard let (id, transaction) = try example(of: end) else { return "" }
         switch end.kind {
         case .user: return transaction.customer(of: id)
         case .device: return transaction.deviceID ?? ""
@@ -285,6 +291,9 @@ private struct LinkWalk {
         var nodes = places.map { end, distance in
             LinkGraph.Node(
                 kind: end.kind, id: names[end] ?? "", distance: distance, sharedByMany: sharedByMany.contains(end))
+        }
+        for (number, place) in places.enumerated() where place.end.kind == .user {
+            nodes[number].email = try example(of: place.end)?.transaction.value(of: .email)
         }
         let numbers = Dictionary(uniqueKeysWithValues: places.enumerated().map { ($1.end, $0) })
         let frauds = try connection.knownFrauds(among: payments.keys.map(\.rawValue))

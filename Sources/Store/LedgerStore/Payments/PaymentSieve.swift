@@ -16,6 +16,8 @@ public struct PaymentSieve: Equatable, Sendable {
     public var course: Course?
     public var kind: EventKind?
     public var country: CountryTag?
+    /// A /24 or a /64, in its usual spelling.
+    public var network: String?
     public var currency: Currency?
     /// In `currency`. Without one they are in euros, and amounts in other currencies are converted roughly.
     public var minimumAmount, maximumAmount: Amount?
@@ -36,6 +38,7 @@ public struct PaymentSieve: Equatable, Sendable {
         if let course, course != glance.course { return false }
         if let kind, kind != payment.eventKind { return false }
         if let country, country != payment.understoodCountry { return false }
+        if let network, network != payment.ip.flatMap({ BlockKind.networkName(of: $0) }) { return false }
         if let currency, currency != payment.amount.currency { return false }
         if minimumAmount != nil || maximumAmount != nil, payment.amount == Amount.noMoney { return false }
         if let minimumAmount, payment.amount.isRoughlyBelow(minimumAmount) { return false }
